@@ -86,6 +86,22 @@ export class SwarmError extends Error {
   }
 }
 
+export function invalid(message: string, hint?: string): SwarmError {
+  return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+}
+
+export function forbidden(message: string, hint?: string): SwarmError {
+  return new SwarmError('SWM_PERMISSION_DENIED', message, { hint });
+}
+
+export function conflict(message: string, hint?: string): SwarmError {
+  return new SwarmError('SWM_CONFLICT', message, { hint });
+}
+
+export function failedPrecondition(message: string, hint?: string): SwarmError {
+  return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
+}
+
 /** True for a `SwarmError` with one of `codes`, or with any code when none is given. */
 export function isSwarmError(error: unknown, ...codes: ErrorCode[]): error is SwarmError {
   return error instanceof SwarmError && (codes.length === 0 || codes.includes(error.code));

@@ -38,6 +38,15 @@ export class ApiError extends Error {
   }
 }
 
+export function isNotFound(error: unknown): error is ApiError & { status: 404 } {
+  return error instanceof ApiError && error.status === 404;
+}
+
+/** For `catch`: undefined for a 404; any other error is rethrown. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (!isNotFound(error)) throw error;
+}
+
 /** The Docker Engine API of one node. Paths are without version. */
 export class ApiClient {
   readonly host: string;

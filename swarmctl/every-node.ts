@@ -1,5 +1,5 @@
 import { CliError } from './cli-error.ts';
-import { type ApiClient, ApiError } from './client.ts';
+import { type ApiClient, ApiError, isNotFound } from './client.ts';
 
 /**
  * The answer to a question that only managers answer, for all nodes: from the API that the user chose, if
@@ -12,7 +12,7 @@ export async function queryEveryNode<T>(
   const from = async (one: ApiClient) => ({ api: one, answer: await ask(one) });
   try {
     return await from(api).catch(async (error) => {
-      if (error instanceof ApiError && error.status === 404) return from(await api.ofCluster());
+      if (isNotFound(error)) return from(await api.ofCluster());
       throw error;
     });
   } catch (error) {

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SwarmError } from '../errors.ts';
+import { invalid } from '../errors.ts';
 
 /*
  * Validates user input that ends up in a container's /etc/hosts or /etc/resolv.conf, in a DNS name,
@@ -75,8 +75,4 @@ export function checkSysctls(sysctls: Readonly<Record<string, string>>): void {
         'fs.mqueue.* and the IPC sysctls of kernel.* can be set per container',
     );
   }
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

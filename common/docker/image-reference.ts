@@ -1,3 +1,5 @@
+import { splitOnce } from '../text.ts';
+
 // The grammar of image references: [domain[:port]/]path[:tag][@digest]. The CLI, the manager and the
 // engine each validate with these parts, and report errors in their own words.
 
@@ -92,9 +94,4 @@ export function familiarName(repository: Repository): string {
 
 function withSuffix(name: string, { tag, digest }: Reference): string {
   return digest ? `${name}@${digest}` : `${name}:${tag ?? DEFAULT_TAG}`;
-}
-
-function splitOnce(text: string, separator: string): [string, string | undefined] {
-  const at = text.indexOf(separator);
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }

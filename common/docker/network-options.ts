@@ -1,4 +1,4 @@
-import { SwarmError } from '../errors.ts';
+import { invalid } from '../errors.ts';
 import {
   BRIDGES_ONLY,
   bridgeOptionWarnings,
@@ -109,8 +109,4 @@ export function networkOptionWarnings(
     );
   }
   return warnings;
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

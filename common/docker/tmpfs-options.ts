@@ -1,3 +1,5 @@
+import { splitOnce } from '../text.ts';
+
 /** The mount(8) options that affect only the tmpfs itself, not other mounts. */
 const FLAG = /^(defaults|ro|rw|a?sync|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime))$/;
 const SETTING = /^(size|mode|uid|gid|nr_inodes|nr_blocks|mpol)=[^\s=,]+$/;
@@ -9,8 +11,5 @@ export function tmpfsOptionPairs(options: string): string[][] {
   return options
     .split(',')
     .filter(Boolean)
-    .map((option) => {
-      const equals = option.indexOf('=');
-      return equals < 0 ? [option] : [option.slice(0, equals), option.slice(equals + 1)];
-    });
+    .map((option) => splitOnce(option, '=').filter((part) => part !== undefined));
 }

@@ -1,6 +1,6 @@
 import { abbreviate } from '../abbreviate.ts';
 import { withinPatternLimit } from '../docker/user-pattern.ts';
-import { SwarmError } from '../errors.ts';
+import { invalid, SwarmError } from '../errors.ts';
 import { REQUEST_LIMITS } from '../limits/http.ts';
 import { BUILD_LIMITS } from '../limits/image.ts';
 import { checkLimit } from '../limits/limit.ts';
@@ -167,5 +167,3 @@ function take(cursor: Cursor, token: RegExp): string {
 function failure({ text }: Cursor, problem: string): SwarmError {
   return invalid(`failed to process "${abbreviate(text, SHOWN_CHARACTERS)}": ${problem}`);
 }
-
-const invalid = (message: string): SwarmError => new SwarmError('SWM_INVALID_ARGUMENT', message);

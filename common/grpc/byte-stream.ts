@@ -16,15 +16,7 @@ interface Call extends EventEmitter {
  * call ends for any reason, and closing it calls `hangUp`.
  */
 export function byteStream(call: Call, hangUp: () => void): Duplex {
-  const stream = new Duplex({
-    read: () => void call.resume(),
-    write: (data: Buffer, _encoding, done) => send(call, data, done),
-    destroy(_error, done) {
-      hangUp();
-      done(null);
-    },
-  });
-  call.on('data', ({ data }: { data: Buffer }) => stream.push(data) || call.pause());
+  const stream = duplexOf(call, hangUp);
   for (const event of ['end', 'error', 'cancelled', 'close'])
     call.on(event, () => stream.destroy());
   return stream;
@@ -35,21 +27,26 @@ export function byteStream(call: Call, hangUp: () => void): Duplex {
  * received before the end can still be read.
  */
 export function halfOpenStream(call: Call, hangUp: () => void): Duplex {
+  const stream = duplexOf(call, hangUp, (done) => {
+    call.end();
+    done();
+  });
+  call.on('end', () => stream.push(null));
+  for (const event of ['error', 'cancelled']) call.on(event, () => stream.destroy());
+  return stream;
+}
+
+function duplexOf(call: Call, hangUp: () => void, final?: (done: () => void) => void): Duplex {
   const stream = new Duplex({
     read: () => void call.resume(),
     write: (data: Buffer, _encoding, done) => send(call, data, done),
-    final(done) {
-      call.end();
-      done();
-    },
+    final,
     destroy(_error, done) {
       hangUp();
       done(null);
     },
   });
   call.on('data', ({ data }: { data: Buffer }) => stream.push(data) || call.pause());
-  call.on('end', () => stream.push(null));
-  for (const event of ['error', 'cancelled']) call.on(event, () => stream.destroy());
   return stream;
 }
 

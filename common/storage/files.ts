@@ -1,5 +1,5 @@
 import { access, readFile, rename, rm } from 'node:fs/promises';
-import { errorCode } from '../system-errors.ts';
+import { ignoreMissing } from '../system-errors.ts';
 import { writeFileAtomic } from './atomic-file.ts';
 
 /**
@@ -22,43 +22,17 @@ export interface Files {
 
 /** The real file system. */
 export const machineFiles: Files = {
-  async read(path) {
-    try {
-      return await readFile(path, 'utf8');
-    } catch (error) {
-      if (isMissing(error)) return undefined;
-      throw error;
-    }
-  },
-  async exists(path) {
-    try {
-      await access(path);
-      return true;
-    } catch (error) {
-      if (isMissing(error)) return false;
-      throw error;
-    }
-  },
+  read: (path) => readFile(path, 'utf8').catch(ignoreMissing),
+  exists: async (path) => (await access(path).then(() => true, ignoreMissing)) ?? false,
   write: writeFileAtomic,
   /** Renames the path first. The next call removes anything that a crash left under the new name. */
   async remove(path) {
     const aside = `${path}.removed`;
     await removeAll(aside);
-    try {
-      await rename(path, aside);
-    } catch (error) {
-      if (isMissing(error)) return;
-      throw error;
-    }
-    await removeAll(aside);
+    await rename(path, aside).then(() => removeAll(aside), ignoreMissing);
   },
 };
 
 function removeAll(path: string): Promise<void> {
   return rm(path, { recursive: true, force: true });
-}
-
-/** A read error does not prove that the path is missing. */
-function isMissing(error: unknown): boolean {
-  return errorCode(error) === 'ENOENT';
 }

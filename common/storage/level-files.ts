@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ignoreMissing } from '../system-errors.ts';
 import { writeFileAtomic } from './atomic-file.ts';
 
 const MANIFEST = /^MANIFEST-\d+$/;
@@ -12,10 +13,7 @@ const DATA = /^\d+\.(log|ldb|sst)$/;
  * of the repair, if there was one.
  */
 export async function checkLevelFiles(dir: string): Promise<string | undefined> {
-  const names = await readdir(dir).catch((error: NodeJS.ErrnoException): string[] => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
+  const names = (await readdir(dir).catch(ignoreMissing)) ?? [];
   // No data was ever stored: creation may have been interrupted, and LevelDB starts over.
   if (!names.some((name) => DATA.test(name))) return undefined;
   const manifests = names.filter((name) => MANIFEST.test(name));

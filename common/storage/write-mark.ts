@@ -1,4 +1,5 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
+import { ignoreMissing } from '../system-errors.ts';
 import { writeFileAtomic } from './atomic-file.ts';
 import { checksumOf } from './checksum.ts';
 
@@ -42,7 +43,7 @@ export class WriteMark {
     const count = stored === undefined ? 0 : parseCount(Buffer.from(stored).toString('latin1'));
     if (count === undefined) throw new Error('its write count is unreadable');
     this.#bootId = (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
-    const mark = parseMark(await readFile(this.#path, 'latin1').catch(orNothing));
+    const mark = parseMark(await readFile(this.#path, 'latin1').catch(ignoreMissing));
     const expected = (mark?.bootId === this.#bootId ? mark.count : mark?.synced) ?? 0;
     if (expected > count) {
       const found = stored === undefined ? 'is empty' : `has only the first ${count}`;
@@ -138,9 +139,4 @@ function digitsOf(count: number): string {
 
 function withChecksum(text: string): string {
   return `${text} ${checksumOf(text)}\n`;
-}
-
-function orNothing(error: NodeJS.ErrnoException): undefined {
-  if (error.code === 'ENOENT') return undefined;
-  throw error;
 }

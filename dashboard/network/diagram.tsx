@@ -1,6 +1,7 @@
 // The SVG picture of a network.
 import type { NetworkRow } from '../../common/dashboard.ts';
-import { elide, plural } from '../state/format.ts';
+import { elide } from '../../common/text.ts';
+import { plural } from '../state/format.ts';
 import type { Status } from '../state/status.ts';
 import { Scroller } from '../ui/list.tsx';
 import type { Annotations } from './annotations.ts';

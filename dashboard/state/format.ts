@@ -32,13 +32,6 @@ export function withoutDigest(image: string): string {
   return image.replace(/@sha256:[0-9a-f]+$/, '');
 }
 
-/** Elides the middle, because related names differ at the end: `shop_web.1`, `shop_web.2`. */
-export function elide(text: string, length: number): string {
-  if (text.length <= length) return text;
-  const tail = Math.floor((length - 1) / 2);
-  return `${text.slice(0, length - 1 - tail)}…${text.slice(text.length - tail)}`;
-}
-
 /** Natural order: `web.2` before `web.10`. */
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 

@@ -1,6 +1,7 @@
 import { durationMs } from '../../common/docker/duration.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Limit } from '../../common/limits/limit.ts';
+import { capitalize } from '../../common/text.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 import {
   amountOver,
@@ -115,7 +116,7 @@ function weight(value: unknown, isMap = false): number {
 }
 
 function apiName(path: readonly string[]): string {
-  const names = path.map((key) => API_NAMES[key] ?? key.charAt(0).toUpperCase() + key.slice(1));
+  const names = path.map((key) => API_NAMES[key] ?? capitalize(key));
   return names.filter(Boolean).join('.');
 }
 

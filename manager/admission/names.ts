@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Annotations } from '../../proto/gen/swarm/types.ts';
 
@@ -6,10 +6,6 @@ const DNS_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9_-]*[a-zA-Z0-9])?$/;
 const MAX_DNS_NAME = CLUSTER_LIMITS.dnsName.max;
 const FILE_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9_.-]*[a-zA-Z0-9])?$/;
 const MAX_FILE_NAME = CLUSTER_LIMITS.fileName.max;
-
-export function invalid(message: string, hint?: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, hint === undefined ? {} : { hint });
-}
 
 /** The name of a service or network, which becomes a DNS name. Throws SWM_INVALID_ARGUMENT. */
 export function validateDnsName(annotations: Annotations | undefined): string {

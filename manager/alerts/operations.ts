@@ -1,9 +1,10 @@
+import { invalid } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { Webhook, type WebhookSpec } from '../../proto/gen/swarm/alerts.ts';
 import type { CreateWebhookRequest, WebhookRef } from '../../proto/gen/swarm/control.ts';
-import { invalid, validateFileName } from '../admission/names.ts';
+import { validateFileName } from '../admission/names.ts';
 import { type ControlContext, requireObject, writeObject, writeOnce } from '../admission/write.ts';
 import { lastSequence } from './outbox.ts';
 

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { overlaps, parseSubnet, type Subnet } from '../../common/net/cidr.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { networkName } from '../model/networks.ts';
@@ -40,9 +41,7 @@ export function nodeRoutes(tx: ReadTx): ReadonlyMap<string, NodeRoute> {
   const nodesOf = new Map<string, Node[]>();
   for (const node of tx.all('node')) {
     for (const route of node.description?.routes ?? []) {
-      const nodes = nodesOf.get(route);
-      if (nodes) nodes.push(node);
-      else nodesOf.set(route, [node]);
+      append(nodesOf, route, node);
     }
   }
   return new Map(

@@ -4,7 +4,7 @@ import { errorMessage, type SwarmError } from '../../common/errors.ts';
 import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
 import { decodeCheckedText, encodeCheckedText } from '../../common/storage/checksum.ts';
 import { damagedFile } from '../../common/storage/damage.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoreMissing } from '../../common/system-errors.ts';
 
 export interface NodeFiles {
   readonly rootCaPem: string;
@@ -48,13 +48,8 @@ export async function writeNodeFiles(stateDir: string, files: NodeFiles): Promis
 }
 
 async function readChecked(file: string): Promise<string | undefined> {
-  let stored: string;
-  try {
-    stored = await readFile(file, 'latin1');
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
+  const stored = await readFile(file, 'latin1').catch(ignoreMissing);
+  if (stored === undefined) return undefined;
   try {
     return decodeCheckedText(stored);
   } catch (error) {

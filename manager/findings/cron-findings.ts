@@ -1,10 +1,11 @@
 import type { Finding } from '../../common/findings.ts';
+import { plural } from '../../common/text.ts';
 import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
 import { cursorOf, isCursorAhead, nextRunOf, readCronSettings, runsOf } from '../cron/advance.ts';
 import { isActive } from '../cron/history.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import type { Context } from './context.ts';
-import { evidenceOf, plural, serviceRef, timestamp } from './describe.ts';
+import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 
 /** A cron job is judged by its run records: between runs it has no tasks, and is healthy. */
 export function cronFindings(context: Context, service: Service): Finding[] {

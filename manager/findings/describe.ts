@@ -1,4 +1,5 @@
 import type { ObjectRef, TaskEvidence } from '../../common/findings.ts';
+import { capitalize } from '../../common/text.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal } from '../model/modes.ts';
@@ -56,10 +57,6 @@ export function listOf<T>(items: readonly T[], nameOf: (item: T) => string): str
   return items.length > NAMES_SHOWN ? `${shown} and ${items.length - NAMES_SHOWN} more` : shown;
 }
 
-export function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** Undefined for 0, which stands for an unknown time. */
 export function timestamp(ms: number | undefined): string | undefined {
   return ms ? new Date(ms).toISOString() : undefined;
@@ -74,6 +71,6 @@ export function splitRemedy(message: string): { problem: string; advice: string 
   const at = message.lastIndexOf(': ');
   if (at < 0) return { problem: message, advice: '' };
   const remedy = message.slice(at + 2);
-  const advice = `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`;
+  const advice = `${capitalize(remedy)}.`;
   return { problem: message.slice(0, at), advice };
 }

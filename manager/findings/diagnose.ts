@@ -1,6 +1,7 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
+import { plural } from '../../common/text.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
@@ -8,7 +9,7 @@ import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context, RaftView } from './context.ts';
-import { plural, SWARM, serviceRef } from './describe.ts';
+import { SWARM, serviceRef } from './describe.ts';
 import { ingressFindings } from './ingress-findings.ts';
 import { leftDataProblems } from './left-data.ts';
 import { quorumFinding } from './manager-findings.ts';

@@ -1,9 +1,10 @@
 import type { Finding, ObjectRef } from '../../common/findings.ts';
+import { plural } from '../../common/text.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { findIngress, isAllocated, networkName } from '../model/networks.ts';
 import type { Context } from './context.ts';
-import { listOf, nodeRef, plural } from './describe.ts';
+import { listOf, nodeRef } from './describe.ts';
 
 /** One finding for all of `nodes` that lack an ingress address, because there can be hundreds. */
 export function ingressFindings(

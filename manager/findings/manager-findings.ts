@@ -1,9 +1,10 @@
 import type { Finding } from '../../common/findings.ts';
+import { plural } from '../../common/text.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { Reachability } from '../../proto/gen/swarm/types.ts';
 import { nodeName } from '../model/node-name.ts';
 import type { Context } from './context.ts';
-import { listOf, nodeRef, plural, SWARM } from './describe.ts';
+import { listOf, nodeRef, SWARM } from './describe.ts';
 
 export function quorumFinding({ tx, raft }: Pick<Context, 'tx' | 'raft'>): Finding | undefined {
   if (raft.hasLeader) return undefined;

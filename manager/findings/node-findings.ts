@@ -3,6 +3,7 @@ import { spacedBinarySize } from '../../common/docker/units.ts';
 import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { plural } from '../../common/text.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -11,7 +12,7 @@ import { isConntrackFull } from '../model/nodes.ts';
 import { mayBeRunning, stateOf } from '../model/tasks.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { Context } from './context.ts';
-import { listOf, nodeRef, plural, timestamp } from './describe.ts';
+import { listOf, nodeRef, timestamp } from './describe.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
 
 /** The share of a node's CPUs or memory that is reserved when the node counts as full. */

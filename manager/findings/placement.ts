@@ -1,11 +1,12 @@
 import { groupBy } from '../../common/group-by.ts';
+import { plural } from '../../common/text.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../model/node-name.ts';
 import { suggestAttribute, unknownAttributes } from '../model/unknown-attributes.ts';
 import { filterContext } from '../scheduler/context.ts';
 import { explainTask } from '../scheduler/schedule.ts';
 import type { Context } from './context.ts';
-import { listOf, plural } from './describe.ts';
+import { listOf } from './describe.ts';
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
 const LINES_PER_FILTER = 3;

@@ -1,4 +1,5 @@
 import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { plural } from '../../common/text.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal, isJob } from '../model/modes.ts';
@@ -8,7 +9,7 @@ import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Context } from './context.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
-import { plural, serviceRef, timestamp } from './describe.ts';
+import { serviceRef, timestamp } from './describe.ts';
 import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';

@@ -5,6 +5,7 @@ import {
   SEED_CONFLICT_ADVICE,
 } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
+import { plural } from '../../common/text.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { latestIteration } from '../model/jobs.ts';
@@ -22,7 +23,7 @@ import {
 } from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
-import { createdAt, plural, serviceRef } from './describe.ts';
+import { createdAt, serviceRef } from './describe.ts';
 import { failureCause, oomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { startProblem, unplacedProblem } from './waiting-tasks.ts';

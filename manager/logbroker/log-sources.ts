@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { forbidden } from '../../common/errors.ts';
 import type { LogContext, LogMessage, PublishLogsMessage } from '../../proto/gen/swarm/logs.ts';
 import type { Store } from '../store/types.ts';
 import { selects } from './selection.ts';
@@ -27,26 +27,22 @@ export class LogSources {
    */
   own({ messages }: PublishLogsMessage): readonly LogMessage[] {
     const { nodeId, subscription } = this.#init;
-    if (!subscription.concerns(nodeId)) throw denied(`node ${nodeId} was not asked for logs`);
+    if (!subscription.concerns(nodeId)) throw forbidden(`node ${nodeId} was not asked for logs`);
     return messages.filter(({ context }) => context !== undefined && this.#isKnown(context));
   }
 
   #isKnown({ nodeId: owner, taskId, serviceId }: LogContext): boolean {
     const { nodeId, subscription } = this.#init;
-    if (owner !== nodeId) throw denied(`node ${nodeId} published logs of node ${owner}`);
+    if (owner !== nodeId) throw forbidden(`node ${nodeId} published logs of node ${owner}`);
     const known = this.#known.get(taskId);
     if (known !== undefined && known === serviceId) return true;
     const task = this.#store.view((tx) => tx.get('task', taskId));
     if (!task) return false;
     const isOwn = task.nodeId === nodeId && task.serviceId === serviceId;
     if (!isOwn || !selects(subscription.selector, task)) {
-      throw denied(`node ${nodeId} may not publish the logs of task ${taskId}`);
+      throw forbidden(`node ${nodeId} may not publish the logs of task ${taskId}`);
     }
     this.#known.set(taskId, serviceId);
     return true;
   }
-}
-
-function denied(message: string): SwarmError {
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
 }

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { SwarmError } from '../../common/errors.ts';
+import { failedPrecondition } from '../../common/errors.ts';
 import type { Empty, RemoveNodeRequest, UpdateNodeRequest } from '../../proto/gen/swarm/control.ts';
 import type { BlacklistedCertificate, Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
@@ -56,12 +56,12 @@ export async function removeNode(
   await writeOnce(context, (tx) => {
     const node = requireObject(tx, 'node', id);
     if (context.members.members().some(({ nodeId }) => nodeId === id)) {
-      throw refused(
+      throw failedPrecondition(
         `node ${id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
       );
     }
     if (!force && node.status?.state === NodeState.READY) {
-      throw refused(`node ${id} is not down and can't be removed`);
+      throw failedPrecondition(`node ${id} is not down and can't be removed`);
     }
     tx.update('cluster', blacklist(requireObject(tx, 'cluster', clusterId), node, now(context)));
     tx.remove('node', id);
@@ -90,11 +90,14 @@ function isDemotion(node: Node, spec: NodeSpec): boolean {
 
 function refuseDemotion(context: ControlContext, tx: ReadTx, node: Node): void {
   const managers = [...tx.all('node')].filter(({ spec }) => spec?.desiredRole === NodeRole.MANAGER);
-  if (managers.length === 1) throw refused('attempting to demote the last manager of the swarm');
+  if (managers.length === 1)
+    throw failedPrecondition('attempting to demote the last manager of the swarm');
   const members = context.members.members();
   const member = members.find(({ nodeId }) => nodeId === node.id);
   if (member && losesQuorum(members, member.raftId)) {
-    throw refused("can't remove member from the raft: this would result in a loss of quorum");
+    throw failedPrecondition(
+      "can't remove member from the raft: this would result in a loss of quorum",
+    );
   }
 }
 
@@ -132,8 +135,4 @@ async function orphanTasks(context: ControlContext, nodeId: string): Promise<voi
     };
     tx.update('task', { ...task, status });
   });
-}
-
-function refused(message: string): SwarmError {
-  return new SwarmError('SWM_FAILED_PRECONDITION', message);
 }

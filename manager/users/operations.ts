@@ -1,5 +1,5 @@
 import { ROLES } from '../../common/access.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits/users.ts';
@@ -14,7 +14,7 @@ import type {
   UserResponse,
   UserSpec,
 } from '../../proto/gen/swarm/users.ts';
-import { invalid, validateFileName } from '../admission/names.ts';
+import { validateFileName } from '../admission/names.ts';
 import {
   type ControlContext,
   now,

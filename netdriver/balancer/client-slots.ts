@@ -1,3 +1,4 @@
+import { mix } from '../base/hash.ts';
 import { ipBytes } from '../kernel/netlink/message.ts';
 import type { Backend } from './types.ts';
 
@@ -29,11 +30,4 @@ export function clientSlots(backends: readonly Backend[]): string[] {
 /** They differ among the addresses of a network, of either family. */
 export function lastBytesOf(ip: string): number {
   return ipBytes(ip).readUInt32BE(ip.includes(':') ? 12 : 0);
-}
-
-/** MurmurHash3's finalizer (Appleby): each bit of a 32-bit number changes about half of the result's. */
-export function mix(value: number): number {
-  let hash = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
 }

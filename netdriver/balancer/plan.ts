@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { consecutiveRanges } from '../../common/ranges.ts';
 import { hostSideIpv6Of, hostSideOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
@@ -166,9 +167,7 @@ function groupBy<T>(items: readonly T[], keysOf: (item: T) => readonly string[])
   const groups = new Map<string, T[]>();
   for (const item of items) {
     for (const key of keysOf(item)) {
-      const group = groups.get(key);
-      if (group) group.push(item);
-      else groups.set(key, [item]);
+      append(groups, key, item);
     }
   }
   return groups;

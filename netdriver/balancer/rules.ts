@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Steps } from '../../common/async/time-slices.ts';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
+import { mix } from '../base/hash.ts';
 import { eachOf } from '../base/steps.ts';
 import type { Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
-import { mix } from './client-slots.ts';
 import {
   type Bucket,
   baseRuleset,

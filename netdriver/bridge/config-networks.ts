@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { forbidden, SwarmError } from '../../common/errors.ts';
 import type { LocalNetwork, NetDriverApi, SubnetConfig } from '../types.ts';
 
 type Spec = Parameters<NetDriverApi['createLocalNetwork']>[0];
@@ -34,8 +34,4 @@ export function configured(spec: Spec, source: LocalNetwork | undefined): Spec {
   const { ipv4Disabled, ipv6, labels, options, subnets } = source;
   const families = { ...(ipv6 ? { ipv6 } : {}), ...(ipv4Disabled ? { ipv4Disabled } : {}) };
   return { ...spec, ...families, labels, options, subnets };
-}
-
-function forbidden(message: string): SwarmError {
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
 }

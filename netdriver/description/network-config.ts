@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { canonicalIpv6, isOrdinal } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
@@ -77,8 +77,4 @@ export function ipv4Only(endpoint: EndpointConfig): EndpointConfig {
   const ordinal = numberOf({ subnets }, [ipv6]);
   if (ordinal) return { ...own, addresses: [ordinal] };
   throw invalid(`${ipv6} on network ${network.name} is outside the assignable range`);
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { ordinalsOf, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import { formatIp, ipOf, parseIp } from '../base/ipv4.ts';
 import type { HostBridge } from '../bridge/host-rules.ts';
@@ -122,8 +123,7 @@ export function firewallWarnings(
 ): string[] {
   const dropped = new Map<string, RequiredTraffic[]>();
   for (const [index, need] of needs.entries()) {
-    for (const chain of droppingChains[index] ?? [])
-      dropped.set(chain, [...(dropped.get(chain) ?? []), need]);
+    for (const chain of droppingChains[index] ?? []) append(dropped, chain, need);
   }
   return [...dropped].map(([chain, missing]) => {
     const [family, table, name] = chain.split(' ');

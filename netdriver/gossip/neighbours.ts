@@ -1,3 +1,4 @@
+import { mix } from '../base/hash.ts';
 import { FULL_MESH_MAX, NEIGHBOURS, NEIGHBOURS_PER_NETWORK } from './constants.ts';
 
 export interface NeighbourFacts {
@@ -66,11 +67,4 @@ function fnv1a(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return hash;
-}
-
-/** Spreads each input bit over the result. */
-function mix(value: number): number {
-  const once = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35);
-  return (twice ^ (twice >>> 16)) >>> 0;
 }

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { ClusterGossip, GossipRows } from '../../proto/gen/swarm/gossip.ts';
 import { CLUSTER_TOPIC, MESSAGES_PER_TICK, networkTopic, PIECE_BYTES_MAX } from './constants.ts';
 import type { Entry } from './entry.ts';
@@ -28,9 +29,7 @@ export class Outbox {
 
   addRows(rows: readonly Entry[]): void {
     for (const row of rows) {
-      const list = this.#rows.get(row.networkId);
-      if (list) list.push(row);
-      else this.#rows.set(row.networkId, [row]);
+      append(this.#rows, row.networkId, row);
     }
     this.#onAdded();
   }

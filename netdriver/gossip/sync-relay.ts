@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { append } from '../../common/group-by.ts';
 import { SyncRequest, SyncResponse } from '../../proto/gen/swarm/gossip.ts';
 import { RELAY_HOPS_MAX, SYNC_TIMEOUT_MS } from './constants.ts';
 import type { FailureDetector } from './failure-detector.ts';
@@ -58,7 +59,7 @@ export class SyncRelay {
     };
     for (const nodeId of nodeIds) {
       const relay = this.#parts.detector.relayOf(nodeId);
-      if (relay) byRelay.set(relay, [...(byRelay.get(relay) ?? []), nodeId]);
+      if (relay) append(byRelay, relay, nodeId);
       else send(nodeId, []);
     }
     for (const [relay, targets] of byRelay) send(relay, targets);

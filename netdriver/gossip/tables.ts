@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import type { NetworkDigest } from '../../proto/gen/swarm/gossip.ts';
 import { ENTRY_COST_BYTES, OWNER_BYTES_MAX, SYNC_ENTRIES_BYTES } from './constants.ts';
 import type { Entry } from './entry.ts';
@@ -293,9 +294,7 @@ export class ChangeList {
   readonly byNetwork = new Map<string, GossipChange[]>();
 
   add(networkId: string, change: GossipChange): void {
-    const list = this.byNetwork.get(networkId);
-    if (list) list.push(change);
-    else this.byNetwork.set(networkId, [change]);
+    append(this.byNetwork, networkId, change);
   }
 }
 

@@ -8,7 +8,7 @@ import {
   statfsSync,
   writeFileSync,
 } from 'node:fs';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/system-errors.ts';
 import { errnoError, syscall } from './syscalls.ts';
 import { HOST, isKernelError, KernelError, type Netns } from './types.ts';
 
@@ -158,10 +158,5 @@ export class Namespaces {
 }
 
 function isNamespace(path: string): boolean {
-  try {
-    return statfsSync(path).type === NSFS_MAGIC;
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return false;
-    throw error;
-  }
+  return ignoringErrors(['ENOENT'], () => statfsSync(path))?.type === NSFS_MAGIC;
 }

@@ -1,15 +1,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/system-errors.ts';
 import { KernelError } from './types.ts';
 
 /** Of the namespace that this thread is in. Nothing happens when there is none of that name. */
 export function writeSysctl(key: string, value: string): void {
-  ignoreMissing(() => writeFileSync(pathOf(key), value));
+  ignoringErrors(['ENOENT'], () => writeFileSync(pathOf(key), value));
 }
 
 /** Undefined when there is none of that name. */
 export function readSysctl(key: string): string | undefined {
-  return ignoreMissing(() => readFileSync(pathOf(key), 'utf8').trim());
+  return ignoringErrors(['ENOENT'], () => readFileSync(pathOf(key), 'utf8').trim());
 }
 
 /** As sysctl(8): the first separator tells which of dots and slashes separate. */
@@ -18,13 +18,4 @@ function pathOf(key: string): string {
   const path = dotted ? key.replaceAll('.', '/') : key;
   if (path.split('/').includes('..')) throw new KernelError('EINVAL', `${key} is not a sysctl`);
   return `/proc/sys/${path}`;
-}
-
-function ignoreMissing<T>(fn: () => T): T | undefined {
-  try {
-    return fn();
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }

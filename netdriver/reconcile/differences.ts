@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { ipv6SubnetOf } from '../../common/net/dual-stack.ts';
 import { linkLocalOf } from '../base/dual-stack.ts';
 import { subnetOf } from '../base/ipv4.ts';
@@ -61,9 +62,7 @@ function indexed(state: NamespaceState): Present {
   const known = [...addresses, ...ipv6.addresses].map(({ dev, address }) => `${dev} ${address}`);
   const routesTo = new Map<string, Route[]>();
   for (const route of [...routes, ...ipv6.routes]) {
-    const others = routesTo.get(route.to);
-    if (others) others.push(route);
-    else routesTo.set(route.to, [route]);
+    append(routesTo, route.to, route);
   }
   const proxied = new Set(state.ndpProxies.map(({ dev, ip }) => `${dev} ${ip}`));
   return { ...state, known: new Set(known), proxied, routesTo };

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import type { Kernel, LinkOp, Netns } from '../kernel/types.ts';
 import { describeDrift } from './describe-drift.ts';
 import { differences, needsIpv6 } from './differences.ts';
@@ -77,7 +78,7 @@ export function isDetached(
 /** One repair per kind of object, because whole tables can vanish at once. */
 export function repairsOf(netns: Netns, ops: readonly LinkOp[]): Repair[] {
   const byKind = new Map<string, LinkOp[]>();
-  for (const op of ops) byKind.set(KINDS[op.op], [...(byKind.get(KINDS[op.op]) ?? []), op]);
+  for (const op of ops) append(byKind, KINDS[op.op], op);
   return [...byKind].map(([kind, [first, ...others]]) => {
     const more = others.length > 0 ? ` and ${others.length} more` : '';
     return { kind, netns, what: `${first ? describeDrift(first) : ''}${more}` };

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { claimedBy, holdingTheirAddress, withoutConflicts } from './conflicts.ts';
 import type { EndpointEntry } from './endpoint.ts';
 
@@ -93,12 +94,6 @@ export class AddressIndex implements EntryIndex {
     if (virtualIp) write(this.#byVip, virtualIp, entry);
     return this.#byAddress.has(virtualIp) ? [endpointIp, virtualIp] : [endpointIp];
   }
-}
-
-function append<T>(lists: Map<string, T[]>, key: string, value: T): void {
-  const list = lists.get(key);
-  if (list) list.push(value);
-  else lists.set(key, [value]);
 }
 
 function remove<T>(lists: Map<string, T[]>, key: string, value: T): void {

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { parseIp } from '../base/ipv4.ts';
 
 /** An endpoint as the resolver needs to know it, local or from gossip. */
@@ -215,10 +216,4 @@ class TableBuilder {
       ports: this.#ports,
     };
   }
-}
-
-function append<T>(map: Map<string, T[]>, key: string, value: T): void {
-  const list = map.get(key);
-  if (list) list.push(value);
-  else map.set(key, [value]);
 }

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Info, NodeObject, NodeSpec, TlsInfo } from '../../common/docker/api-types.ts';
+import { capitalize, splitPair } from '../../common/text.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';
-import { collect, parseAvailability, splitPair, toMap } from '../options/parse.ts';
+import { collect, parseAvailability, toMap } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, printList } from '../output/list.ts';
@@ -28,11 +29,11 @@ const COLUMNS: readonly Column<NodeRow>[] = [
     cell: ({ node, self }) => (self ? `${node.ID} *` : node.ID),
   },
   { key: 'Hostname', header: 'HOSTNAME', value: ({ node }) => hostname(node) },
-  { key: 'Status', header: 'STATUS', value: ({ node }) => capital(node.Status.State) },
+  { key: 'Status', header: 'STATUS', value: ({ node }) => capitalize(node.Status.State) },
   {
     key: 'Availability',
     header: 'AVAILABILITY',
-    value: ({ node }) => (node.Drain ? 'Draining' : capital(node.Spec.Availability)),
+    value: ({ node }) => (node.Drain ? 'Draining' : capitalize(node.Spec.Availability)),
   },
   { key: 'ManagerStatus', header: 'MANAGER STATUS', value: ({ node }) => managerStatus(node) },
   {
@@ -242,14 +243,10 @@ function tlsStatus({ node, wantedTls }: NodeRow): string {
 
 function managerStatus({ ManagerStatus }: NodeObject): string {
   if (!ManagerStatus) return '';
-  return ManagerStatus.Leader ? 'Leader' : capital(ManagerStatus.Reachability);
+  return ManagerStatus.Leader ? 'Leader' : capitalize(ManagerStatus.Reachability);
 }
 
 function parseRole(value: string): string {
   if (value === 'worker' || value === 'manager') return value;
   throw new InvalidArgumentError(`"${value}" is not worker or manager.`);
-}
-
-export function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

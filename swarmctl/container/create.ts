@@ -1,7 +1,7 @@
 import { open, rm } from 'node:fs/promises';
 import { familiarReference } from '../../common/docker/image-reference.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError } from '../client.ts';
+import { isNotFound } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { pullImage } from '../images/pull.ts';
 import { parseImage } from '../images/reference.ts';
@@ -68,7 +68,7 @@ function pull(context: Context, { image, flags }: CreateRequest): Promise<void> 
 }
 
 function isMissingImage(error: unknown): boolean {
-  return error instanceof ApiError && error.status === 404 && /no such image/i.test(error.message);
+  return isNotFound(error) && /no such image/i.test(error.message);
 }
 
 async function newFile(path: string) {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
-import { ApiError } from '../client.ts';
+import { isNotFound } from '../client.ts';
 import { containerPath } from '../container/paths.ts';
 import type { Context } from '../context.ts';
 
@@ -35,7 +35,7 @@ export async function statPath(
     answer.resume();
     return statOf(answer);
   } catch (error) {
-    if (!(error instanceof ApiError && error.status === 404)) throw error;
+    if (!isNotFound(error)) throw error;
     // An answer to HEAD has no message: this says which of the two is missing.
     await context.api.get(containerPath(container, 'json'));
     return undefined;

@@ -1,6 +1,6 @@
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError } from '../client.ts';
+import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { escapeLine } from '../output/text-output.ts';
 
@@ -110,12 +110,7 @@ export class TaskPrefixes {
   }
 
   async #get(path: string): Promise<unknown> {
-    try {
-      return await this.#context.api.get(path);
-    } catch (error) {
-      if (error instanceof ApiError && error.status === 404) return undefined;
-      throw error;
-    }
+    return this.#context.api.get(path).catch(ignoreNotFound);
   }
 }
 

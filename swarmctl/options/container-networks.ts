@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
+import { splitPair } from '../../common/text.ts';
 import { CliError } from '../cli-error.ts';
-import { parseFields, splitPair } from './parse.ts';
+import { parseFields } from './parse.ts';
 
 /** What the API takes for a container's place on a network. */
 export interface EndpointSettings {

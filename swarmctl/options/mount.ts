@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { tmpfsOptionPairs } from '../../common/docker/tmpfs-options.ts';
-import { parseBooleanField, parseBytes, parseFields, parseFileMode, splitPair } from './parse.ts';
+import { splitPair } from '../../common/text.ts';
+import { parseBooleanField, parseBytes, parseFields, parseFileMode } from './parse.ts';
 
 type Json = Record<string, unknown>;
 

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'commander';
 import { booleanOf } from '../../common/boolean.ts';
 import { parseDurationNs } from '../../common/docker/duration.ts';
 import { parseSize } from '../../common/docker/units.ts';
+import { splitPair } from '../../common/text.ts';
 
 /** For options that may be given several times. */
 export const collect = (value: string, before: readonly string[] = []): string[] => [
@@ -80,11 +81,6 @@ export function parseCpus(value: string): number {
 /** `key=value` pairs, `key` alone is `key=`. */
 export function toMap(pairs: readonly string[] | undefined): Record<string, string> {
   return Object.fromEntries((pairs ?? []).map(splitPair));
-}
-
-export function splitPair(pair: string): [string, string] {
-  const equals = pair.indexOf('=');
-  return equals < 0 ? [pair, ''] : [pair.slice(0, equals), pair.slice(equals + 1)];
 }
 
 /** Comma-separated `key=value` as in --mount and the long --publish; quotes protect commas. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { ApiError } from '../client.ts';
+import { isNotFound } from '../client.ts';
 import { type Context, describeError, print, withErrorCode } from '../context.ts';
 import { compile, render } from './list.ts';
 
@@ -41,7 +41,7 @@ export async function inspectAll(
     try {
       found.push(await fetch(name));
     } catch (error) {
-      const gone = error instanceof ApiError && error.status === 404;
+      const gone = isNotFound(error);
       problems.push(gone ? withErrorCode(missing(name), error) : describeError(error));
     }
   }

@@ -1,5 +1,6 @@
 import type { NodeObject } from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
+import { capitalize } from '../../common/text.ts';
 import { type Context, print } from '../context.ts';
 
 /** `node inspect --pretty`. */
@@ -13,9 +14,9 @@ export function printNode(context: Context, node: NodeObject): void {
     `Hostname:              \t${description.Hostname ?? ''}`,
     `Joined at:             \t${node.CreatedAt}`,
     'Status:',
-    ` State:\t\t\t${capital(status.State)}`,
+    ` State:\t\t\t${capitalize(status.State)}`,
     ...(status.Message ? [` Message:              \t${status.Message}`] : []),
-    ` Availability:         \t${node.Drain ? 'Draining' : capital(spec.Availability)}`,
+    ` Availability:         \t${node.Drain ? 'Draining' : capitalize(spec.Availability)}`,
     ` Address:\t\t${status.Addr}`,
     ...managerLines(node),
     'Platform:',
@@ -38,7 +39,7 @@ function managerLines({ ManagerStatus: manager }: NodeObject): string[] {
   return [
     'Manager Status:',
     ` Address:\t\t${manager.Addr}`,
-    ` Raft Status:\t\t${capital(manager.Reachability)}`,
+    ` Raft Status:\t\t${capitalize(manager.Reachability)}`,
     ` Leader:\t\t${manager.Leader ? 'Yes' : 'No'}`,
   ];
 }
@@ -67,8 +68,4 @@ function tlsLines({ Description: { TLSInfo: tls } }: NodeObject): string[] {
     ` Issuer Subject:\t${tls.CertIssuerSubject ?? ''}`,
     ` Issuer Public Key:\t${tls.CertIssuerPublicKey ?? ''}`,
   ];
-}
-
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,4 +1,5 @@
 import { binarySize } from '../../common/docker/units.ts';
+import { capitalize } from '../../common/text.ts';
 import { VERSION } from '../../common/version.ts';
 import { type Context, print } from '../context.ts';
 import { type SwarmInfo, swarmLines } from './swarm-info.ts';
@@ -105,9 +106,7 @@ function securityLines({ SecurityOptions }: SystemInfo): string[] {
   const lines = SecurityOptions.flatMap((option) =>
     option.split(',').map((pair) => {
       const [key = '', value = key] = pair.split('=');
-      return key === 'name'
-        ? ` ${value}`
-        : `  ${key.charAt(0).toUpperCase()}${key.slice(1)}: ${value}`;
+      return key === 'name' ? ` ${value}` : `  ${capitalize(key)}: ${value}`;
     }),
   );
   return ['Security Options:', ...lines];

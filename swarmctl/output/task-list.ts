@@ -1,5 +1,6 @@
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
-import { ApiError, filtersQuery } from '../client.ts';
+import { capitalize } from '../../common/text.ts';
+import { filtersQuery, ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nodeName, pullProgressNote, pullProgressOf } from '../service/preparing.ts';
 import { printVolumeNotes } from '../service/volume-notes.ts';
@@ -67,14 +68,14 @@ function columns(flags: TaskListFlags, id: (row: TaskRow) => string): Column<Tas
     {
       key: 'DesiredState',
       header: 'DESIRED STATE',
-      value: ({ task }) => capital(task.DesiredState),
+      value: ({ task }) => capitalize(task.DesiredState),
     },
     {
       key: 'CurrentState',
       header: 'CURRENT STATE',
       value: ({ task, arrival }) => {
         const since = ago(task.Status.Timestamp, now).toLowerCase();
-        return [capital(task.Status.State), arrival, since].filter(Boolean).join(' ');
+        return [capitalize(task.Status.State), arrival, since].filter(Boolean).join(' ');
       },
     },
     { key: 'Error', header: 'ERROR', value: ({ task }) => errorOf(task, flags.trunc) },
@@ -99,24 +100,15 @@ async function nameLookup(context: Context, tasks: readonly TaskObject[]): Promi
   const nodeIds = tasks.flatMap((task) => [task.NodeID, pullProgressOf(task)?.from]);
   await Promise.all([
     ...different(tasks.map(({ ServiceID }) => ServiceID)).map(async (id) => {
-      const service = await orGone(context.api.get<ServiceObject>(`/services/${id}`));
+      const service = await context.api.get<ServiceObject>(`/services/${id}`).catch(ignoreNotFound);
       services.set(id, service?.Spec.Name ?? id);
     }),
     ...different(nodeIds).map(async (id) => {
-      const node = await orGone(context.api.get<NodeObject>(`/nodes/${id}`));
+      const node = await context.api.get<NodeObject>(`/nodes/${id}`).catch(ignoreNotFound);
       nodes.set(id, node ? nodeName(node) : id);
     }),
   ]);
   return { service: (id) => services.get(id) ?? id, node: (id) => nodes.get(id) ?? id };
-}
-
-async function orGone<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  }
 }
 
 function taskName(task: TaskObject, service: (id: string) => string): string {
@@ -147,8 +139,4 @@ function portsOf({ Status }: TaskObject): string {
       }),
     )
     .join(',');
-}
-
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,8 +1,9 @@
 import { InvalidArgumentError } from 'commander';
 import { VIP_OPTION } from '../../common/docker/network-options.ts';
+import { splitPair } from '../../common/text.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
-import { parseFields, parseFileMode, splitPair } from '../options/parse.ts';
+import { parseFields, parseFileMode } from '../options/parse.ts';
 import { type FileKind, fetchVersions, REFERENCE_KEYS } from './file-versions.ts';
 
 export interface NetworkFlag {

@@ -1,7 +1,7 @@
 import type { JobObject } from '../../common/docker/api-jobs.ts';
 import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError } from '../client.ts';
+import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { volumeWait } from './volume-notes.ts';
 
@@ -33,11 +33,8 @@ export async function jobProgress(
 }
 
 async function throwIfFailed(context: Context, serviceId: string): Promise<void> {
-  const job = await fetchJob(context, serviceId).catch((error) => {
-    // Docker and earlier releases lack the route.
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  });
+  // Docker and earlier releases lack the route.
+  const job = await fetchJob(context, serviceId).catch(ignoreNotFound);
   const [run] = job?.Runs ?? [];
   if (run?.State === 'failed') throw new CliError(`job ${job?.Name} failed: ${run.Message}`);
 }

@@ -1,6 +1,6 @@
 import type { EndpointPort, ServiceSpec } from '../../common/docker/api-types.ts';
 import { groupBy } from '../../common/group-by.ts';
-import { splitPair } from '../options/parse.ts';
+import { splitPair } from '../../common/text.ts';
 import type { PortRemoval } from '../options/publish.ts';
 import { constraintKey, removeHosts, removes, targetOf } from './list-changes.ts';
 

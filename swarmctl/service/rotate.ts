@@ -4,7 +4,7 @@ import { hasSchedule } from '../../common/cron/labels.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { versionOf } from '../../common/docker/file-versions.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError } from '../client.ts';
+import { ApiError, ignoreNotFound } from '../client.ts';
 import { type Context, describeError, print } from '../context.ts';
 import {
   type FileKind,
@@ -137,9 +137,7 @@ async function removeUnused(context: Context, { kind, older }: Rotation): Promis
   const specs = services.flatMap(({ Spec, PreviousSpec }) => [Spec, PreviousSpec]);
   for (const file of older) {
     if (specs.some((spec) => uses(spec, kind, [file]))) continue;
-    await context.api.delete(`/${kind}s/${file.ID}`).catch((error: unknown) => {
-      if (!(error instanceof ApiError && error.status === 404)) throw error;
-    });
+    await context.api.delete(`/${kind}s/${file.ID}`).catch(ignoreNotFound);
   }
 }
 

@@ -5,7 +5,7 @@ import {
 } from '../../common/docker/api-stack.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError, filtersQuery } from '../client.ts';
+import { filtersQuery, ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 
 export function stackPath(name: string, action = ''): string {
@@ -16,16 +16,8 @@ export function stackPath(name: string, action = ''): string {
 /** Selects a stack's objects in any list. */
 export const stackFilter = (name: string): string => `label=${STACK_LABEL}=${name}`;
 
-export const isNotFound = (error: unknown): boolean =>
-  error instanceof ApiError && error.status === 404;
-
 export async function findStack(context: Context, name: string): Promise<StackObject | undefined> {
-  try {
-    return await context.api.get<StackObject>(stackPath(name));
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  return context.api.get<StackObject>(stackPath(name)).catch(ignoreNotFound);
 }
 
 export function revisionsOf(context: Context, name: string): Promise<StackRevision[]> {

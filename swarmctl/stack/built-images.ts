@@ -4,12 +4,12 @@ import { splitReference } from '../../common/docker/image-reference.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
 import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
+import { ignoreNotFound } from '../client.ts';
 import { type Context, describeError, print } from '../context.ts';
 import { type BuildContext, packContext, pathInContext, sendBuild } from '../images/build.ts';
 import { imagePath } from '../images/reference.ts';
 import { progressTarget } from '../output/json-progress.ts';
 import { type PinnedImage, resolveImage } from '../service/pin-image.ts';
-import { isNotFound } from './api.ts';
 import type { ServiceBuild } from './convert/types.ts';
 
 /**
@@ -75,12 +75,8 @@ export async function runBuild(
 }
 
 async function imageId(context: Context, image: string): Promise<string | undefined> {
-  try {
-    return (await context.api.get<{ Id: string }>(imagePath(image, 'json'))).Id;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  const path = imagePath(image, 'json');
+  return (await context.api.get<{ Id: string }>(path).catch(ignoreNotFound))?.Id;
 }
 
 function contextOf({ context, dockerfile }: ServiceBuild, mtime?: Date): BuildContext {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
 import type { TaskObject } from '../../common/docker/api-types.ts';
 import type { Diagnosis } from '../../common/findings.ts';
+import { plural } from '../../common/text.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { findingLines } from '../output/findings.ts';
@@ -64,5 +65,5 @@ async function servingLine(context: Context, { service, spec }: Failure): Promis
 }
 
 function count({ length }: readonly TaskObject[]): string {
-  return `${length} running ${length === 1 ? 'task' : 'tasks'}`;
+  return plural(length, 'running task');
 }

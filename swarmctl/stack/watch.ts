@@ -1,8 +1,9 @@
 import type { StackObject, StackState } from '../../common/docker/api-stack.ts';
 import { CliError } from '../cli-error.ts';
+import { isNotFound } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { jsonLines } from '../output/json-lines.ts';
-import { isNotFound, stackPath } from './api.ts';
+import { stackPath } from './api.ts';
 import { Reconnect } from './reconnect.ts';
 
 const UNDER_WAY: readonly StackState[] = ['deploying', 'rolling-back'];

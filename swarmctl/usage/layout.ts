@@ -1,3 +1,4 @@
+import { elide } from '../../common/text.ts';
 import type { UsageRow } from './rows.ts';
 import type { UsageColumn } from './views.ts';
 
@@ -34,16 +35,9 @@ export function usageTable(
     const cells = shown.map((column) => {
       const cell = column.cells[i] ?? '';
       return column.isText
-        ? shortened(cell, column.width).padEnd(column.width)
+        ? elide(cell, column.width).padEnd(column.width)
         : cell.padStart(column.width);
     });
     return cells.join(' '.repeat(GAP)).trimEnd();
   });
-}
-
-/** Without its middle: names of one kind differ at their ends. */
-export function shortened(text: string, width: number): string {
-  if (text.length <= width) return text;
-  const end = Math.floor((width - 1) / 2);
-  return `${text.slice(0, width - 1 - end)}…${text.slice(text.length - end)}`;
 }

@@ -1,4 +1,5 @@
-import { shortened, usageTable } from './layout.ts';
+import { elide } from '../../common/text.ts';
+import { usageTable } from './layout.ts';
 import type { Readings } from './readings.ts';
 import { type Sort, sorted } from './rows.ts';
 import { VIEWS, type ViewName } from './views.ts';
@@ -43,7 +44,7 @@ export function renderScreen(
     title,
     ...table,
     ...empty,
-    ...(unreachable ? [shortened(unreachable, columns)] : []),
+    ...(unreachable ? [elide(unreachable, columns)] : []),
     HELP,
   ];
   return { lines: lines.map((line) => line.slice(0, columns).padEnd(columns)), headerAt: 1 };

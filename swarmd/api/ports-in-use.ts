@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { isIngressPort, portInUseWarning } from '../../common/net/published-ports.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
@@ -18,7 +19,7 @@ export function reportedPortsInUse(tx: ReadTx, exceptNodeId = ''): PortsInUse {
     if (id === exceptNodeId || status?.state !== NodeState.READY) continue;
     for (const port of description?.portsInUse.slice(0, PORTS_PER_NODE_MAX) ?? []) {
       if (!PORT_KEY.test(port)) continue;
-      found.set(port, [...(found.get(port) ?? []), description?.hostname || id]);
+      append(found, port, description?.hostname || id);
     }
   }
   return found;

@@ -1,8 +1,7 @@
-import { isSwarmError } from '../../common/errors.ts';
+import { forbidden, isSwarmError } from '../../common/errors.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import type { LocalNetwork } from '../../netdriver/index.ts';
 import type { NetworkAttachmentConfig, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { forbidden } from './http/errors.ts';
 import { lookUp } from './lookup.ts';
 
 /**

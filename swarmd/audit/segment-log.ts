@@ -6,7 +6,7 @@ import type { AuditRecord } from '../../common/audit.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { Logger } from '../../common/logger.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { errorCode, ignoreMissing } from '../../common/system-errors.ts';
 import { AppendFile } from './append-file.ts';
 import { decodeLine, encodeLine } from './stored-record.ts';
 
@@ -68,7 +68,7 @@ export class SegmentLog {
   /** Finds the segments of previous runs. */
   async open(): Promise<void> {
     const pattern = new RegExp(`^${this.#init.name}-(\\d{16})\\.jsonl$`);
-    const names = (await readdir(this.#init.directory).catch(orIfMissing([]))).sort();
+    const names = (await readdir(this.#init.directory).catch(ignoreMissing))?.sort() ?? [];
     const firsts = names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number);
     this.#segments = await Promise.all(
       firsts.map(async (first) => ({ first, bytes: (await stat(this.#path(first))).size })),
@@ -121,9 +121,7 @@ export class SegmentLog {
   }
 
   async #read(first: number, onUnreadable: (error: unknown) => void): Promise<AuditRecord[]> {
-    const content = await readFile(this.#path(first))
-      .catch(orIfMissing(undefined))
-      .catch(onUnreadable);
+    const content = await readFile(this.#path(first)).catch(ignoreMissing).catch(onUnreadable);
     const lines = content?.toString().split('\n') ?? [];
     // The last line of the open segment may be a write in progress.
     if (first === this.#segments.at(-1)?.first && !this.#needsNewline) lines.pop();
@@ -198,11 +196,4 @@ export class SegmentLog {
     const { directory, name } = this.#init;
     return join(directory, `${name}-${String(first).padStart(16, '0')}.jsonl`);
   }
-}
-
-function orIfMissing<T>(fallback: T): (error: unknown) => T {
-  return (error) => {
-    if (errorCode(error) === 'ENOENT') return fallback;
-    throw error;
-  };
 }

@@ -1,9 +1,9 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type Caller, ROLES } from '../../common/access.ts';
 import type { DashboardLogin } from '../../common/dashboard.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { forbidden, SwarmError } from '../../common/errors.ts';
 import { callerOf } from '../api/access/caller.ts';
-import { badRequest, forbidden } from '../api/http/errors.ts';
+import { badRequest } from '../api/http/errors.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, upgradeBody } from '../api/http/upgrade.ts';

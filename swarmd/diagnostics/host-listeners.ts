@@ -1,5 +1,6 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { append } from '../../common/group-by.ts';
 import { bindTargetsOf } from '../../common/net/published-ports.ts';
 import type { Listener } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
@@ -32,7 +33,7 @@ export async function findHostListeners(
     for (const key of await within(components.clock, limit, () =>
       heldOn(components, node, wanted),
     )) {
-      found.set(key, [...(found.get(key) ?? []), node.name]);
+      append(found, key, node.name);
     }
   });
   await Promise.allSettled(queries);

@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import type {
   NetworkPaths,
   PathCheck,
@@ -108,7 +109,7 @@ export function findingsOf(reports: readonly NodeReport[]): Finding[] {
 function hostWarnings(reports: readonly NodeReport[]): Problem[] {
   const nodesOf = new Map<string, string[]>();
   for (const { name, warnings = [] } of reports) {
-    for (const warning of warnings) nodesOf.set(warning, [...(nodesOf.get(warning) ?? []), name]);
+    for (const warning of warnings) append(nodesOf, warning, name);
   }
   return [...nodesOf].map(([text, names]) => ({
     what: `${names.join(', ')}: ${text}`,

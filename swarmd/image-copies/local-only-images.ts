@@ -1,3 +1,4 @@
+import { append } from '../../common/group-by.ts';
 import { type Commit, explainPlacement, imageOf, type ReadTx } from '../../manager/index.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -29,7 +30,7 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
     for (const task of tx.find('task', { serviceId: service.id })) {
       const image = imageOf(task.spec);
       if (bytesOf(task) === 0 || !needed.includes(image)) continue;
-      tasks.set(image, [...(tasks.get(image) ?? []), task]);
+      append(tasks, image, task);
     }
   }
   const workers = up.filter(({ role }) => role !== NodeRole.MANAGER).map(({ id }) => id);

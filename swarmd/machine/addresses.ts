@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
@@ -193,10 +193,6 @@ function theOnlyAddress({ interfaces, preferred }: OwnAddresses): string {
   throw invalid(
     `could not choose an IP address to advertise since this system has multiple addresses ${where}`,
   );
-}
-
-function invalid(message: string, hint?: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, hint ? { hint } : {});
 }
 
 /** The address at which this machine itself can connect to a listener on `listenAddr`. */

@@ -1,4 +1,5 @@
 import { deviceSource, namesDevice } from '../../common/docker/devices.ts';
+import { append } from '../../common/group-by.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
@@ -24,9 +25,7 @@ export function parseGenericResources(terms: readonly string[]): GenericResource
       if (devices.has(device)) throw new Error(`The device ${device} is offered twice.`);
       devices.add(device);
     }
-    const known = values.get(kind);
-    if (known) known.push(value);
-    else values.set(kind, [value]);
+    append(values, kind, value);
   }
   return [...values].flatMap(([kind, list]) => resourcesOf(kind, list));
 }

@@ -1,4 +1,5 @@
 import { LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
+import { splitPair } from '../../common/text.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
 import type { NodeDescription, NodeTLSInfo } from '../../proto/gen/swarm/types.ts';
@@ -45,7 +46,7 @@ export function describeNode(
     },
     engine: {
       engineVersion: system.version,
-      labels: Object.fromEntries(system.labels.map(splitLabel)),
+      labels: Object.fromEntries(system.labels.map(splitPair)),
       plugins: PLUGINS,
     },
     tlsInfo: tlsInfo(tls),
@@ -71,9 +72,4 @@ function tlsInfo({ rootCaPem, issuer }: Pick<SecurityConfig, 'rootCaPem' | 'issu
     certIssuerSubject: issuer?.subject ?? none,
     certIssuerPublicKey: issuer?.publicKey ?? none,
   };
-}
-
-function splitLabel(label: string): [string, string] {
-  const equals = label.indexOf('=');
-  return [label.slice(0, equals), label.slice(equals + 1)];
 }

@@ -6,7 +6,7 @@ import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
 import { damagedFile } from '../../common/storage/damage.ts';
 import * as is from '../../common/storage/shape.ts';
 import { StoredFormat } from '../../common/storage/stored-format.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoreMissing } from '../../common/system-errors.ts';
 
 /** What a node must remember of its membership besides its certificate. */
 export interface NodeRecord {
@@ -53,7 +53,7 @@ const gossipKeyPath = (stateDir: string) => join(swarmDir(stateDir), 'gossip.key
  */
 export async function readNodeRecord(stateDir: string): Promise<NodeRecord | undefined> {
   const path = recordPath(stateDir);
-  const text = await readIfExists(path);
+  const text = await readFile(path).catch(ignoreMissing);
   if (text === undefined) {
     // What was begun before the record was written never was a membership.
     if (!(await exists(tasksDir(stateDir)))) return undefined;
@@ -73,7 +73,7 @@ export async function writeNodeRecord(stateDir: string, record: NodeRecord): Pro
  */
 export async function gossipKey(stateDir: string, make: () => Uint8Array): Promise<Uint8Array> {
   const path = gossipKeyPath(stateDir);
-  const stored = await readIfExists(path);
+  const stored = await readFile(path).catch(ignoreMissing);
   if (stored?.length === 32) return stored;
   const key = make();
   await writeFileAtomic(path, key);
@@ -107,15 +107,6 @@ export function damagedMembership(path: string, what: string): SwarmError {
   return damagedFile(path, what, {
     hint: 'Restore this file, or leave the swarm with --force and join again.',
   });
-}
-
-async function readIfExists(path: string): Promise<Buffer | undefined> {
-  try {
-    return await readFile(path);
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 function exists(path: string): Promise<boolean> {

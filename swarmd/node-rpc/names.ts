@@ -1,4 +1,5 @@
-import { conflict, notFound } from '../api/http/errors.ts';
+import { conflict } from '../../common/errors.ts';
+import { notFound } from '../api/http/errors.ts';
 import type { ClusterNode } from './nodes.ts';
 
 /** A full container ID. */

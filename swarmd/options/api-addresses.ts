@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, invalid } from '../../common/errors.ts';
 import { isLoopback } from '../../common/net/loopback.ts';
 import {
   readTlsFiles,
@@ -197,8 +197,4 @@ function groupId(group: string | undefined, groups: string): number | undefined 
   if (/^\d+$/.test(id)) return Number(id);
   if (group === undefined) return undefined;
   throw invalid(`group ${group} does not exist`, `Create it with "groupadd --system ${group}".`);
-}
-
-function invalid(message: string, hint?: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, hint ? { hint } : {});
 }

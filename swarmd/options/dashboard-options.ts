@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { type HostPort, isDnsName, splitHostPort } from '../machine/addresses.ts';
 import { DaemonOption } from './daemon-option.ts';
 
@@ -70,8 +70,4 @@ function addressOf(text: string): HostPort {
 function checkName(name: string): void {
   if (!isDnsName(name) && !isIP(name))
     throw invalid(`${name} is neither a DNS name nor an IP address`);
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ContainerUsage } from '../../common/docker/usage.ts';
-import { shortened, usageTable } from '../../swarmctl/usage/layout.ts';
+import { elide } from '../../common/text.ts';
+import { usageTable } from '../../swarmctl/usage/layout.ts';
 import type { NodeReading, Readings } from '../../swarmctl/usage/readings.ts';
 import { applyKey, renderScreen } from '../../swarmctl/usage/render.ts';
 import { nodeRows, serviceRows, sorted, taskRows } from '../../swarmctl/usage/rows.ts';
@@ -108,7 +109,7 @@ test('in 80 columns long names lose their middle, and no number is cut', () => {
       /CPU %.*MEM.*IN\/S +OUT\/S +READ\/S +WRITE\/S$/,
     );
   }
-  assert.equal(shortened('frontend.12', 8), 'fron….12');
+  assert.equal(elide('frontend.12', 8), 'fron….12');
 });
 
 test('a picture fills the terminal, says what it leaves out and who is away, and has the keys last', () => {

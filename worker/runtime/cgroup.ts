@@ -3,7 +3,7 @@ import { readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { retry } from '../../common/async/retry.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { errorCode, ignoreMissing } from '../../common/system-errors.ts';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
 /** The file and value that thaw a cgroup, in v1 and in v2. */
@@ -57,9 +57,7 @@ async function removeGroup(group: string): Promise<void> {
   for (const pid of processes.split('\n').map(Number)) if (pid > 0) kill(pid);
   // In cgroup v1, a frozen process dies only after it is thawed.
   await thaw(group);
-  await rmdir(group).catch((error) => {
-    if (errorCode(error) !== 'ENOENT') throw error;
-  });
+  await rmdir(group).catch(ignoreMissing);
 }
 
 async function thaw(group: string): Promise<void> {

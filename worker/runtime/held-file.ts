@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readlinkSync, type Stats } from 'node:fs';
 import { type FileHandle, open, opendir, readdir } from 'node:fs/promises';
 import { ARCHIVE_LIMITS } from '../../common/limits/image.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/system-errors.ts';
 import { O_PATH, readLink, systemError } from './libc.ts';
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
@@ -97,12 +97,7 @@ export class HeldFile {
 
 /** What `action` gives, or undefined when there is nothing at the path that it takes. */
 export function unlessMissing<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errorCode(error))) return undefined;
-    throw error;
-  }
+  return ignoringErrors(['ENOENT', 'ENOTDIR', 'ELOOP'], action);
 }
 
 /** Closes `file` after the synchronous `action`. */

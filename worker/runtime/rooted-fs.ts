@@ -1,7 +1,7 @@
 import { constants, mkdirSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { SwarmError } from '../../common/errors.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/system-errors.ts';
 import { type FileName, HeldFile, unlessMissing } from './held-file.ts';
 import { openInRoot, systemError } from './libc.ts';
 
@@ -60,12 +60,13 @@ export class RootedFs {
    * made, with the directories above it.
    */
   ensure(path: string, kind: 'directory' | 'file', links = LINKS_MAX): HeldFile {
-    const found = unlessAbsent(() => this.follow(path));
+    // Not `unlessMissing`: nothing can be created below a file or behind a loop, so those throw.
+    const found = ignoringErrors(['ENOENT'], () => this.follow(path));
     if (found) return found;
     const parent = this.ensure(posix.dirname(path), 'directory', links);
     try {
       const name = posix.basename(path);
-      const link = unlessAbsent(() => parent.hold(name));
+      const link = ignoringErrors(['ENOENT'], () => parent.hold(name));
       if (link) return this.#behind(link, path, kind, links);
       if (kind === 'directory') mkdirSync(parent.child(name), { mode: 0o755 });
       else writeFileSync(parent.child(name), '', { flag: 'wx', mode: 0o755 });
@@ -111,15 +112,5 @@ export class RootedFs {
   #open(path: FileName, flags: number): HeldFile {
     const clean = posix.normalize(`/${Buffer.from(path).toString('latin1')}`);
     return new HeldFile(openInRoot(this.#root.fd, Buffer.from(clean, 'latin1'), flags));
-  }
-}
-
-/** Unlike `unlessMissing` it throws where nothing could be made: below a file, or behind a loop. */
-function unlessAbsent(action: () => HeldFile): HeldFile | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return undefined;
-    throw error;
   }
 }

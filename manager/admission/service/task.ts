@@ -1,3 +1,4 @@
+import { invalid } from '../../../common/errors.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type {
   GenericResource,
@@ -8,7 +9,6 @@ import { isAttribute, parseConstraints } from '../../model/constraint.ts';
 import { containerIn } from '../../model/specs.ts';
 import { negative } from '../field-limits.ts';
 import { logDriverViolations } from '../log-driver.ts';
-import { invalid } from '../names.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 import { containerViolations } from './container.ts';
 

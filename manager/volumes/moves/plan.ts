@@ -1,5 +1,5 @@
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../common/errors.ts';
 import { levelOf } from '../../../common/feature-level.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -45,13 +45,14 @@ type Ends = Pick<VolumeMove, 'fromNodeId' | 'toNodeId'>;
 /** What a new move would take along. Throws a SwarmError for the user if the store rules it out. */
 export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
   const { volume, fromNodeId, toNodeId } = request;
-  if (isBindName(volume)) throw refusal(`bind source ${volume} cannot be moved`, BIND_HINT);
+  if (isBindName(volume))
+    throw failedPrecondition(`bind source ${volume} cannot be moved`, BIND_HINT);
   checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', volume.length);
   if (!isVolumeName(volume)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid volume name: ${JSON.stringify(volume)}`);
   }
   if (fromNodeId === toNodeId) {
-    throw refusal(`volume ${volume} is already on ${nodeName(tx, toNodeId)}`);
+    throw failedPrecondition(`volume ${volume} is already on ${nodeName(tx, toNodeId)}`);
   }
   for (const nodeId of [toNodeId, fromNodeId]) requireUp(tx, nodeId);
   const group = moveGroup(tx, fromNodeId, [volume]);
@@ -87,17 +88,17 @@ export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGrou
   if (availability !== Availability.ACTIVE) {
     const state = availability === Availability.DRAIN ? 'drained' : 'paused';
     const hint = `Choose another node, or run: swarmctl node update --availability active ${name}`;
-    throw refusal(`node ${name} is ${state} and accepts no tasks`, hint);
+    throw failedPrecondition(`node ${name} is ${state} and accepts no tasks`, hint);
   }
   for (const volume of volumes) {
     const copy = { volume, nodeId: target.id };
     const [user] = [...slotsUsing(tx, copy), ...tasksMounting(tx, copy).map(slotOf)];
     if (!user) continue;
     const message = `node ${name} has its own volume ${volume}, which belongs to ${ownerName(user)}`;
-    throw refusal(message, 'Choose another node.');
+    throw failedPrecondition(message, 'Choose another node.');
   }
   const misfit = misfitOn(tx, target, { slots, fromNodeId: ends.fromNodeId });
-  if (misfit) throw refusal(misfit, 'Choose another node, or update the service.');
+  if (misfit) throw failedPrecondition(misfit, 'Choose another node, or update the service.');
 }
 
 /** Throws unless the node exists, is not down and has the feature level for volume transfers. */
@@ -105,13 +106,14 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
   const node = tx.get('node', nodeId);
   if (!node) throw notFound('node', nodeId);
   const name = nodeName(tx, nodeId);
-  if (isDown(node)) throw refusal(`node ${name} is down`);
+  if (isDown(node)) throw failedPrecondition(`node ${name} is down`);
   // Its feature level is unknown, so a move would not use its stamps.
-  if (!node.description) throw refusal(`node ${name} has not registered yet`, 'Wait for the node.');
+  if (!node.description)
+    throw failedPrecondition(`node ${name} has not registered yet`, 'Wait for the node.');
   const level = levelOf(node.description) ?? TRANSFER_LEVEL;
   if (level >= TRANSFER_LEVEL) return node;
   const message = `node ${name} has feature level ${level}, and volume transfers require level ${TRANSFER_LEVEL}`;
-  throw refusal(message, 'Upgrade swarmd on that node.');
+  throw failedPrecondition(message, 'Upgrade swarmd on that node.');
 }
 
 /** Throws SWM_CONFLICT while a copy is part of a move, or has a leased hold. */
@@ -133,11 +135,11 @@ function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolume
   const claim = tx.get('claim', claimId(fromNodeId, volume));
   if (claim && ['stale', 'missing'].includes(copyState(claim))) {
     const hint = '"swarmctl volume ls --cluster" shows the current copy.';
-    throw refusal(`volume ${copyName(tx, claim)} is ${copyState(claim)}`, hint);
+    throw failedPrecondition(`volume ${copyName(tx, claim)} is ${copyState(claim)}`, hint);
   }
   if (claim?.stamp?.target && !hasStamps(tx, toNodeId)) {
     const message = `node ${nodeName(tx, toNodeId)} cannot keep the anonymous volumes of a stack`;
-    throw refusal(message, 'Upgrade swarmd on that node.');
+    throw failedPrecondition(message, 'Upgrade swarmd on that node.');
   }
 }
 
@@ -150,9 +152,11 @@ function requireMovable(tx: ReadTx, copy: Copy): void {
     const used = `volume ${copyName(tx, copy)} is used by`;
     const name = slotOf(task).service;
     if (isGlobal(service)) {
-      throw refusal(`${used} the global service ${name}, which has a volume on each node`);
+      throw failedPrecondition(
+        `${used} the global service ${name}, which has a volume on each node`,
+      );
     }
-    throw refusal(
+    throw failedPrecondition(
       `${used} service ${name}, whose tasks would not follow it: it is remote, is named after its node or task, or has the policy "any"`,
       'A remote volume needs no move. For a local one, set volume-label=swarm.volume.policy=pin on the mount.',
     );
@@ -170,8 +174,4 @@ function volumesOfSlot(tx: ReadTx, nodeId: string, slot: VolumeOwner): string[] 
       !isBindName(name) &&
       includesOwner(tx.get('claim', claimId(nodeId, name))?.owners ?? [], slot),
   );
-}
-
-function refusal(message: string, hint?: string): SwarmError {
-  return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
 }

@@ -1,3 +1,4 @@
+import { append } from '../../../common/group-by.ts';
 import type { WireguardOp, WireguardState } from '../encryption.ts';
 import { AF_INET, AF_INET6 } from './constants.ts';
 import { header } from './generic.ts';
@@ -47,7 +48,7 @@ export function decodeDevice(bodies: readonly Buffer[]): WireguardState {
   const peers = new Map<string, Buffer[]>();
   for (const data of parts.flatMap((part) => decodeList(part.get(DEVICE.PEERS)))) {
     const key = keyText(decodeAttributes(data).get(PEER.PUBLIC_KEY));
-    peers.set(key, [...(peers.get(key) ?? []), data]);
+    append(peers, key, data);
   }
   return {
     key: keyText(own.get(DEVICE.PUBLIC_KEY)),

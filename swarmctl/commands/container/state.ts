@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { ApiError } from '../../client.ts';
+import { ApiError, isNotFound } from '../../client.ts';
 import { containerPath } from '../../container/paths.ts';
 import { type Context, describeError, forEachName, print } from '../../context.ts';
 import { parseInteger } from '../../options/parse.ts';
@@ -95,7 +95,7 @@ async function remove(context: Context, name: string, flags: RemoveFlags): Promi
     print(context, name);
   } catch (error) {
     // With --force, a missing container counts as removed.
-    if (!(flags.force && error instanceof ApiError && error.status === 404)) throw error;
+    if (!(flags.force && isNotFound(error))) throw error;
     context.err.write(`${describeError(error)}\n`);
   }
 }

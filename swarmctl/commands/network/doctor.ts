@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { plural } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import type { ApiClient } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
@@ -60,7 +61,7 @@ export function textOf({ network, nodes, troubles }: Diagnosis): string {
     replies.length > 0
       ? `, latency ${range(replies.map((ms) => Number(ms.toFixed(1))))} ms${largest}`
       : '';
-  const count = present.length === 1 ? '1 node' : `${present.length} nodes`;
+  const count = plural(present.length, 'node');
   const summary = [`Network ${network}: ${count}${measured}`, ...present.flatMap(encryptionOf)];
   if (sizes.length < replies.length) {
     summary.push(

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { NetworkObject } from '../../../common/docker/api-types.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError, filtersQuery } from '../../client.ts';
+import { filtersQuery, isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { parsePriority } from '../../options/container-networks.ts';
 import { collect, toMap } from '../../options/parse.ts';
@@ -276,6 +276,6 @@ async function removeNetwork(context: Context, name: string, flags: RemoveFlags)
     await context.api.delete(`/networks/${encodeURIComponent(name)}`);
     print(context, name);
   } catch (error) {
-    if (!(flags.force && error instanceof ApiError && error.status === 404)) throw error;
+    if (!(flags.force && isNotFound(error))) throw error;
   }
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
+import { ignoreNotFound } from '../../client.ts';
 import { copyOutput, frames, write } from '../../container/copy-output.ts';
 import type { Context } from '../../context.ts';
 import { formatLine, type LineFlags, parseLine, TaskPrefixes } from '../../logs/log-lines.ts';
@@ -71,7 +71,7 @@ export async function logs(context: Context, name: string, flags: LogsFlags): Pr
 
 async function findSource(context: Context, name: string): Promise<Source> {
   const id = encodeURIComponent(name);
-  const service = await orMissing(context.api.get<ServiceObject>(`/services/${id}`));
+  const service = await context.api.get<ServiceObject>(`/services/${id}`).catch(ignoreNotFound);
   if (service) {
     const { Mode, TaskTemplate } = service.Spec;
     return {
@@ -80,17 +80,8 @@ async function findSource(context: Context, name: string): Promise<Source> {
       highestSlot: Mode?.Replicated?.Replicas ?? 1,
     };
   }
-  const task = await orMissing(context.api.get<TaskObject>(`/tasks/${id}`));
+  const task = await context.api.get<TaskObject>(`/tasks/${id}`).catch(ignoreNotFound);
   if (!task) throw new CliError(`no such task or service: ${name}`);
   const { TTY } = (task.Spec.ContainerSpec ?? {}) as { TTY?: boolean };
   return { path: `/tasks/${task.ID}/logs`, tty: TTY === true, highestSlot: task.Slot ?? 1 };
-}
-
-async function orMissing<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  }
 }

@@ -3,7 +3,7 @@ import type { RebalanceMove, RebalancePlan } from '../../../common/docker/api-ma
 import type { TaskObject } from '../../../common/docker/api-types.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError, filtersQuery } from '../../client.ts';
+import { filtersQuery, ignoreNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { parseCount } from '../../options/parse.ts';
 import { Lines } from '../../output/lines.ts';
@@ -67,12 +67,8 @@ async function waitForMoves(context: Context, moves: readonly RebalanceMove[]): 
 
 /** None if the service was removed meanwhile. */
 async function tasksOf(context: Context, serviceId: string): Promise<TaskObject[]> {
-  try {
-    return await context.api.get<TaskObject[]>('/tasks', filtersQuery([`service=${serviceId}`]));
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return [];
-    throw error;
-  }
+  const query = filtersQuery([`service=${serviceId}`]);
+  return (await context.api.get<TaskObject[]>('/tasks', query).catch(ignoreNotFound)) ?? [];
 }
 
 function outcomeOf({ TaskID, ToNodeID }: RebalanceMove, slot: readonly TaskObject[]): Outcome {

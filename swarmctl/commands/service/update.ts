@@ -6,11 +6,12 @@ import type {
   ServiceSpec,
   TaskTemplate,
 } from '../../../common/docker/api-types.ts';
+import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
-import { collect, collectParsed, splitPair, toMap } from '../../options/parse.ts';
+import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
 import {
   type FileFlag,

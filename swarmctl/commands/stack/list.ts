@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import { PRE_START_LABEL, type StackObject } from '../../../common/docker/api-stack.ts';
+import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName } from '../../context.ts';
-import { collect, splitPair } from '../../options/parse.ts';
+import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, type ListOptions, printList } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import type { StackRemoval } from '../../../common/docker/api-stack.ts';
+import { isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { findStack, isNotFound, stackPath } from '../../stack/api.ts';
+import { findStack, stackPath } from '../../stack/api.ts';
 import { Reconnect } from '../../stack/reconnect.ts';
 
 interface RemoveFlags {

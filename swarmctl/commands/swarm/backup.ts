@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import type { Info } from '../../../common/docker/api-types.ts';
 import { humanSize } from '../../../common/docker/units.ts';
+import { plural } from '../../../common/text.ts';
 import { checkFree } from '../../archive-files.ts';
 import { download } from '../../backup/download.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
@@ -65,7 +66,7 @@ export function describeBackup(manifest: BackupManifest): string[] {
   const { clusterId, nodeId, createdAt, index, objects } = manifest;
   const counts = Object.entries(objects)
     .filter(([kind, count]) => count > 0 && kind !== 'cluster')
-    .map(([kind, count]) => `${count} ${kind}${count === 1 ? '' : 's'}`);
+    .map(([kind, count]) => plural(count, kind));
   return [
     `cluster ${clusterId}, from manager ${nodeId} at ${createdAt} (log index ${index})`,
     counts.join(', '),

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Info, NodeObject, Swarm } from '../../../common/docker/api-types.ts';
+import { capitalize } from '../../../common/text.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, parseAvailability, parseCount } from '../../options/parse.ts';
 import { printVersionWarnings } from '../../output/version-warnings.ts';
@@ -111,7 +112,7 @@ function addJoinToken(parent: Command, context: Context): void {
     .option('--rotate', 'generate a new token and invalidate the old one')
     .action(async (role: Role, flags) => {
       if (flags.rotate) {
-        await updateSwarm(context, (spec) => spec, { [`rotate${capital(role)}Token`]: true });
+        await updateSwarm(context, (spec) => spec, { [`rotate${capitalize(role)}Token`]: true });
         if (!flags.quiet) print(context, `Successfully rotated ${role} join token.\n`);
       }
       if (flags.quiet) print(context, tokenOf(await context.api.get<Swarm>('/swarm'), role));
@@ -163,8 +164,4 @@ function tokenOf(swarm: Swarm, role: Role): string {
 function parseRole(value: string): Role {
   if (value === 'worker' || value === 'manager') return value;
   throw new InvalidArgumentError(`unknown role ${value}`);
-}
-
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

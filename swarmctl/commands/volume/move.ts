@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
+import { ApiError, isNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
 import { Lines } from '../../output/lines.ts';
@@ -94,7 +94,7 @@ async function begin(
   try {
     return await create(reference);
   } catch (error) {
-    const isUnclaimed = error instanceof ApiError && error.status === 404;
+    const isUnclaimed = isNotFound(error);
     const located = isUnclaimed ? await locateUnclaimed(context, reference) : undefined;
     if (!located) throw error;
     return create(located);

@@ -1,4 +1,6 @@
 /** The schema of the larger sections of a service. */
+
+import { capitalize } from '../../../common/text.ts';
 import type { BlkioLimit, ModelPath } from '../project.ts';
 import {
   always,
@@ -251,8 +253,8 @@ export const develop = object({ watch: list(watchRule) }, { isNullable: true });
 /** Compose's JSON has Go's field names here. */
 function capitalizedInJson(fields: BlkioLimit, format: Format): object {
   if (format === 'yaml') return fields;
-  const capitalized = (key: string) => key.replace(/^./, (first) => first.toUpperCase());
-  return Object.fromEntries(Object.entries(fields).map(([key, v]) => [capitalized(key), v]));
+
+  return Object.fromEntries(Object.entries(fields).map(([key, v]) => [capitalize(key), v]));
 }
 
 const blkioLimits = list(object({ path: string, rate: bytes }, { print: capitalizedInJson }));

@@ -2,7 +2,7 @@
 import { basename, posix, relative, resolve } from 'node:path';
 import type { Mount } from '../../../common/docker/api-service-spec.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, invalid, isSwarmError } from '../../../common/errors.ts';
 import type * as Compose from '../../compose/project.ts';
 import {
   type BindLayout,
@@ -239,8 +239,4 @@ function copyOf(stack: StackScope, file: LocalFile, target: string): FileMount {
     ...addContent(stack, file),
     file: { Name: target, UID: `${uid}`, GID: `${gid}`, Mode: info.mode },
   };
-}
-
-function invalid(message: string, hint: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
 }

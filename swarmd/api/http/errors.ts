@@ -99,14 +99,6 @@ export function notFound(message: string): SwarmError {
   return new SwarmError('SWM_NOT_FOUND', message);
 }
 
-export function forbidden(message: string): SwarmError {
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
-}
-
-export function conflict(message: string): SwarmError {
-  return new SwarmError('SWM_CONFLICT', message);
-}
-
 export function notImplemented(message: string): SwarmError {
   return new SwarmError('SWM_NOT_IMPLEMENTED', message);
 }

@@ -4,6 +4,7 @@ import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { splitOnce } from '../../../common/text.ts';
 import { badRequest } from './errors.ts';
 import { Query } from './query.ts';
 
@@ -114,10 +115,8 @@ function knownWords(
 
 /** `name` or `name=value`. */
 export function hasLabel(labels: Readonly<Record<string, string>>, wanted: string): boolean {
-  const equals = wanted.indexOf('=');
-  if (equals < 0) return Object.hasOwn(labels, wanted);
-  const name = wanted.slice(0, equals);
-  return Object.hasOwn(labels, name) && labels[name] === wanted.slice(equals + 1);
+  const [name, value] = splitOnce(wanted, '=');
+  return Object.hasOwn(labels, name) && (value === undefined || labels[name] === value);
 }
 
 function matches(pattern: string, text: string): boolean {

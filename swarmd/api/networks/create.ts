@@ -1,5 +1,6 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
+import { conflict, forbidden } from '../../../common/errors.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import {
   configured,
@@ -14,7 +15,7 @@ import type { ApiComponents } from '../components.ts';
 import { nonEmpty, nonEmptyMap, onlyTrue } from '../convert/common.ts';
 import { familiesFromApi, ipamConfigFromApi, networkSpecFromApi } from '../convert/network.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest, conflict, forbidden, fromManager, notFound } from '../http/errors.ts';
+import { badRequest, fromManager, notFound } from '../http/errors.ts';
 import { ignoredFieldWarnings } from '../ignored-fields.ts';
 import { checkIpam } from './check-ipam.ts';
 import { listNetworks } from './directory.ts';

@@ -1,6 +1,7 @@
+import { forbidden } from '../../../common/errors.ts';
 import type { ApiComponents } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { forbidden, fromManager } from '../http/errors.ts';
+import { fromManager } from '../http/errors.ts';
 import type { ListedNetwork } from './directory.ts';
 
 export async function removeNetwork(

@@ -1,5 +1,5 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { conflict, SwarmError } from '../../../common/errors.ts';
 import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,
@@ -9,7 +9,7 @@ import type { RouteGroup } from '../components.ts';
 import { clusterSpecFromApi, defaultClusterSpec, swarmToApi } from '../convert/cluster.ts';
 import { availabilities } from '../convert/node.ts';
 import { alreadyInSwarm, noSwarm, requireManager } from '../guards.ts';
-import { badRequest, conflict, fromManager } from '../http/errors.ts';
+import { badRequest, fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';

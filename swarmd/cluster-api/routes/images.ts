@@ -1,7 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { conflict } from '../../../common/errors.ts';
 import { idIn } from '../../../worker/index.ts';
-import { badRequest, conflict } from '../../api/http/errors.ts';
+import { badRequest } from '../../api/http/errors.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import {

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { badRequest, conflict } from '../../api/http/errors.ts';
+import { conflict } from '../../../common/errors.ts';
+import { badRequest } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';

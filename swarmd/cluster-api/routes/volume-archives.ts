@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { onAbort } from '../../../common/async/abort.ts';
 import { deadline } from '../../../common/async/deadline.ts';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { conflict, errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
 import {
@@ -16,7 +16,7 @@ import {
   resolveClaim,
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { badRequest, conflict } from '../../api/http/errors.ts';
+import { badRequest } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';

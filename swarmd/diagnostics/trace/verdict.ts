@@ -1,3 +1,4 @@
+import { plural } from '../../../common/text.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
 import type { Problem } from '../problems.ts';
 import { causesOf, firstCauses, lossCauses, mtuCauses, sourceCauses } from './causes.ts';
@@ -128,7 +129,7 @@ function balancerHop(facts: TraceFacts, isOk: boolean | undefined): Hop[] {
   const open = legs.length + untried;
   const get = draining === 1 ? 'gets' : 'get';
   const rest = draining > 0 ? `; ${draining} more ${get} no new connections` : '';
-  const tasks = open === 1 ? '1 task' : `${open} tasks`;
+  const tasks = plural(open, 'task');
   const what = `${tasks} on network ${networkOf(facts)?.name}${rest}`;
   return [{ at: `load balancer on ${nodeName(facts, nodeId)}`, what, isOk }];
 }

@@ -1,8 +1,10 @@
 import { durationMs, durationNs } from '../../../common/docker/duration.ts';
 import { mergeSettings, optionSettings } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
+import { append } from '../../../common/group-by.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
+import { splitOnce } from '../../../common/text.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -64,10 +66,9 @@ export function createBody(
 
 function environment(task: Task, spec: ContainerSpec, scope: TemplateScope): string[] {
   const given = spec.env.map((entry) => {
-    const equals = entry.indexOf('=');
-    if (equals < 0) return entry;
-    const name = entry.slice(0, equals);
-    return `${name}=${expandTemplate(entry.slice(equals + 1), scope, `the value of ${name}`)}`;
+    const [name, value] = splitOnce(entry, '=');
+    if (value === undefined) return entry;
+    return `${name}=${expandTemplate(value, scope, `the value of ${name}`)}`;
   });
   return [...given, ...genericResources(task)];
 }
@@ -78,7 +79,7 @@ function genericResources(task: Task): string[] {
   for (const { resource } of task.assignedGenericResources) {
     if (!resource) continue;
     const { kind, value } = resource.$case === 'named' ? resource.named : resource.discrete;
-    values.set(kind, [...(values.get(kind) ?? []), `${value}`]);
+    append(values, kind, `${value}`);
   }
   return [...values].map(
     ([kind, list]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${list.join(',')}`,

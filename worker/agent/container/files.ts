@@ -5,6 +5,7 @@ import {
   type TemplateScope,
 } from '../../../common/docker/task-template.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { splitPair } from '../../../common/text.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, FileTarget } from '../../../proto/gen/swarm/specs.ts';
 import type { InjectedFile } from '../../engine/types.ts';
@@ -110,12 +111,7 @@ function payloadFunctions(
       .toReversed()
       .map((c) => [c.target?.$case === 'file' ? c.target.file.name : c.configName, c.configId]),
   );
-  const variables = new Map(
-    spec.env.flatMap((entry) => {
-      const equals = entry.indexOf('=');
-      return equals < 0 ? [] : [[entry.slice(0, equals), entry.slice(equals + 1)] as const];
-    }),
-  );
+  const variables = new Map(spec.env.filter((entry) => entry.includes('=')).map(splitPair));
   return {
     secret: (target) => {
       const id = secretIds.get(target);

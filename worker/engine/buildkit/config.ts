@@ -1,4 +1,5 @@
 import ipaddr from 'ipaddr.js';
+import { append } from '../../../common/group-by.ts';
 
 export interface BuildkitdSettings {
   readonly root: string;
@@ -79,7 +80,7 @@ function registryTables(settings: BuildkitdSettings): string[] {
   for (const { registry, url } of settings.mirrors) {
     if (url.protocol === 'http:') add(url.host, { http: true });
     const location = url.host + url.pathname.replace(/\/$/, '');
-    mirrors.set(registry, [...(mirrors.get(registry) ?? []), location]);
+    append(mirrors, registry, location);
     add(registry, { mirrors: mirrors.get(registry) });
   }
   return [...registries].map(([host, values]) => table(`registry.${JSON.stringify(host)}`, values));

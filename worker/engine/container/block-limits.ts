@@ -1,5 +1,5 @@
 import { BLKIO_WEIGHT } from '../../../common/docker/cgroup-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { OciBlockIo, OciBlockRate } from '../../runtime/oci/types.ts';
 import type { DeviceRate, HostConfig } from '../types.ts';
 import { deviceAt } from './devices.ts';
@@ -61,5 +61,3 @@ async function numbers({ Path }: { Path: string }): Promise<{ major: number; min
 
 const isGiven = (value: unknown): boolean =>
   Array.isArray(value) ? value.length > 0 : Boolean(value);
-
-const invalid = (message: string) => new SwarmError('SWM_INVALID_ARGUMENT', message);

@@ -1,5 +1,5 @@
 import { CPU_PERIOD_US, CPU_QUOTA_MIN_US, CPUSET } from '../../../common/docker/cgroup-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { HostConfig } from '../types.ts';
 
 const MEMORY_MIN_BYTES = 6 * 1024 * 1024;
@@ -91,8 +91,4 @@ function rangesOf(set: string): [first: number, last: number][] {
     const [first = '', last = first] = range.split('-');
     return [Number(first), Number(last)];
   });
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

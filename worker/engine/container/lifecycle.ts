@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { conflict, errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import { signalMember } from '../../runtime/cgroup.ts';
@@ -394,8 +394,4 @@ function starting<T>(
   action: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   return entry.starts.run((signal) => entry.lock.run(() => action(signal)), cancel);
-}
-
-function conflict(message: string): SwarmError {
-  return new SwarmError('SWM_CONFLICT', message);
 }

@@ -6,7 +6,7 @@ import {
   checkSysctls,
 } from '../../../common/docker/container-names.ts';
 import { logAttributes, SAMPLE_SOURCE } from '../../../common/docker/logs/attributes.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import { signalNumber } from '../../runtime/signals.ts';
 import { logSettings } from '../logs/settings.ts';
 import { checkNetworkMode, portBindings, sandboxMode } from '../network/plan.ts';
@@ -131,8 +131,4 @@ function checkRestartPolicy({ RestartPolicy, AutoRemove }: HostConfig): void {
   if (AutoRemove && Name !== '' && Name !== 'no') {
     throw invalid("can't create 'AutoRemove' container with restart policy");
   }
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

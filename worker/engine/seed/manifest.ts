@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { refuseNewer } from '../../../common/storage/stored-format.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { ignoringErrors } from '../../../common/system-errors.ts';
 import { getXattr, setXattr } from '../../runtime/file-syscalls.ts';
 
 /** Containers cannot see trusted xattrs, and moves and backups copy them. */
@@ -35,7 +35,10 @@ export class Manifest {
   /** Throws SWM_NEWER_FORMAT. */
   constructor(root: string) {
     this.#root = root;
-    const bytes = Buffer.from(ifSupported(() => getXattr(root, MANIFEST_XATTR)) ?? '', 'latin1');
+    const bytes = Buffer.from(
+      ignoringErrors(UNSUPPORTED, () => getXattr(root, MANIFEST_XATTR)) ?? '',
+      'latin1',
+    );
     refuseNewer('the seed manifest', bytes[0] ?? VERSION, VERSION);
     for (let at = 1; at + ROW_BYTES <= bytes.length; at += ROW_BYTES) {
       const row = bytes.subarray(at);
@@ -78,15 +81,6 @@ export class Manifest {
         Buffer.from(key + digest + mode.toString(16).padStart(4, '0'), 'hex'),
       );
     const value = Buffer.concat([Buffer.of(VERSION), ...rows]).toString('latin1');
-    ifSupported(() => setXattr(this.#root, MANIFEST_XATTR, value));
-  }
-}
-
-function ifSupported<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch (error) {
-    if (UNSUPPORTED.includes(errorCode(error))) return undefined;
-    throw error;
+    ignoringErrors(UNSUPPORTED, () => setXattr(this.#root, MANIFEST_XATTR, value));
   }
 }

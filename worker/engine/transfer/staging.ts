@@ -7,7 +7,7 @@ import type { Startable } from '../../../common/async/startable.ts';
 import { TriggerLoop } from '../../../common/async/trigger-loop.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { ignoreMissing } from '../../../common/system-errors.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
 import { removeTree } from '../tree/remove-tree.ts';
 import { interrupted } from './frames.ts';
@@ -95,11 +95,7 @@ export class Staging implements Startable {
 
   /** Frees the key at once; the files are deleted in the background. */
   async discard(key: string): Promise<void> {
-    try {
-      await rename(this.pathOf(key), this.pathOf(`trash-${randomUUID()}`));
-    } catch (error) {
-      if (errorCode(error) !== 'ENOENT') throw error;
-    }
+    await rename(this.pathOf(key), this.pathOf(`trash-${randomUUID()}`)).catch(ignoreMissing);
     this.#collector.fire();
   }
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { cleanPath } from '../../../common/volume-stamp.ts';
@@ -251,10 +251,6 @@ function request(
     ...parts,
     target,
   };
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
 const invalidMount = (why: string) => invalid(`invalid mount config: ${why}`);

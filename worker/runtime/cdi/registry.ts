@@ -1,6 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { append } from '../../../common/group-by.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { decodeText } from '../../../common/text-file.ts';
@@ -79,7 +80,7 @@ export class CdiRegistry {
         if (!file) continue;
         files.set(path, file);
         for (const device of file.devices) {
-          inDir.set(device.name, [...(inDir.get(device.name) ?? []), { device, path }]);
+          append(inDir, device.name, { device, path });
         }
       }
       for (const [name, definitions] of inDir) catalog.devices.set(name, definitions);

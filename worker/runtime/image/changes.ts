@@ -3,10 +3,11 @@ import { abbreviate } from '../../../common/abbreviate.ts';
 import { isPortProtocol, parsePortRange, splitPortKey } from '../../../common/docker/ports.ts';
 import { type Instruction, jsonList, parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { Variables } from '../../../common/dockerfile/variables.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { splitPair } from '../../../common/text.ts';
 import type { ContainerConfig } from '../config-types.ts';
 import { signalNumber } from '../signals.ts';
 import { healthcheckOf } from './healthcheck.ts';
@@ -34,7 +35,7 @@ export function applyChanges(
   const start = sets('ENTRYPOINT') && !sets('CMD') ? { ...base, Cmd: null } : base;
   // A copy, whose maps the instructions extend in place: they may be large.
   let config: Draft = structuredClone(start);
-  const variables = new Variables([...inherited, ...(base.Env ?? [])].map(splitVariable));
+  const variables = new Variables([...inherited, ...(base.Env ?? [])].map(splitPair));
   for (const instruction of given) {
     config = { ...config, ...apply(instruction, config, variables) };
   }
@@ -52,7 +53,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
   CMD: (argument) => ({ Cmd: command(argument) }),
   ENTRYPOINT: (argument) => ({ Entrypoint: command(argument) }),
   ENV: (argument, { Env }, variables) => {
-    const entries = new Map((Env ?? []).map((entry) => [splitVariable(entry)[0], entry]));
+    const entries = new Map((Env ?? []).map((entry) => [splitPair(entry)[0], entry]));
     for (const [name, value] of variables.pairs('ENV', argument)) {
       entries.set(name, `${name}=${value}`);
       variables.set(name, value);
@@ -89,11 +90,6 @@ function command(argument: string): string[] {
   return jsonList(argument) ?? ['/bin/sh', '-c', argument];
 }
 
-function splitVariable(entry: string): [string, string] {
-  const at = entry.indexOf('=');
-  return at < 0 ? [entry, ''] : [entry.slice(0, at), entry.slice(at + 1)];
-}
-
 /** `80`, `53/UDP` or `7000-7002`. Like Docker, it drops the host part of `8080:80`. */
 function exposedPort(spec: string): string {
   const container = spec.slice(spec.lastIndexOf(':') + 1).toLowerCase();
@@ -106,5 +102,3 @@ function exposedPort(spec: string): string {
 
 const keys = (names: readonly string[]): Record<string, object> =>
   Object.fromEntries(names.map((name) => [name, {}]));
-
-const invalid = (message: string): SwarmError => new SwarmError('SWM_INVALID_ARGUMENT', message);

@@ -9,7 +9,7 @@ import {
   splitDomain,
   splitReference,
 } from '../../../common/docker/image-reference.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 
 const DIGEST = /^sha256:[0-9a-f]{64}$/;
@@ -58,8 +58,4 @@ function checkName(domain: string, path: string): void {
     throw invalid(`invalid reference format: repository name (${path}) must be lowercase`);
   }
   if (!isDomain(domain) || !isRepositoryPath(path)) throw invalid('invalid reference format');
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }

@@ -13,7 +13,7 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { createGunzip, createGzip } from 'node:zlib';
-import { errorCode } from '../../../common/system-errors.ts';
+import { errorCode, ignoringErrors } from '../../../common/system-errors.ts';
 
 const GZIP = '.gz';
 const append = promisify(writeFile);
@@ -101,10 +101,5 @@ function filesAt(path: string): string[] {
 }
 
 function namesIn(dir: string): string[] {
-  try {
-    return readdirSync(dir);
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return [];
-    throw error;
-  }
+  return ignoringErrors(['ENOENT'], () => readdirSync(dir)) ?? [];
 }
