@@ -33,3 +33,19 @@ export function pullProgressIn(message: string): PullProgress | undefined {
   const sizes = { current: Number(here) * MB, total: Number(all) * MB };
   return from === REGISTRY ? sizes : { ...sizes, from };
 }
+
+/** A line of what pull, push, build, load and import answer. */
+export interface ProgressMessage {
+  readonly status?: string;
+  readonly id?: string;
+  readonly progress?: string;
+  readonly progressDetail?: { readonly current?: number; readonly total?: number };
+  readonly stream?: string;
+  /** For programs: what a push has left at the registry. */
+  readonly aux?: { readonly Tag: string; readonly Digest: string; readonly Size: number };
+  readonly error?: string;
+  /** The error code of `error`. */
+  readonly code?: string;
+  /** `code` is that of a step of a build that failed. */
+  readonly errorDetail?: { readonly code?: number; readonly message?: string };
+}

@@ -65,3 +65,12 @@ export function ratesOf(now: Usage, before: Usage | undefined): Rates | undefine
     written: rate('writtenBytes'),
   };
 }
+
+/** What GET /cluster/usage says of a node. */
+export interface NodeReading {
+  readonly id: string;
+  readonly name: string;
+  readonly usage?: NodeUsage;
+  /** Why there is no usage. */
+  readonly error?: string;
+}

@@ -1,6 +1,6 @@
 import { abbreviate } from '../abbreviate.ts';
 import { withinPatternLimit } from '../docker/user-pattern.ts';
-import { invalid, SwarmError } from '../errors.ts';
+import { invalid, type SwarmError } from '../errors.ts';
 import { REQUEST_LIMITS } from '../limits/http.ts';
 import { BUILD_LIMITS } from '../limits/image.ts';
 import { checkLimit } from '../limits/limit.ts';

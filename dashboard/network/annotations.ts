@@ -1,11 +1,8 @@
 // The results of `doctor` and `trace`, as marks on a network's diagram.
+
+import type { Problem, TraceVerdict } from '../../common/docker/api-diagnostics.ts';
 import type { Status, Tone } from '../state/status.ts';
 import type { Topology } from './topology.ts';
-
-export interface Problem {
-  readonly what: string;
-  readonly advice: string;
-}
 
 interface PathCheck {
   readonly nodeId: string;
@@ -23,16 +20,6 @@ export interface DoctorReport {
     readonly ways?: { readonly mtu: number; readonly ways: readonly PathCheck[] };
   }[];
   readonly troubles: readonly Problem[];
-}
-
-/** The response of `GET /cluster/trace`. */
-export interface TraceReport {
-  readonly from: string;
-  readonly to: string;
-  readonly reached: 'yes' | 'partly' | 'no';
-  readonly hops: readonly { readonly at: string; readonly what: string; readonly isOk?: boolean }[];
-  readonly causes: readonly Problem[];
-  readonly notes: readonly string[];
 }
 
 /** Between two nodes, by ID. */
@@ -74,7 +61,7 @@ export function doctorAnnotations({ nodes }: DoctorReport): Annotations {
 }
 
 /** Hops name their location in text: `web.1 on node-1`, `load balancer on node-1`. */
-export function traceAnnotations({ from, hops }: TraceReport, { nodes }: Topology): Annotations {
+export function traceAnnotations({ from, hops }: TraceVerdict, { nodes }: Topology): Annotations {
   const outcomes = new Map(hops.map(({ at, isOk }) => [at, isOk]));
   const balancer = nodes.find(({ name }) => outcomes.has(`load balancer on ${name}`));
   const source =

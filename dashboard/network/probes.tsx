@@ -1,6 +1,7 @@
 // Runs `doctor` and `trace`, and explains their results.
 import type { ComponentChildren } from 'preact';
 import type { NetworkRow } from '../../common/dashboard.ts';
+import type { Problem, TraceVerdict } from '../../common/docker/api-diagnostics.ts';
 import { get } from '../api.ts';
 import type { Status } from '../state/status.ts';
 import { Badge, Banner, Card, ErrorMessage } from '../ui/basics.tsx';
@@ -11,8 +12,6 @@ import {
   type DoctorReport,
   doctorAnnotations,
   NO_ANNOTATIONS,
-  type Problem,
-  type TraceReport,
   traceAnnotations,
 } from './annotations.ts';
 import type { Topology } from './topology.ts';
@@ -23,7 +22,7 @@ interface ProbesProps {
   readonly onResult: (annotations: Annotations) => void;
 }
 
-const VERDICTS: Readonly<Record<TraceReport['reached'], Status>> = {
+const VERDICTS: Readonly<Record<TraceVerdict['reached'], Status>> = {
   yes: { tone: 'ok', label: 'reachable' },
   partly: { tone: 'warn', label: 'partly reachable' },
   no: { tone: 'bad', label: 'unreachable' },
@@ -47,7 +46,7 @@ export function Probes({ network, topology, onResult }: ProbesProps) {
     const query = new URLSearchParams([...form].map(([name, text]) => [name, String(text).trim()]));
     start(async (signal) => {
       onResult(NO_ANNOTATIONS);
-      const report = await get<TraceReport>(`/cluster/trace?${query}`, signal);
+      const report = await get<TraceVerdict>(`/cluster/trace?${query}`, signal);
       onResult(traceAnnotations(report, topology));
       return <Trace {...report} />;
     });
@@ -109,7 +108,7 @@ function Suggestions({ id, values }: { id: string; values: readonly string[] }) 
   );
 }
 
-function Trace({ from, to, reached, hops, causes, notes }: TraceReport) {
+function Trace({ from, to, reached, hops, causes, notes }: TraceVerdict) {
   const stateOf = (isOk: boolean | undefined): Status => {
     if (isOk === undefined) return { tone: 'idle', label: 'unknown' };
     return isOk ? { tone: 'ok', label: 'ok' } : { tone: 'bad', label: 'fails' };

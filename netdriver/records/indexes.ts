@@ -88,7 +88,7 @@ export class AddressIndex implements EntryIndex {
     return holdingTheirAddress(claimants).filter(({ record }) => record.endpointIp === ip);
   }
 
-  #change(entry: EndpointEntry, write: typeof append): string[] {
+  #change(entry: EndpointEntry, write: typeof remove): string[] {
     const { endpointIp, virtualIp } = entry.record;
     write(this.#byAddress, endpointIp, entry);
     if (virtualIp) write(this.#byVip, virtualIp, entry);

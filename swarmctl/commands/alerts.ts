@@ -10,9 +10,7 @@ import type {
 import { CliError } from '../cli-error.ts';
 import { type Context, forEachName, print } from '../context.ts';
 import { ago, naturalCompare } from '../output/human.ts';
-import { type Column, type ListOptions, printList } from '../output/list.ts';
-
-const FORMAT = 'output format: a Go template, "table TEMPLATE" or "json"';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 
 const ALERT_COLUMNS: readonly Column<AlertObject>[] = [
   { key: 'Kind', header: 'ALERT', value: ({ kind }) => kind },
@@ -42,7 +40,7 @@ export function register(program: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List firing alerts, and detected problems that have not been notified')
-    .option('--format <template>', FORMAT)
+    .option(...LIST_FORMAT)
     .action(async (flags: ListOptions) => {
       const alerts = await context.api.get<AlertObject[]>('/alerts');
       printList(context, alerts, ALERT_COLUMNS, flags, ({ id = '' }) => id);
@@ -59,7 +57,7 @@ export function register(program: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List webhooks with their last delivery')
-    .option('--format <template>', FORMAT)
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: ListOptions) => {
       const webhooks = await context.api.get<WebhookObject[]>('/webhooks');

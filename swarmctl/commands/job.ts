@@ -9,13 +9,12 @@ import { type Context, forEachName, print } from '../context.ts';
 import { parseCount } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { JOB_COLUMNS, lastRunOf, runColumns } from '../output/job-list.ts';
-import { type ListOptions, printList } from '../output/list.ts';
+import { LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 import { fetchJob } from '../service/jobs.ts';
 import { StartWatch } from '../service/start-watch.ts';
 import { type LogsFlags, logs } from './service/logs.ts';
 
 const POLL_MS = 200;
-const FORMAT = 'output format: a Go template, "table TEMPLATE" or "json"';
 
 export function register(program: Command, context: Context): void {
   const job = program.command('job').description('Manage jobs and cron jobs');
@@ -23,7 +22,7 @@ export function register(program: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List jobs with their schedules and last runs')
-    .option('--format <template>', FORMAT)
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action((flags: ListOptions) => list(context, flags));
   job
@@ -36,7 +35,7 @@ export function register(program: Command, context: Context): void {
     .command('history')
     .description('List the runs of a job, including skipped ones, newest first')
     .argument('<job>')
-    .option('--format <template>', FORMAT)
+    .option(...LIST_FORMAT)
     .action(async (name: string, flags: ListOptions) => {
       const found = await fetchJob(context, name);
       printList(context, found.Runs, runColumns(found), flags, (each) => `${each.Number}`);

@@ -8,7 +8,7 @@ import { type Context, forEachName, print } from '../context.ts';
 import { collect, parseAvailability, toMap } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
-import { type Column, printList } from '../output/list.ts';
+import { type Column, LIST_FORMAT, printList } from '../output/list.ts';
 import { printNode } from '../output/node-pretty.ts';
 import { printTasks } from '../output/task-list.ts';
 import { printVersionWarnings } from '../output/version-warnings.ts';
@@ -63,7 +63,7 @@ export function register(program: Command, context: Context): void {
       collect,
       [],
     )
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
   node
@@ -78,7 +78,7 @@ export function register(program: Command, context: Context): void {
     .description('List tasks on nodes')
     .argument('[node...]', 'node name or ID (default: this node)')
     .option('-f, --filter <key=value>', 'filter by id, label, name or desired-state', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-resolve', 'print IDs instead of names')
     .option('--no-trunc', 'do not truncate IDs and errors')
     .option('-q, --quiet', 'print IDs only')
@@ -148,8 +148,7 @@ async function inspect(
 ): Promise<void> {
   if (flags.pretty && flags.format)
     throw new CliError('--format is incompatible with human friendly format');
-  const fetch = async (name: string) =>
-    context.api.get<NodeObject>(`/nodes/${await resolveSelf(context, name)}`);
+  const fetch = async (name: string) => fetchNode(context, name);
   if (flags.pretty) {
     for (const name of names) printNode(context, await fetch(name));
     return;
@@ -165,7 +164,7 @@ async function ps(
   const wanted = names.length > 0 ? names : ['self'];
   const nodes: NodeObject[] = [];
   for (const name of wanted) {
-    nodes.push(await context.api.get<NodeObject>(`/nodes/${await resolveSelf(context, name)}`));
+    nodes.push(await fetchNode(context, name));
   }
   const filters = [...flags.filter, ...nodes.map((node) => `node=${node.ID}`)];
   await printTasks(context, filters, flags);
@@ -176,7 +175,7 @@ async function update(
   name: string,
   flags: { availability?: string; labelAdd: string[]; labelRm: string[]; role?: string },
 ): Promise<void> {
-  const node = await context.api.get<NodeObject>(`/nodes/${await resolveSelf(context, name)}`);
+  const node = await fetchNode(context, name);
   const labels = { ...node.Spec.Labels, ...toMap(flags.labelAdd) };
   for (const key of flags.labelRm.map((label) => splitPair(label)[0])) {
     if (!(key in labels)) throw new CliError(`key ${key} doesn't exist in node's labels`);
@@ -203,9 +202,7 @@ function addRoleCommand(
     .argument('<node...>')
     .action((names: string[]) =>
       forEachName(context, names, async (name) => {
-        const node = await context.api.get<NodeObject>(
-          `/nodes/${await resolveSelf(context, name)}`,
-        );
+        const node = await fetchNode(context, name);
         if (node.Spec.Role === role) {
           print(context, `Node ${node.ID} is already a ${role}.`);
           return;
@@ -225,6 +222,10 @@ async function post(context: Context, node: NodeObject, spec: NodeSpec): Promise
     query: { version: node.Version.Index },
     body: spec,
   });
+}
+
+async function fetchNode(context: Context, name: string): Promise<NodeObject> {
+  return context.api.get(`/nodes/${await resolveSelf(context, name)}`);
 }
 
 async function resolveSelf(context: Context, name: string): Promise<string> {

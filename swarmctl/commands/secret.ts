@@ -6,9 +6,9 @@ import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';
 import { collect, toMap } from '../options/parse.ts';
-import { ago, naturalCompare } from '../output/human.ts';
+import { ago, labelsText, naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
-import { type Column, printList } from '../output/list.ts';
+import { type Column, LIST_FORMAT, printList } from '../output/list.ts';
 import { type RotateFlags, rotate } from '../service/rotate.ts';
 
 interface SecretObject extends Versioned {
@@ -134,7 +134,7 @@ function addList(group: Command, context: Context, kind: Kind): void {
     .alias('list')
     .description(`List ${kind}s`)
     .option('-f, --filter <key=value>', 'filter by id, label or name', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: { filter: string[]; format?: string; quiet?: boolean }) => {
       const query = filtersQuery(flags.filter);
@@ -157,14 +157,8 @@ function columns(kind: Kind): Column<SecretObject>[] {
     ...(kind === 'secret' ? [driver] : []),
     { key: 'CreatedAt', header: 'CREATED', value: ({ CreatedAt }) => ago(CreatedAt, now) },
     { key: 'UpdatedAt', header: 'UPDATED', value: ({ UpdatedAt }) => ago(UpdatedAt, now) },
-    { key: 'Labels', header: 'LABELS', value: labelsOf, hidden: true },
+    { key: 'Labels', header: 'LABELS', value: ({ Spec }) => labelsText(Spec.Labels), hidden: true },
   ];
-}
-
-function labelsOf({ Spec }: SecretObject): string {
-  return Object.entries(Spec.Labels ?? {})
-    .map(([key, value]) => `${key}=${value}`)
-    .join(',');
 }
 
 async function inspect(

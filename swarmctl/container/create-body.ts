@@ -1,10 +1,10 @@
 import { deviceConfig } from '../../common/docker/devices.ts';
 import { CliError } from '../cli-error.ts';
+import { compact } from '../compact.ts';
 import type { Caller } from '../context.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
 import { securityOption } from '../options/container-values.ts';
-import { definedOnly } from '../options/defined.ts';
 import { environment, readEntries } from '../options/environment.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
@@ -42,7 +42,7 @@ export function createBody(input: CreateInput): object {
     Labels: toMap([...labels, ...flags.label]),
     ExposedPorts: exposedPorts(flags),
     Volumes: Object.fromEntries(anonymousVolumes(flags).map((path) => [path, {}])),
-    ...definedOnly({
+    ...compact({
       Hostname: flags.hostname,
       Domainname: flags.domainname,
       User: flags.user,
@@ -62,7 +62,7 @@ export function createBody(input: CreateInput): object {
 
 function hostConfig(flags: CreateFlags): object {
   const binds = flags.volume.flatMap(({ bind }) => (bind === undefined ? [] : [bind]));
-  return definedOnly({
+  return compact({
     NetworkMode: flags.network[0]?.name ?? 'default',
     PortBindings: portBindings(flags.publish),
     PublishAllPorts: flags.publishAll,

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Ulimit } from '../../common/docker/api-types.ts';
 import type { DeviceRequest } from '../../common/docker/devices.ts';
 import { type NetworkOption, parseContainerNetwork } from '../options/container-networks.ts';
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
@@ -11,7 +12,6 @@ import {
   type VolumeOption,
 } from '../options/container-values.ts';
 import { DEVICE_SYNTAX, parseDevice, parseGpus } from '../options/devices.ts';
-
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import { parseMount } from '../options/mount.ts';
 import {
@@ -92,7 +92,7 @@ export interface CreateFlags extends HealthFlags {
   sysctl: string[];
   tmpfs: string[];
   tty?: boolean;
-  ulimit: { Name: string; Soft: number; Hard: number }[];
+  ulimit: Ulimit[];
   user?: string;
   volume: VolumeOption[];
   workdir?: string;
@@ -202,7 +202,7 @@ function addNetworkFlags(command: Command): void {
     .option(
       '--expose <port>',
       'expose a port or port range without publishing it',
-      collectExpose,
+      collectParsed(parseExpose),
       [],
     )
     .option('-h, --hostname <name>', 'container hostname')
@@ -225,18 +225,11 @@ function addNetworkFlags(command: Command): void {
     .option(
       '-p, --publish <port>',
       'publish a port: [[IP:][HOST]:]CONTAINER[/PROTOCOL]',
-      collectMappings,
+      collectParsed(parseMapping),
       [],
     )
     .option('-P, --publish-all', 'publish all exposed ports on ephemeral host ports');
 }
-
-const collectExpose = (value: string, before: string[] = []) => [...before, ...parseExpose(value)];
-
-const collectMappings = (value: string, before: PortMapping[] = []) => [
-  ...before,
-  ...parseMapping(value),
-];
 
 function addStorageFlags(command: Command): void {
   command

@@ -2,9 +2,9 @@ import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
+import { shortId } from '../output/human.ts';
 import { escapeLine } from '../output/text-output.ts';
 
-const ID_LENGTH = 12;
 const SPACE = 0x20;
 const LINE_FEED = 0x0a;
 const CONTEXT_KEYS = {
@@ -95,7 +95,7 @@ export class TaskPrefixes {
     ]);
     // Tasks of global services have no slot, and those that are gone tell none.
     const slot = task?.Slot ? String(task.Slot) : '';
-    const id = trunc ? taskId.slice(0, ID_LENGTH) : taskId;
+    const id = trunc ? shortId(taskId) : taskId;
     const name = [service?.Spec.Name ?? serviceId, slot, taskIds || !slot ? id : ''];
     const host = node?.Spec.Name || node?.Description.Hostname || nodeId;
     const padding = ' '.repeat(Math.max(0, this.#slotWidth - slot.length));

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Healthcheck } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { definedOnly } from './defined.ts';
+import { compact } from '../compact.ts';
 import { parseCount, parseDuration } from './parse.ts';
 
 export interface HealthFlags {
@@ -51,7 +51,7 @@ export function healthcheckOf(
   flags: HealthFlags,
   { before, exitCode }: { before?: object | undefined; exitCode?: number } = {},
 ): Healthcheck | undefined {
-  const set = definedOnly({
+  const set = compact({
     Test: flags.healthCmd === undefined ? undefined : ['CMD-SHELL', flags.healthCmd],
     Interval: flags.healthInterval,
     Timeout: flags.healthTimeout,

@@ -10,10 +10,11 @@ export const collect = (value: string, before: readonly string[] = []): string[]
   value,
 ];
 
-/** For options that may be given several times, and whose values are parsed. */
+/** For options that may be given several times, and whose values are parsed, each to one item or several. */
 export const collectParsed =
-  <T>(parse: (text: string) => T) =>
-  (value: string, before: readonly T[] = []): T[] => [...before, parse(value)];
+  <T>(parse: (text: string) => T | T[]) =>
+  (value: string, before: readonly T[] = []): T[] =>
+    before.concat(parse(value));
 
 export function parseInteger(value: string): number {
   const number = Number(value);

@@ -1,4 +1,5 @@
 import { binarySize, humanSize } from '../../common/docker/units.ts';
+import { shortId } from './human.ts';
 import type { Column } from './list.ts';
 
 /** What is read of GET /containers/{id}/stats. */
@@ -31,8 +32,6 @@ export interface StatsRow {
   readonly sample: StatsSample | undefined;
 }
 
-const ID_LENGTH = 12;
-
 /** Before the next table of a terminal. */
 export const CLEAR_SCREEN = '\x1b[H\x1b[2J';
 
@@ -49,7 +48,7 @@ export interface Stats {
 }
 
 export function statsColumns(trunc: boolean): Column<StatsRow>[] {
-  const id = (row: StatsRow) => (trunc ? row.id.slice(0, ID_LENGTH) : row.id);
+  const id = (row: StatsRow) => (trunc ? shortId(row.id) : row.id);
   return [
     { key: 'ID', header: 'CONTAINER ID', value: id },
     { key: 'Container', header: 'CONTAINER', value: id, hidden: true },

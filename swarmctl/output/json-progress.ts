@@ -1,23 +1,10 @@
+import type { ProgressMessage } from '../../common/docker/pull-progress.ts';
 import { humanSize } from '../../common/docker/units.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
 import { jsonLines } from './json-lines.ts';
 import { escapeLine, type TextOutput, withoutStyles } from './text-output.ts';
-
-/** A line of what pull, push, build, load and import answer. */
-export interface ProgressMessage {
-  readonly status?: string;
-  readonly id?: string;
-  readonly progress?: string;
-  readonly progressDetail?: { readonly current?: number; readonly total?: number };
-  readonly stream?: string;
-  readonly error?: string;
-  /** The error code of `error`. */
-  readonly code?: string;
-  /** `code` is that of a step of a build that failed. */
-  readonly errorDetail?: { readonly code?: number; readonly message?: string };
-}
 
 const BAR_WIDTH = 50;
 const DEFAULT_COLUMNS = 80;

@@ -20,6 +20,11 @@ export interface ListOptions {
   readonly quiet?: boolean;
 }
 
+export const LIST_FORMAT = [
+  '--format <template>',
+  'output format: a Go template, "table TEMPLATE" or "json"',
+] as const;
+
 const FORMAT_LIMITS = {
   steps: TEMPLATE_LIMITS.formatSteps,
   characters: TEMPLATE_LIMITS.formatCharacters,

@@ -1,46 +1,5 @@
+import type { ClusterInfo, SwarmInfo } from '../../common/docker/api-types.ts';
 import { humanDuration } from '../../common/docker/units.ts';
-
-/** What `info` reads of `Swarm` in GET /info. */
-export interface SwarmInfo {
-  readonly NodeID: string;
-  readonly NodeAddr: string;
-  readonly LocalNodeState: string;
-  readonly ControlAvailable: boolean;
-  readonly Error: string;
-  readonly RemoteManagers: readonly { readonly NodeID: string; readonly Addr: string }[] | null;
-  readonly NodeVersion?: string;
-  readonly NodeFeatureLevel?: number;
-  readonly FeatureLevel?: number;
-  readonly RequiredFeatureLevel?: number;
-  readonly Nodes?: number;
-  readonly Managers?: number;
-  readonly Cluster?: ClusterInfo;
-  readonly Warnings?: readonly string[] | null;
-}
-
-interface ClusterInfo {
-  readonly ID: string;
-  readonly DefaultAddrPool?: readonly string[] | null;
-  readonly SubnetSize?: number;
-  readonly DataPathPort?: number;
-  readonly RootRotationInProgress?: boolean;
-  readonly Spec: {
-    readonly Orchestration: { readonly TaskHistoryRetentionLimit?: number };
-    readonly Raft: {
-      readonly SnapshotInterval?: number;
-      readonly KeepOldSnapshots?: number;
-      readonly HeartbeatTick?: number;
-      readonly ElectionTick?: number;
-    };
-    readonly Dispatcher: { readonly HeartbeatPeriod?: number };
-    readonly CAConfig: {
-      readonly NodeCertExpiry?: number;
-      readonly ForceRotate?: number;
-      readonly ExternalCAs?: readonly { readonly Protocol: string; readonly URL: string }[];
-    };
-    readonly EncryptionConfig: { readonly AutoLockManagers?: boolean };
-  };
-}
 
 /** The part of `info` about the swarm. */
 export function swarmLines(swarm: SwarmInfo): string[] {

@@ -1,8 +1,9 @@
+import type { SwarmInfo } from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
 import { capitalize } from '../../common/text.ts';
 import { VERSION } from '../../common/version.ts';
 import { type Context, print } from '../context.ts';
-import { type SwarmInfo, swarmLines } from './swarm-info.ts';
+import { swarmLines } from './swarm-info.ts';
 
 /** What `info` reads of GET /info. */
 export interface SystemInfo {

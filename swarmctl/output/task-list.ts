@@ -4,7 +4,7 @@ import { filtersQuery, ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nodeName, pullProgressNote, pullProgressOf } from '../service/preparing.ts';
 import { printVolumeNotes } from '../service/volume-notes.ts';
-import { ago, ellipsis, naturalCompare } from './human.ts';
+import { ago, ellipsis, naturalCompare, shortId } from './human.ts';
 import { type Column, printList } from './list.ts';
 import { bindTargetsText } from './ports.ts';
 
@@ -26,7 +26,6 @@ interface TaskRow {
 }
 
 const ERROR_LENGTH = 30;
-const ID_LENGTH = 12;
 
 /** Prints the matching tasks for `service ps` and `node ps`: by slot, newest first. */
 export async function printTasks(
@@ -48,8 +47,7 @@ export async function printTasks(
     ...row,
     older: i > 0 && sorted[i - 1]?.name === row.name,
   }));
-  const id = ({ task }: TaskRow) =>
-    flags.trunc && !flags.quiet ? task.ID.slice(0, ID_LENGTH) : task.ID;
+  const id = ({ task }: TaskRow) => (flags.trunc && !flags.quiet ? shortId(task.ID) : task.ID);
   printList(context, rows, columns(flags, id), flags, id);
   if (!flags.quiet) printVolumeNotes(context, rows);
 }

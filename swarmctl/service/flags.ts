@@ -1,5 +1,4 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { EndpointPort } from '../../common/docker/api-types.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,
@@ -10,7 +9,6 @@ import {
   parseDuration,
   parseInteger,
 } from '../options/parse.ts';
-import { parsePublish } from '../options/publish.ts';
 import { addCronFlags, type CronFlags } from './cron-flags.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
@@ -173,11 +171,6 @@ export function addUpdateFlags(command: Command): Command {
   }
   return command;
 }
-
-export const collectPublish = (value: string, before: EndpointPort[] = []): EndpointPort[] => [
-  ...before,
-  ...parsePublish(value),
-];
 
 /** An argument that shells would split: quotes and backslashes as in sh, nothing expanded. */
 export function splitCommand(text: string): string[] {

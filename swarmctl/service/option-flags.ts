@@ -14,8 +14,8 @@ import {
 } from '../../common/docker/service-options.ts';
 import { withoutSecurityOption, withSecurityOption } from '../../common/docker/service-security.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { compact } from '../compact.ts';
 import { securityOption } from '../options/container-values.ts';
-import { definedOnly } from '../options/defined.ts';
 import { collect, collectParsed, parseBytes, parseInteger } from '../options/parse.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
@@ -98,7 +98,7 @@ function resources({ Resources }: TaskTemplate, flags: Flags) {
     const kept = list(flags, 'option-rm').includes(name) ? undefined : changed[field];
     changed[field] = flag(flags, name) ?? kept;
   }
-  return definedOnly(changed) as NonNullable<TaskTemplate['Resources']>;
+  return compact(changed) as NonNullable<TaskTemplate['Resources']>;
 }
 
 function flag(flags: Flags, name: string): unknown {

@@ -7,7 +7,7 @@ import type {
 } from '../../common/docker/api-types.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CliError } from '../cli-error.ts';
-import { definedOnly } from '../options/defined.ts';
+import { compact } from '../compact.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import { cronLabelsOf } from './cron-flags.ts';
@@ -21,11 +21,11 @@ function orUndefined<T extends object>(value: T): T | undefined {
 export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): ServiceSpec {
   const update = updateConfig(spec.UpdateConfig, flags, 'update');
   const rollback = updateConfig(spec.RollbackConfig, flags, 'rollback');
-  const endpoint = { ...spec.EndpointSpec, ...definedOnly({ Mode: flags.endpointMode }) };
+  const endpoint = { ...spec.EndpointSpec, ...compact({ Mode: flags.endpointMode }) };
   return {
     ...spec,
     TaskTemplate: taskTemplate(spec.TaskTemplate, flags),
-    ...definedOnly({
+    ...compact({
       Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags) }),
       Mode: scaledMode(spec.Mode, flags),
       UpdateConfig: update,
@@ -43,7 +43,7 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
       ...task.Resources,
       Limits: {
         ...task.Resources?.Limits,
-        ...definedOnly({
+        ...compact({
           NanoCPUs: flags.limitCpu,
           MemoryBytes: flags.limitMemory,
           Pids: flags.limitPids,
@@ -51,14 +51,14 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
       },
       Reservations: {
         ...task.Resources?.Reservations,
-        ...definedOnly({ NanoCPUs: flags.reserveCpu, MemoryBytes: flags.reserveMemory }),
+        ...compact({ NanoCPUs: flags.reserveCpu, MemoryBytes: flags.reserveMemory }),
       },
     },
-    ...definedOnly({
+    ...compact({
       RestartPolicy: restartPolicy(task, flags),
       Placement: orUndefined({
         ...task.Placement,
-        ...definedOnly({ MaxReplicas: flags.replicasMaxPerNode }),
+        ...compact({ MaxReplicas: flags.replicasMaxPerNode }),
       }),
       LogDriver: logDriver(task, flags),
     }),
@@ -68,7 +68,7 @@ function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {
 function containerSpec(container: ContainerSpec, flags: CommonFlags): ContainerSpec {
   return {
     ...container,
-    ...definedOnly({
+    ...compact({
       Command: flags.entrypoint === undefined ? undefined : splitCommand(flags.entrypoint),
       Hostname: flags.hostname,
       Init: flags.init,
@@ -92,7 +92,7 @@ function containerLabels({ Labels }: ContainerSpec, { dnsIncludeUnready }: Commo
 }
 
 function restartPolicy(task: TaskTemplate, flags: CommonFlags) {
-  const set = definedOnly({
+  const set = compact({
     Condition: flags.restartCondition,
     Delay: flags.restartDelay,
     MaxAttempts: flags.restartMaxAttempts,
@@ -114,7 +114,7 @@ function updateConfig(
   kind: 'update' | 'rollback',
 ): UpdateConfig | undefined {
   const flag = (name: string) => flags[`${kind}${name}` as keyof CommonFlags];
-  const set = definedOnly({
+  const set = compact({
     Parallelism: flag('Parallelism'),
     Delay: flag('Delay'),
     FailureAction: flag('FailureAction'),
@@ -141,7 +141,7 @@ function scaledMode(mode: ServiceMode | undefined, flags: CommonFlags): ServiceM
     return {
       ReplicatedJob: {
         ...mode.ReplicatedJob,
-        ...definedOnly({ TotalCompletions: replicas, MaxConcurrent: maxConcurrent ?? replicas }),
+        ...compact({ TotalCompletions: replicas, MaxConcurrent: maxConcurrent ?? replicas }),
       },
     };
   }
@@ -151,5 +151,5 @@ function scaledMode(mode: ServiceMode | undefined, flags: CommonFlags): ServiceM
   if (mode?.Global || mode?.GlobalJob) {
     throw new CliError('replicas can only be used with replicated or replicated-job mode');
   }
-  return { Replicated: definedOnly({ Replicas: replicas }) };
+  return { Replicated: compact({ Replicas: replicas }) };
 }

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander';
+import type { Ulimit } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
 
 export function parsePreference(text: string): { Spread: { SpreadDescriptor: string } } {
@@ -8,7 +9,7 @@ export function parsePreference(text: string): { Spread: { SpreadDescriptor: str
 }
 
 /** name=soft[:hard] */
-export function parseUlimit(text: string): { Name: string; Soft: number; Hard: number } {
+export function parseUlimit(text: string): Ulimit {
   const match = /^(\w+)=(-?\d+)(?::(-?\d+))?$/.exec(text);
   if (!match) throw new InvalidArgumentError(`"${text}": use NAME=SOFT[:HARD].`);
   const soft = Number(match[2]);

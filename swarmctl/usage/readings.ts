@@ -1,18 +1,9 @@
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { NodeUsage } from '../../common/docker/usage.ts';
+import type { NodeReading } from '../../common/docker/usage.ts';
 import type { ApiClient } from '../client.ts';
 import type { Context } from '../context.ts';
 import { queryEveryNode } from '../every-node.ts';
-
-/** What GET /cluster/usage says of a node. */
-export interface NodeReading {
-  readonly id: string;
-  readonly name: string;
-  readonly usage?: NodeUsage;
-  /** Why there is no usage. */
-  readonly error?: string;
-}
 
 export interface Readings {
   readonly now: readonly NodeReading[];

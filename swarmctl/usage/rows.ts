@@ -1,3 +1,4 @@
+import type { NodeReading } from '../../common/docker/usage.ts';
 import {
   type ContainerUsage,
   type NodeUsage,
@@ -5,7 +6,7 @@ import {
   ratesOf,
 } from '../../common/docker/usage.ts';
 import { naturalCompare } from '../output/human.ts';
-import type { NodeReading, Readings } from './readings.ts';
+import type { Readings } from './readings.ts';
 
 /** A node, a service, or a container: that of a task, or one that somebody started by hand. */
 export interface UsageRow {

@@ -1,3 +1,4 @@
+import type { Problem } from '../../common/docker/api-diagnostics.ts';
 import { append } from '../../common/group-by.ts';
 import type {
   NetworkPaths,
@@ -28,13 +29,6 @@ export interface NodeReport {
   readonly closed?: readonly { readonly nodeId: string; readonly port: number }[];
   /** Clock skew: positive if the node is ahead of the manager. */
   readonly aheadMs?: number;
-}
-
-export interface Problem {
-  /** The description, in full sentences. */
-  readonly what: string;
-  /** The remedy; '' if `what` includes it. */
-  readonly advice: string;
 }
 
 /** A problem, and the path to trace for its cause. */

@@ -1,8 +1,8 @@
 import type { Clock } from '../../common/async/clock.ts';
+import type { Problem } from '../../common/docker/api-diagnostics.ts';
 import type { Misroute, Outcome } from '../../netdriver/index.ts';
 import type { ClusterCall } from '../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../node-rpc/nodes.ts';
-import type { Problem } from './problems.ts';
 import { misrouteProblem } from './trace/misroutes.ts';
 import { callTracer } from './trace/remote-tracer.ts';
 import { exhaustionProblem } from './trace/repairs.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { frame } from '../../common/docker/multiplex.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { LogParser, mergeLines } from '../../dashboard/logs/log-parser.ts';
 import { logLine } from '../../swarmd/api/http/log-format.ts';
-import { frame } from '../../swarmd/api/http/multiplex.ts';
 
 function line(text: string, second = 0): Buffer {
   const details = { 'com.docker.swarm.node.id': 'n1', 'com.docker.swarm.task.id': 't1', z: 'a b' };
@@ -14,7 +14,7 @@ function line(text: string, second = 0): Buffer {
 for (const isMultiplexed of [true, false]) {
   test(`lines survive any chunking, ${isMultiplexed ? 'in frames' : 'from a TTY'}`, () => {
     const lines = [line('grüß\r\n'), line('\n'), line('  <b>two</b>\n')];
-    const bytes = Buffer.concat(lines.map((one) => (isMultiplexed ? frame(1, one) : one)));
+    const bytes = Buffer.concat(lines.map((one) => (isMultiplexed ? frame('stdout', one) : one)));
     for (const size of [1, 7, bytes.length]) {
       const parser = new LogParser(isMultiplexed);
       const parsed = [];
@@ -29,16 +29,16 @@ for (const isMultiplexed of [true, false]) {
 }
 
 test('escape sequences are removed, and a long line is cut off', () => {
-  const textOf = (text: string) => new LogParser(true).push(frame(1, line(text)))[0]?.text;
+  const textOf = (text: string) => new LogParser(true).push(frame('stdout', line(text)))[0]?.text;
   assert.equal(textOf('\x1b[1;31mred\x1b[0m\t\x1b]0;title\x07\x1b(Bok\x08\u202e\n'), 'red\tok');
   assert.equal(textOf('x'.repeat(16_000))?.length, DASHBOARD_LIMITS.logLine.max + 1);
 });
 
 test("the daemon's warning comes last, and belongs to no task", () => {
   const frames = [
-    frame(2, line('late', 2)),
-    frame(1, line('early', 1)),
-    frame(3, Buffer.from('node down')),
+    frame('stderr', line('late', 2)),
+    frame('stdout', line('early', 1)),
+    frame('error', Buffer.from('node down')),
   ];
   const merged = mergeLines([], new LogParser(true).push(Buffer.concat(frames)));
   assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { FrameParser } from '../../common/docker/multiplex.ts';
 import { DetachWatcher, parseDetachKeys } from '../../swarmctl/container/detach-keys.ts';
-import { FrameParser } from '../../swarmctl/container/frames.ts';
 import { ProgressPrinter } from '../../swarmctl/output/json-progress.ts';
 import { TextOutput } from '../../swarmctl/output/text-output.ts';
 import {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ContainerUsage } from '../../common/docker/usage.ts';
+import type { ContainerUsage, NodeReading } from '../../common/docker/usage.ts';
 import { elide } from '../../common/text.ts';
 import { usageTable } from '../../swarmctl/usage/layout.ts';
-import type { NodeReading, Readings } from '../../swarmctl/usage/readings.ts';
+import type { Readings } from '../../swarmctl/usage/readings.ts';
 import { applyKey, renderScreen } from '../../swarmctl/usage/render.ts';
 import { nodeRows, serviceRows, sorted, taskRows } from '../../swarmctl/usage/rows.ts';
 import { VIEWS } from '../../swarmctl/usage/views.ts';

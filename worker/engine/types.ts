@@ -15,12 +15,12 @@ import type { ProcessTable } from './container/process-table.ts';
 import type { ImagesApi } from './image/types.ts';
 import type { SlotVolumes, VolumesApi } from './volume/types.ts';
 
+export type { ProgressMessage } from '../../common/docker/pull-progress.ts';
 export type * from '../runtime/config-types.ts';
 export type {
   Descriptor,
   Platform,
   Progress,
-  ProgressMessage,
   PullState,
   RegistryAuth,
 } from '../runtime/image/types.ts';

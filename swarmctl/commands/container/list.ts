@@ -3,11 +3,10 @@ import { humanSize } from '../../../common/docker/units.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { collect, parseInteger } from '../../options/parse.ts';
-import { ago, ellipsis, plainTime } from '../../output/human.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { ago, ellipsis, labelsText, plainTime, shortId } from '../../output/human.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { type ContainerPort, displayPorts } from '../../output/ports.ts';
 
-const ID_LENGTH = 12;
 const COMMAND_LENGTH = 20;
 const MOUNT_LENGTH = 15;
 
@@ -53,7 +52,7 @@ export function register(parent: Command, context: Context): void {
       collect,
       [],
     )
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option(
       '-n, --last <n>',
       'list the n newest containers in any state; -1 for no limit',
@@ -76,7 +75,7 @@ async function list(context: Context, flags: ListFlags): Promise<void> {
     size: sized ? 1 : undefined,
     ...filtersQuery(flags.filter),
   });
-  const id = ({ Id }: ContainerSummary) => (flags.trunc ? Id.slice(0, ID_LENGTH) : Id);
+  const id = ({ Id }: ContainerSummary) => (flags.trunc ? shortId(Id) : Id);
   printList(context, containers, columns(flags, id), flags, id);
 }
 
@@ -106,7 +105,7 @@ function columns(
       hidden: true,
     },
     { key: 'State', header: 'STATE', value: ({ State }) => State, hidden: true },
-    { key: 'Labels', header: 'LABELS', value: labelsOf, hidden: true },
+    { key: 'Labels', header: 'LABELS', value: ({ Labels }) => labelsText(Labels), hidden: true },
     {
       key: 'Networks',
       header: 'NETWORKS',
@@ -131,7 +130,7 @@ function columns(
 
 function imageOf({ Image, ImageID }: ContainerSummary, trunc: boolean): string {
   if (!trunc) return Image;
-  if (Image === ImageID) return Image.replace('sha256:', '').slice(0, ID_LENGTH);
+  if (Image === ImageID) return shortId(Image);
   return Image.replace(/@sha256:[0-9a-f]{64}$/, '');
 }
 
@@ -145,10 +144,4 @@ function namesOf({ Names }: ContainerSummary, trunc: boolean): string {
 function sizeOf({ SizeRw = 0, SizeRootFs = 0 }: ContainerSummary): string {
   const own = humanSize(SizeRw);
   return SizeRootFs > 0 ? `${own} (virtual ${humanSize(SizeRootFs)})` : own;
-}
-
-function labelsOf({ Labels }: ContainerSummary): string {
-  return Object.entries(Labels ?? {})
-    .map(([key, value]) => `${key}=${value}`)
-    .join(',');
 }

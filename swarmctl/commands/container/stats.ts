@@ -10,7 +10,7 @@ import {
   type StatsSample,
   statsColumns,
 } from '../../output/container-stats.ts';
-import { printList } from '../../output/list.ts';
+import { LIST_FORMAT, printList } from '../../output/list.ts';
 
 interface StatsFlags {
   all?: boolean;
@@ -33,7 +33,7 @@ export function register(parent: Command, context: Context): void {
     .description('Show live resource usage of containers')
     .argument('[container...]')
     .option('-a, --all', 'include stopped containers')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-stream', 'print one sample and exit')
     .option('--no-trunc', 'do not truncate IDs')
     .action((names: string[], flags: StatsFlags) => stats(context, names, flags));

@@ -2,10 +2,9 @@ import type { Command } from 'commander';
 import { humanSize } from '../../../common/docker/units.ts';
 import type { Context } from '../../context.ts';
 import { imagePath } from '../../images/reference.ts';
-import { ago, ellipsis, plainTime } from '../../output/human.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { ago, ellipsis, plainTime, shortId } from '../../output/human.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 
-const ID_LENGTH = 12;
 const CREATED_BY_LENGTH = 45;
 
 interface HistoryStep {
@@ -21,7 +20,7 @@ export function register(parent: Command, context: Context): void {
     .command('history')
     .description('Show the layer history of an image')
     .argument('<image>')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs and commands')
     .option('-q, --quiet', 'print IDs only')
     .action(async (image: string, flags: { format?: string; quiet?: boolean; trunc: boolean }) => {
@@ -52,8 +51,4 @@ function historyColumns(trunc: boolean, id: (step: HistoryStep) => string): Colu
     { key: 'Size', header: 'SIZE', value: ({ Size }) => humanSize(Size) },
     { key: 'Comment', header: 'COMMENT', value: ({ Comment }) => Comment },
   ];
-}
-
-function shortId(id: string): string {
-  return id.replace(/^sha256:/, '').slice(0, ID_LENGTH);
 }

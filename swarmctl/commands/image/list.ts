@@ -3,10 +3,9 @@ import { humanSize } from '../../../common/docker/units.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
-import { ago, plainTime } from '../../output/human.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { ago, plainTime, shortId } from '../../output/human.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 
-const ID_LENGTH = 12;
 const NONE = '<none>';
 /** Maximum number of names in a table cell. */
 const SHOWN_MAX = 3;
@@ -60,7 +59,7 @@ export function register(parent: Command, context: Context): void {
       collect,
       [],
     )
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs')
     .option('-q, --quiet', 'print IDs only')
     .action((reference: string | undefined, flags: ListFlags) => list(context, reference, flags));
@@ -77,8 +76,7 @@ async function list(
     all: flags.all ? 1 : undefined,
     ...filtersQuery(filters),
   });
-  const id = ({ image }: ImageRow) =>
-    flags.trunc ? image.Id.replace(/^sha256:/, '').slice(0, ID_LENGTH) : image.Id;
+  const id = ({ image }: ImageRow) => (flags.trunc ? shortId(image.Id) : image.Id);
   const rows = images.flatMap((image) => rowsOf(image, flags.digests ?? false));
   const inCluster = images.some(({ Nodes }) => Nodes);
   const nodes = inCluster ? await api.get<unknown[]>('/nodes') : [];

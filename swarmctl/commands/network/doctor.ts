@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { plural } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import type { ApiClient } from '../../client.ts';
@@ -19,7 +20,7 @@ interface Diagnosis {
     readonly name: string;
     readonly ways?: { readonly ways: readonly PathCheck[] };
   }[];
-  readonly troubles: readonly { readonly what: string; readonly advice: string }[];
+  readonly troubles: readonly Problem[];
 }
 
 export function addDoctor(network: Command, context: Context): void {

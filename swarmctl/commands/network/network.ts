@@ -7,14 +7,12 @@ import { filtersQuery, isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { parsePriority } from '../../options/container-networks.ts';
 import { collect, toMap } from '../../options/parse.ts';
-import { naturalCompare } from '../../output/human.ts';
+import { labelsText, naturalCompare, shortId } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { addPrune } from '../../prune.ts';
 import { addDoctor } from './doctor.ts';
 import { addTrace } from './trace.ts';
-
-const ID_LENGTH = 12;
 
 interface CreateFlags {
   attachable?: boolean;
@@ -51,7 +49,7 @@ export function register(program: Command, context: Context): void {
       collect,
       [],
     )
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs')
     .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
@@ -240,8 +238,7 @@ async function list(
 ): Promise<void> {
   const networks = await context.api.get<NetworkObject[]>('/networks', filtersQuery(flags.filter));
   networks.sort((a, b) => naturalCompare(a.Name, b.Name));
-  const id = (network: NetworkObject) =>
-    flags.trunc ? network.Id.slice(0, ID_LENGTH) : network.Id;
+  const id = (network: NetworkObject) => (flags.trunc ? shortId(network.Id) : network.Id);
   const columns: Column<NetworkObject>[] = [
     { key: 'ID', header: 'NETWORK ID', value: id },
     { key: 'Name', header: 'NAME', value: (network) => network.Name },
@@ -256,15 +253,9 @@ async function list(
       value: (network) => String(network.Internal),
       hidden: true,
     },
-    { key: 'Labels', header: 'LABELS', value: labels, hidden: true },
+    { key: 'Labels', header: 'LABELS', value: ({ Labels }) => labelsText(Labels), hidden: true },
   ];
   printList(context, networks, columns, flags, id);
-}
-
-function labels(network: NetworkObject): string {
-  return Object.entries(network.Labels ?? {})
-    .map(([key, value]) => `${key}=${value}`)
-    .join(',');
 }
 
 interface RemoveFlags {

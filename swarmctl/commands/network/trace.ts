@@ -1,19 +1,11 @@
 import type { Command } from 'commander';
+import type { TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
 import { CliError } from '../../cli-error.ts';
 import type { ApiClient } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { queryEveryNode } from '../../every-node.ts';
 import { problemLines } from '../../output/problems.ts';
 import { wrapped } from '../../output/wrap.ts';
-
-interface Verdict {
-  readonly from: string;
-  readonly to: string;
-  readonly reached: 'yes' | 'partly' | 'no';
-  readonly hops: readonly { readonly at: string; readonly what: string; readonly isOk?: boolean }[];
-  readonly causes: readonly { readonly what: string; readonly advice: string }[];
-  readonly notes: readonly string[];
-}
 
 interface Flags {
   readonly udp?: boolean;
@@ -55,13 +47,13 @@ async function trace(
   }
   const query = new URLSearchParams({ ...ends, protocol: udp ? 'udp' : 'tcp' });
   if (ipv6) query.set('family', '6');
-  const ask = (api: ApiClient) => api.get<Verdict>(`/cluster/trace?${query}`);
+  const ask = (api: ApiClient) => api.get<TraceVerdict>(`/cluster/trace?${query}`);
   const { answer } = await queryEveryNode(context.api, ask);
   if (answer.reached !== 'yes') context.exit.code = 1;
   print(context, format ? JSON.stringify(answer) : textOf(answer));
 }
 
-export function textOf({ causes, from, hops, notes, reached, to }: Verdict): string {
+export function textOf({ causes, from, hops, notes, reached, to }: TraceVerdict): string {
   const marks = hops.map(({ isOk }) => (isOk === undefined ? '?' : isOk ? 'ok' : 'FAILS'));
   return [
     `From ${from} to ${to}`,

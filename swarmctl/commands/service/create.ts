@@ -1,11 +1,17 @@
 import { type Command, Option } from 'commander';
 import { hasSchedule } from '../../../common/cron/labels.ts';
-import type { EndpointPort, ServiceMode, ServiceSpec } from '../../../common/docker/api-types.ts';
+import type {
+  EndpointPort,
+  ServiceMode,
+  ServiceSpec,
+  Ulimit,
+} from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
+import { parsePublish } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -14,12 +20,7 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
-import {
-  addCommonFlags,
-  addUpdateFlags,
-  type CommonFlags,
-  collectPublish,
-} from '../../service/flags.ts';
+import { addCommonFlags, addUpdateFlags, type CommonFlags } from '../../service/flags.ts';
 import {
   changeGenericResources,
   type GenericResource,
@@ -55,7 +56,7 @@ interface CreateFlags extends CommonFlags {
   publish: EndpointPort[];
   secret: FileFlag[];
   sysctl: string[];
-  ulimit: { Name: string; Soft: number; Hard: number }[];
+  ulimit: Ulimit[];
 }
 
 const MODES = ['replicated', 'global', 'replicated-job', 'global-job', 'cron'];
@@ -124,7 +125,7 @@ export function register(service: Command, context: Context): void {
     .option(
       '-p, --publish <port>',
       'publish a port: [[IP:]PUBLISHED:]TARGET[/PROTOCOL], or target=…,published=…,ip=…',
-      collectPublish,
+      collectParsed(parsePublish),
       [],
     )
     .option(

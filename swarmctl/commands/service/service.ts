@@ -6,19 +6,17 @@ import { CliError } from '../../cli-error.ts';
 import { filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
-import { naturalCompare } from '../../output/human.ts';
+import { naturalCompare, shortId } from '../../output/human.ts';
 import { inspectAll } from '../../output/inspect.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { printServiceWarnings, printWarnings, type Warned } from '../../service/warnings.ts';
 
-const ID_LENGTH = 12;
-
 const COLUMNS: readonly Column<ServiceObject>[] = [
-  { key: 'ID', header: 'ID', value: ({ ID }) => ID.slice(0, ID_LENGTH) },
+  { key: 'ID', header: 'ID', value: ({ ID }) => shortId(ID) },
   { key: 'Name', header: 'NAME', value: ({ Spec }) => Spec.Name },
   { key: 'Mode', header: 'MODE', value: modeOf },
   { key: 'Replicas', header: 'REPLICAS', value: replicasOf },
@@ -64,14 +62,14 @@ export function register(service: Command, context: Context): void {
 export function addServiceListOptions(command: Command): Command {
   return command
     .option('-f, --filter <key=value>', 'filter by id, label, mode or name', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only');
 }
 
 export function addTaskListOptions(command: Command): Command {
   return command
     .option('-f, --filter <key=value>', 'filter by id, name, node or desired-state', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-resolve', 'print IDs instead of names')
     .option('--no-trunc', 'do not truncate IDs and errors')
     .option('-q, --quiet', 'print IDs only');
@@ -84,7 +82,7 @@ export async function listServices(
   const query = { ...filtersQuery(flags.filter), ...(flags.quiet ? {} : { status: true }) };
   const services = await context.api.get<ServiceObject[]>('/services', query);
   services.sort((a, b) => naturalCompare(a.Spec.Name, b.Spec.Name));
-  printList(context, services, COLUMNS, flags, ({ ID }) => ID.slice(0, ID_LENGTH));
+  printList(context, services, COLUMNS, flags, ({ ID }) => shortId(ID));
   if (!flags.quiet) printServiceWarnings(context, services);
 }
 

@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import type { ServiceObject } from '../../../common/docker/api-types.ts';
 import type { Context } from '../../context.ts';
 import { CLEAR_SCREEN, type Stats, usageColumns } from '../../output/container-stats.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { shortId } from '../../output/human.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { type Readings, usageReadings, usageWithRates } from '../../usage/readings.ts';
 import { unreachableNodes } from '../../usage/render.ts';
 import { sorted, taskRows, type UsageRow } from '../../usage/rows.ts';
@@ -14,14 +15,12 @@ interface StatsFlags {
   trunc: boolean;
 }
 
-const ID_LENGTH = 12;
-
 export function register(service: Command, context: Context): void {
   service
     .command('stats')
     .description('Show live resource usage of service tasks')
     .argument('[service...]')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('--no-stream', 'print one sample and exit')
     .option('--no-trunc', 'do not truncate IDs')
     .action((names: string[], flags: StatsFlags) => stats(context, names, flags));
@@ -57,7 +56,7 @@ function show(
     ({ container }) =>
       container?.task && (services.length === 0 || services.includes(container.task.serviceId)),
   );
-  const id = (row: UsageRow) => (flags.trunc ? row.id.slice(0, ID_LENGTH) : row.id);
+  const id = (row: UsageRow) => (flags.trunc ? shortId(row.id) : row.id);
   const columns: Column<UsageRow>[] = [
     { key: 'ID', header: 'TASK ID', value: id },
     { key: 'Name', header: 'NAME', value: ({ name }) => name },

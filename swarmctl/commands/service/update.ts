@@ -5,6 +5,7 @@ import type {
   ServiceObject,
   ServiceSpec,
   TaskTemplate,
+  Ulimit,
 } from '../../../common/docker/api-types.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
@@ -12,7 +13,7 @@ import { type Context, print } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
-import { type PortRemoval, parsePortRemoval } from '../../options/publish.ts';
+import { type PortRemoval, parsePortRemoval, parsePublish } from '../../options/publish.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -26,7 +27,6 @@ import {
   addCommonFlags,
   addUpdateFlags,
   type CommonFlags,
-  collectPublish,
   splitCommand,
 } from '../../service/flags.ts';
 import {
@@ -51,7 +51,6 @@ import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts'
 import { printWarnings, type Warned } from '../../service/warnings.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };
-type Ulimit = { Name: string; Soft: number; Hard: number };
 
 interface UpdateFlags extends CommonFlags {
   args?: string;
@@ -125,13 +124,13 @@ export function register(service: Command, context: Context): void {
     .option(
       '--publish-add <port>',
       'publish a port; same syntax as "service create --publish"',
-      collectPublish,
+      collectParsed(parsePublish),
       [],
     )
     .option(
       '--publish-rm <port>',
       'unpublish a port: TARGET[/PROTOCOL], or the syntax of --publish-add; ip= and iface= remove only that address',
-      (text: string, before: PortRemoval[]) => [...before, ...parsePortRemoval(text)],
+      collectParsed(parsePortRemoval),
       [],
     )
     .option('--secret-add <secret>', 'add a secret', collectParsed(parseFile), [])

@@ -8,7 +8,7 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { parseCount } from '../../options/parse.ts';
 import { ago, ellipsis } from '../../output/human.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { revisionsOf, stackPath } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { planLines } from '../../stack/plan-lines.ts';
@@ -39,7 +39,7 @@ export function register(stack: Command, context: Context): void {
     .description('List the revisions of a stack, or show the changes of one')
     .argument('<stack>')
     .argument('[revision]', 'the revision to show', parseCount)
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print revision numbers only')
     .action((name: string, revision: number | undefined, flags: ListOptions) =>
       history(context, name, revision, flags),

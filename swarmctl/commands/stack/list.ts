@@ -5,7 +5,7 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
@@ -40,7 +40,7 @@ export function register(stack: Command, context: Context): void {
     .alias('list')
     .description('List stacks')
     .option('-f, --filter <key=value>', 'filter by name or state', collect, [])
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print names only')
     .action((flags) => list(context, flags));
   addServiceListOptions(stack.command('services'))

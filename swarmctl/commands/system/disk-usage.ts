@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { humanSize } from '../../../common/docker/units.ts';
 import type { Context } from '../../context.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 
 interface DiskUsage {
   readonly LayersSize: number;
@@ -49,7 +49,7 @@ export function register(system: Command, context: Context): void {
   system
     .command('df')
     .description('Show disk usage by object type')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .action(async (flags: { format?: string }) => {
       const usage = await context.api.get<DiskUsage>('/system/df');
       printList(context, rows(usage), COLUMNS, flags, ({ type }) => type);

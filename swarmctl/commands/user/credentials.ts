@@ -3,7 +3,7 @@ import type { IssuedToken, UserCredential } from '../../../common/docker/api-use
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { fetchUser, userPath } from '../../user/api.ts';
 import { describeExpiry, parseExpiry } from '../../user/expiry.ts';
 import {
@@ -68,7 +68,7 @@ function addListAndRevoke(parent: Command, context: Context, kind: UserCredentia
     .alias('list')
     .description(`List the ${kind}s of a user`)
     .argument('<user>')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (name: string, flags: ListOptions) => {
       const { Credentials } = await fetchUser(context, name);

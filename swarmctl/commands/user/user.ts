@@ -6,7 +6,7 @@ import { type Context, forEachName, print } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { fetchUser, userPath } from '../../user/api.ts';
 import { describeExpiry, parseExpiry } from '../../user/expiry.ts';
 import {
@@ -52,7 +52,7 @@ export function register(user: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List users')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: ListOptions) => {
       const users = await context.api.get<UserObject[]>('/users');

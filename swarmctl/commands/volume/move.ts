@@ -6,7 +6,7 @@ import { ApiError, isNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
 import { Lines } from '../../output/lines.ts';
-import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { moveStatus } from '../../output/move-progress.ts';
 import { hasMovedUnclaimed, isNode, listMoves, locateUnclaimed } from './move-lookup.ts';
 
@@ -48,7 +48,7 @@ export function register(volume: Command, context: Context): void {
   volume
     .command('moves')
     .description('List current and recent volume moves')
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: ListOptions) => {
       printList(context, await listMoves(context), COLUMNS, flags, ({ ID }) => ID);

@@ -4,9 +4,9 @@ import { CliError } from '../../cli-error.ts';
 import { ApiError, filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { collect, toMap } from '../../options/parse.ts';
-import { naturalCompare } from '../../output/human.ts';
+import { labelsText, naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
-import { type Column, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { addPrune, reclaimed } from '../../prune.ts';
 import { inspectCopies, listClusterVolumes } from './list-cluster.ts';
 import { stateText, statusColumns } from './status.ts';
@@ -33,15 +33,7 @@ const COLUMNS: readonly Column<VolumeObject>[] = [
   { key: 'Name', header: 'VOLUME NAME', value: ({ Name }) => Name },
   { key: 'Mountpoint', header: 'MOUNTPOINT', value: (row) => row.Mountpoint, hidden: true },
   { key: 'Scope', header: 'SCOPE', value: ({ Scope }) => Scope, hidden: true },
-  {
-    key: 'Labels',
-    header: 'LABELS',
-    value: ({ Labels }) =>
-      Object.entries(Labels ?? {})
-        .map(([key, value]) => `${key}=${value}`)
-        .join(','),
-    hidden: true,
-  },
+  { key: 'Labels', header: 'LABELS', value: ({ Labels }) => labelsText(Labels), hidden: true },
 ];
 
 const STATUS_COLUMNS: readonly Column<VolumeObject>[] = [
@@ -75,7 +67,7 @@ export function register(volume: Command, context: Context): void {
       collect,
       [],
     )
-    .option('--format <template>', 'output format: a Go template, "table TEMPLATE" or "json"')
+    .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print names only')
     .action((flags) => (flags.cluster ? listClusterVolumes : list)(context, flags));
   addInspect(volume, context, {

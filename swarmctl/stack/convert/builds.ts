@@ -1,11 +1,12 @@
 import { isAbsolute, resolve } from 'node:path';
+import { compact } from '../../compact.ts';
 import type { Build } from '../../compose/project.ts';
 import { parseHost } from '../../options/container-values.ts';
 import { ulimits } from './container.ts';
 import { normalizedImage, writtenImage } from './images.ts';
 import type { ServiceScope } from './scope.ts';
 import type { ServiceBuild } from './types.ts';
-import { compact, nonEmpty } from './values.ts';
+import { nonEmpty } from './values.ts';
 
 export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
   const report = scope.report.at('build');

@@ -7,6 +7,7 @@ import { checkDns, checkSysctls } from '../../../common/docker/container-names.t
 import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
 import { isSwarmError } from '../../../common/errors.ts';
+import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { hostLine } from '../../service/values.ts';
 import { withContainerOptions } from './container-options.ts';
@@ -14,7 +15,7 @@ import { normalizedImage, writtenImage } from './images.ts';
 import type { Report } from './report.ts';
 import { type ServiceScope, stackLabels } from './scope.ts';
 import { convertSecurity } from './security.ts';
-import { compact, nonEmpty, sortedBy } from './values.ts';
+import { nonEmpty, sortedBy } from './values.ts';
 
 /** Everything but mounts, secrets and configs. */
 export function convertContainer(

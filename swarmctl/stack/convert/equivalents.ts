@@ -9,7 +9,7 @@ import type {
   SecretReference,
   ServiceSpec,
 } from '../../../common/docker/api-service-spec.ts';
-import { compact } from './values.ts';
+import { compact } from '../../compact.ts';
 
 /** Keeps the deployed form of each setting that means the same as the wanted one. */
 export function keepEquivalents(spec: ServiceSpec, deployed: ServiceSpec | undefined): ServiceSpec {

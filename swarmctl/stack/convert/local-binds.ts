@@ -3,6 +3,7 @@ import { basename, posix, relative, resolve } from 'node:path';
 import type { Mount } from '../../../common/docker/api-service-spec.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { errorMessage, invalid, isSwarmError } from '../../../common/errors.ts';
+import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import {
   type BindLayout,
@@ -24,7 +25,7 @@ import {
 } from './local-files.ts';
 import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 import { pathInVolume, seedFiles, seedReferences } from './seeds.ts';
-import { compact, isWithin } from './values.ts';
+import { isWithin } from './values.ts';
 
 export interface Mounted {
   readonly mounts?: readonly Mount[];

@@ -1,6 +1,7 @@
 import type { ContainerSpec, Mount } from '../../../common/docker/api-service-spec.ts';
 import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import { VOLUME_POLICIES, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { BIND_RECURSION } from '../../options/mount.ts';
 import { type BindLayout, bindLayout, isBoundAlready, mountTargets } from './bind-layout.ts';
@@ -9,7 +10,7 @@ import { declaredFileMounts, type FileMount } from './files.ts';
 import { convertLocalBind, type Mounted } from './local-binds.ts';
 import type { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
-import { compact, nameForPath, nonEmpty, sortedBy } from './values.ts';
+import { nameForPath, nonEmpty, sortedBy } from './values.ts';
 
 /** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
 interface Entry {

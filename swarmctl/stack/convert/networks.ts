@@ -3,6 +3,7 @@ import type { StackNetwork } from '../../../common/docker/api-stack.ts';
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkEndpointOptions, NAME_OPTION } from '../../../common/docker/endpoint-options.ts';
 import { checkNetworkOptions, VIP_OPTION } from '../../../common/docker/network-options.ts';
+import { compact } from '../../compact.ts';
 import type { Ipam, Network, NetworkAttachment } from '../../compose/project.ts';
 import {
   definedServices,
@@ -11,7 +12,7 @@ import {
   type StackScope,
   stackLabels,
 } from './scope.ts';
-import { compact, nonEmpty, sortedBy } from './values.ts';
+import { nonEmpty, sortedBy } from './values.ts';
 
 /** Networks of each node. They resolve no names, so they take no aliases. */
 const PREDEFINED = ['host', 'bridge', 'none'];

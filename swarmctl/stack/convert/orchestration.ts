@@ -10,11 +10,12 @@ import type {
   UpdateConfig,
 } from '../../../common/docker/api-service-spec.ts';
 import { optionsIn } from '../../../common/docker/service-option-labels.ts';
+import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { parseRestart } from '../../options/container-values.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';
-import { compact, nonEmpty } from './values.ts';
+import { nonEmpty } from './values.ts';
 
 const MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;
 

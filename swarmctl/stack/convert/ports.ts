@@ -1,11 +1,12 @@
 import type { EndpointPort, EndpointSpec } from '../../../common/docker/api-service-spec.ts';
 import { isDeviceName } from '../../../common/docker/network-options.ts';
 import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
+import { compact } from '../../compact.ts';
 import type { Port } from '../../compose/project.ts';
 import { EXTENSION, optionsOf } from './extensions.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';
-import { compact, nonEmpty, sortedBy } from './values.ts';
+import { nonEmpty, sortedBy } from './values.ts';
 
 export function convertEndpoint(scope: ServiceScope): EndpointSpec {
   const mode = scope.service.deploy?.endpoint_mode?.toLowerCase() || undefined;

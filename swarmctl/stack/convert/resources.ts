@@ -2,8 +2,9 @@ import type {
   GenericResource,
   ResourceRequirements,
 } from '../../../common/docker/api-service-spec.ts';
+import { compact } from '../../compact.ts';
 import type { ServiceScope } from './scope.ts';
-import { compact, nonEmpty } from './values.ts';
+import { nonEmpty } from './values.ts';
 
 export function convertResources(scope: ServiceScope): ResourceRequirements {
   const { service } = scope;

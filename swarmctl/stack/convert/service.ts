@@ -8,6 +8,7 @@ import {
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
+import { compact } from '../../compact.ts';
 import type { Mapping } from '../../compose/project.ts';
 import { convertContainer, convertPreStart } from './container.ts';
 import { keepEquivalents } from './equivalents.ts';
@@ -19,7 +20,7 @@ import { convertMode, convertPlacement, convertRestart, convertUpdates } from '.
 import { convertEndpoint } from './ports.ts';
 import { convertResources } from './resources.ts';
 import { type ServiceScope, stackLabels } from './scope.ts';
-import { compact, nonEmpty, sortedBy } from './values.ts';
+import { nonEmpty, sortedBy } from './values.ts';
 
 /** The parts of a conversion that depend on other services. */
 export interface Shared {

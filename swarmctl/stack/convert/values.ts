@@ -1,10 +1,5 @@
 import { createHash } from 'node:crypto';
 
-/** Leaves out undefined fields, so that specs compare equal to their JSON. */
-export function compact<T extends object>(value: T): T {
-  return Object.fromEntries(Object.entries(value).filter(([, one]) => one !== undefined)) as T;
-}
-
 export function nonEmpty<T extends object>(value: T | undefined): T | undefined {
   return value && Object.keys(value).length > 0 ? value : undefined;
 }

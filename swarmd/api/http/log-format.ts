@@ -3,9 +3,6 @@ import { badRequest } from './errors.ts';
 import { Query } from './query.ts';
 import { parseTime } from './time.ts';
 
-export const STDOUT = 1;
-export const STDERR = 2;
-
 /** The query of the three log routes. Times are milliseconds since the epoch. */
 export interface LogQuery {
   readonly stdout: boolean;

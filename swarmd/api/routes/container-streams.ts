@@ -1,12 +1,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { sleep } from '../../../common/async/clock.ts';
+import { frame } from '../../../common/docker/multiplex.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { AttachOptions, LogLine, LogOptions } from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { badRequest } from '../http/errors.ts';
-import { type LogQuery, logLine, readLogQuery, STDERR, STDOUT } from '../http/log-format.ts';
-import { frame } from '../http/multiplex.ts';
+import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import {
@@ -83,7 +83,7 @@ async function* render(
 ) {
   for await (const { stream, time, data } of lines) {
     const text = logLine(query, { time, details, data });
-    yield tty ? text : frame(stream === 'stderr' ? STDERR : STDOUT, text);
+    yield tty ? text : frame(stream, text);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
+import { frame } from '../../../common/docker/multiplex.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import { containerIn, type ManagerApi } from '../../../manager/index.ts';
 import {
@@ -11,8 +12,7 @@ import {
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { type LogQuery, logLine, readLogQuery, STDERR, STDOUT } from '../http/log-format.ts';
-import { frame } from '../http/multiplex.ts';
+import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ById } from '../http/params.ts';
 import { clientSignal, logReply } from '../http/stream-reply.ts';
 import { lookUp } from '../lookup.ts';
@@ -73,7 +73,7 @@ async function* lines(messages: AsyncIterable<LogMessage>, query: LogQuery, tty:
       details: detailsOf(message),
       data: Buffer.from(message.data),
     });
-    yield tty ? text : frame(message.stream === LogStream.STDERR ? STDERR : STDOUT, text);
+    yield tty ? text : frame(message.stream === LogStream.STDERR ? 'stderr' : 'stdout', text);
   }
 }
 

@@ -1,17 +1,9 @@
 import type { FastifyInstance } from 'fastify';
-import type { NodeUsage } from '../../../common/docker/usage.ts';
+import type { NodeReading, NodeUsage } from '../../../common/docker/usage.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { USAGE_PATH } from '../../node-rpc/protocol.ts';
-
-/** A node's `usage`, or the `error` that prevented reading it. */
-interface NodeReading {
-  readonly id: string;
-  readonly name: string;
-  readonly usage?: NodeUsage;
-  readonly error?: string;
-}
 
 /** Serves the resource usage of all nodes and their containers. */
 export function usageRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
-import type { Finding, NodeReport, Problem } from '../problems.ts';
+import type { Finding, NodeReport } from '../problems.ts';
 import { sourceOn } from '../trace/destinations.ts';
 import { allDrops } from '../trace/drops.ts';
 import type { TraceFacts } from '../trace/facts.ts';

@@ -1,6 +1,6 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import type { Problem } from '../problems.ts';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { CAUSES_MAX, groupedByCause, type Symptom } from './causes.ts';
 
 const CONCURRENCY = 8;

@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { within } from '../../../common/async/deadline.ts';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { clusterVersionWarnings } from '../../api/convert/version-warnings.ts';
 import { badRequest } from '../../api/http/errors.ts';
@@ -8,7 +9,7 @@ import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-rout
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { NETWORK_PATH } from '../../node-rpc/protocol.ts';
-import { findingsOf, type NodeReport, type Problem } from '../problems.ts';
+import { findingsOf, type NodeReport } from '../problems.ts';
 import { DestinationResolver } from '../trace/destinations.ts';
 import { Tracing } from '../trace/tracing.ts';
 import { unreachabilityOf } from '../unreachable.ts';

@@ -1,11 +1,6 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
-import {
-  lossProblem,
-  mtuProblem,
-  type Problem,
-  protocolProblem,
-  unreachableProblem,
-} from '../problems.ts';
+import { lossProblem, mtuProblem, protocolProblem, unreachableProblem } from '../problems.ts';
 import { isNotListening, notListeningProblem } from './delivery.ts';
 import { allDrops, dropsOf, rejectersAt, suspectsAt } from './drops.ts';
 import type { Leg, NodeNamespace, TraceFacts } from './facts.ts';

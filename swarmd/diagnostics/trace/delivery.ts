@@ -1,5 +1,5 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { Listener } from '../../../netdriver/index.ts';
-import type { Problem } from '../problems.ts';
 import type { Leg, TraceFacts } from './facts.ts';
 import { HOST, isSame, namespaceOf } from './labels.ts';
 import { portText } from './target.ts';

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { InterfaceState, TracedFamily } from '../../../netdriver/index.ts';
 import { notFound } from '../../api/http/errors.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import type { Problem } from '../problems.ts';
 import {
   findContainer,
   findOverlay,

@@ -1,3 +1,4 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type {
   Candidate,
   Destination,
@@ -8,7 +9,6 @@ import type {
   RepairedDrift,
   TraceEvent,
 } from '../../../netdriver/index.ts';
-import type { Problem } from '../problems.ts';
 import type { Target } from './target.ts';
 
 /** A network namespace on a node. */
@@ -82,23 +82,4 @@ export interface TraceFacts {
   /** Namespaces whose conntrack table is full. */
   readonly exhaustions: readonly (Exhaustion & { readonly nodeId: string })[];
   readonly nodes: readonly { readonly id: string; readonly name: string }[];
-}
-
-/** One line of the trace output. */
-export interface Hop {
-  readonly at: string;
-  readonly what: string;
-  /** Undefined if the hop was not observed. */
-  readonly isOk: boolean | undefined;
-}
-
-export interface TraceVerdict {
-  readonly from: string;
-  readonly to: string;
-  /** `partly`: some tasks are not reached, or large packets are lost. */
-  readonly reached: 'yes' | 'partly' | 'no';
-  readonly hops: readonly Hop[];
-  readonly causes: readonly Problem[];
-  /** Drift that was repaired recently. */
-  readonly notes: readonly string[];
 }

@@ -1,5 +1,6 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { TracedNetwork } from '../../../netdriver/index.ts';
-import { type Problem, packetsProblem } from '../problems.ts';
+import { packetsProblem } from '../problems.ts';
 import { suspectsAt } from './drops.ts';
 import type { TraceFacts } from './facts.ts';
 import { isSame, labelOf, nodeName } from './labels.ts';

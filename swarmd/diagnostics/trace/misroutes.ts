@@ -1,5 +1,5 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { Misroute } from '../../../netdriver/index.ts';
-import type { Problem } from '../problems.ts';
 
 /** Descriptions of the errors of connect(2) and of route lookups. */
 export const FAILURES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import type { Problem } from '../problems.ts';
 import type { Source } from './facts.ts';
 import type { TracedService } from './services.ts';
 

@@ -1,4 +1,5 @@
-import { type Problem, recurringDrift } from '../problems.ts';
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import { recurringDrift } from '../problems.ts';
 import type { NodeNamespace, TraceFacts } from './facts.ts';
 import { HOST, isSame, labelOf, networkOf } from './labels.ts';
 import { misrouteProblem } from './misroutes.ts';

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify';
+import type { TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import { badRequest } from '../../api/http/errors.ts';
@@ -8,7 +9,7 @@ import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { unreachabilityOf } from '../unreachable.ts';
 import { DestinationResolver, type Found, OUTSIDE, sourceOn } from './destinations.ts';
-import type { Source, TraceFacts, TraceVerdict } from './facts.ts';
+import type { Source, TraceFacts } from './facts.ts';
 import { parseTarget, type Target } from './target.ts';
 import { type TraceDestination, Tracing } from './tracing.ts';
 import { verdictOf } from './verdict.ts';

@@ -1,9 +1,9 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import { containerIn, isRunning, type ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
-import type { Problem } from '../problems.ts';
 import { portText, type Target } from './target.ts';
 
 export interface PublishedPort {

@@ -1,5 +1,5 @@
+import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
-import type { Problem } from '../problems.ts';
 import type { Source, TraceFacts } from './facts.ts';
 import { nodeName } from './labels.ts';
 

@@ -1,9 +1,9 @@
+import type { Hop, Problem, TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
 import { plural } from '../../../common/text.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
-import type { Problem } from '../problems.ts';
 import { causesOf, firstCauses, lossCauses, mtuCauses, sourceCauses } from './causes.ts';
 import { isDatagramLost, isReached } from './delivery.ts';
-import type { Hop, Leg, TraceFacts, TraceVerdict } from './facts.ts';
+import type { Leg, TraceFacts } from './facts.ts';
 import { labelOf, namespaceOf, networkOf, nodeName } from './labels.ts';
 import { exhaustionCauses, misrouteCauses, notesOf, repairCauses } from './repairs.ts';
 import { portText } from './target.ts';

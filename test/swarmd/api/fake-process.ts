@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import { frame } from '../../../swarmd/api/http/multiplex.ts';
+import { frame } from '../../../common/docker/multiplex.ts';
 
 /** What a process reads and writes, and how it ended. */
 export class FakeProcess extends Duplex {
@@ -16,7 +16,7 @@ export class FakeProcess extends Duplex {
 
   print(stream: 1 | 2, text: string): void {
     const data = Buffer.from(text);
-    this.push(this.#tty ? data : frame(stream, data));
+    this.push(this.#tty ? data : frame(stream === 1 ? 'stdout' : 'stderr', data));
   }
 
   input(onInput: (data: Buffer) => void, onEnd: () => void): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { frame } from '../../../common/docker/multiplex.ts';
 import { mergeConfig } from '../../../worker/engine/container/config-merge.ts';
 import {
   evaluateProbe,
@@ -13,7 +14,6 @@ import {
   shouldStartAtBoot,
 } from '../../../worker/engine/container/restart-policy.ts';
 import { validate } from '../../../worker/engine/container/validate.ts';
-import { frame } from '../../../worker/engine/exec/attach-stream.ts';
 import { DetachParser, parseDetachKeys } from '../../../worker/engine/exec/detach-keys.ts';
 import { logDetails } from '../../../worker/engine/logs/settings.ts';
 import { checkName, checkVolumeName, generateName } from '../../../worker/engine/names.ts';

@@ -1,11 +1,9 @@
 import { Duplex } from 'node:stream';
+import { frame } from '../../../common/docker/multiplex.ts';
 import type { LogLine } from '../types.ts';
 import { DetachParser } from './detach-keys.ts';
 import type { OutputSink } from './output-hub.ts';
 import type { StdinGate } from './stdin-gate.ts';
-
-const FRAME_HEADER_BYTES = 8;
-const STREAM_NUMBERS = { stdout: 1, stderr: 2 } as const;
 
 export interface AttachStreamInit {
   readonly stdin: StdinGate | undefined;
@@ -115,13 +113,4 @@ export class AttachStream extends Duplex implements OutputSink {
   #wake(): void {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
-}
-
-/** Docker's multiplexed stream: one byte for the stream, three zeros, the length, the data. */
-export function frame(stream: LogLine['stream'], data: Buffer): Buffer {
-  const framed = Buffer.allocUnsafe(FRAME_HEADER_BYTES + data.length);
-  framed.writeUInt32BE(STREAM_NUMBERS[stream] * 2 ** 24, 0);
-  framed.writeUInt32BE(data.length, 4);
-  data.copy(framed, FRAME_HEADER_BYTES);
-  return framed;
 }

@@ -7,6 +7,7 @@ import {
   familiarReference,
   type Reference,
 } from '../../../common/docker/image-reference.ts';
+import type { ProgressMessage } from '../../../common/docker/pull-progress.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
@@ -31,7 +32,7 @@ import type { RegistryHostInit } from './registry-host.ts';
 import { isAttachment, type Selection, selectManifest } from './select-manifest.ts';
 import { SharedWork } from './shared-work.ts';
 import type { ImageStore, StoredImage } from './store.ts';
-import type { Progress, ProgressMessage, PullState, RegistryAuth } from './types.ts';
+import type { Progress, PullState, RegistryAuth } from './types.ts';
 import { type ImageConfig, isIndexType, type Platform } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
 

@@ -1,3 +1,4 @@
+import type { ProgressMessage } from '../../../common/docker/pull-progress.ts';
 import type { ContainerConfig } from '../config-types.ts';
 
 export type { RegistryAuth } from '../../../common/docker/registry-auth.ts';
@@ -69,17 +70,6 @@ export const isIndexType = (mediaType: string): boolean =>
 
 export const isManifestType = (mediaType: string): boolean =>
   mediaType === MediaType.ociManifest || mediaType === MediaType.dockerManifest;
-
-/** One line of the JSON progress that pull, push and load print. */
-export interface ProgressMessage {
-  status?: string;
-  id?: string;
-  progress?: string;
-  progressDetail?: { current?: number; total?: number };
-  stream?: string;
-  /** For programs: what a push has left at the registry. */
-  aux?: { Tag: string; Digest: string; Size: number };
-}
 
 export type Progress = (message: ProgressMessage) => void;
 

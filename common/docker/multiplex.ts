@@ -7,6 +7,14 @@ export interface Frame {
   readonly data: Buffer;
 }
 
+export function frame(stream: Frame['stream'], data: Buffer): Buffer {
+  const framed = Buffer.allocUnsafe(HEADER_BYTES + data.length);
+  framed.writeUInt32LE(STREAMS.indexOf(stream), 0);
+  framed.writeUInt32BE(data.length, 4);
+  data.copy(framed, HEADER_BYTES);
+  return framed;
+}
+
 /** Cuts Docker's multiplexed stream into its frames: [stream, 0, 0, 0, length (4 bytes)], data. */
 export class FrameParser {
   #pending: Buffer = Buffer.alloc(0);
