@@ -1,5 +1,6 @@
 import { normalizePem } from '../../common/crypto/pem.ts';
 import { durationMs } from '../../common/docker/duration.ts';
+import { invalid } from '../../common/errors.ts';
 import {
   HEARTBEAT_PERIOD_MIN_MS,
   CLUSTER_LIMITS as LIMITS,
@@ -13,7 +14,6 @@ import {
 import { sizeOf } from '../store/sizes.ts';
 import { type FieldLimits, fieldsOver, sizeOver } from './field-limits.ts';
 import { logDriverViolations } from './log-driver.ts';
-import { invalid } from './names.ts';
 
 import { attempt, refuseNew, type Violations, violation } from './violations.ts';
 

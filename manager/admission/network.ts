@@ -1,5 +1,5 @@
 import { checkNetworkOptions } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { forbidden, invalid, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
@@ -11,7 +11,7 @@ import { refuseTakenName } from '../store/transaction.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { admitFeatures } from './feature-gate.ts';
 import { fieldsOver, sizeOver } from './field-limits.ts';
-import { invalid, validateDnsName } from './names.ts';
+import { validateDnsName } from './names.ts';
 import { amountOver, refuseNew, type Violations } from './violations.ts';
 
 export const PREDEFINED_LABEL = 'com.docker.swarm.predefined';
@@ -88,10 +88,6 @@ function validateBridge({ ingress, ipam, ipv6Enabled }: NetworkSpec): void {
     throw invalid(
       `the subnet ${ipv6.subnet} is IPv6, and swarm-scoped bridge networks support IPv4 only`,
     );
-}
-
-function forbidden(message: string): SwarmError {
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
 }
 
 export function* networkOverLimits(spec: NetworkSpec): Violations {

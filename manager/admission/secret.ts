@@ -1,5 +1,5 @@
 import { checkTemplate } from '../../common/docker/task-template.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
 import { type ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
@@ -8,7 +8,7 @@ import { fileBytes } from '../store/sizes.ts';
 import type { FileKind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 import { admitFeatures } from './feature-gate.ts';
 import { fieldsOver, sizeOver } from './field-limits.ts';
-import { invalid, validateFileName } from './names.ts';
+import { validateFileName } from './names.ts';
 
 import { amountOver, headroomOf, refuseNew, type Violations } from './violations.ts';
 

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../common/async/clock.ts';
 import { normalizePem, splitPemBundle } from '../../common/crypto/pem.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../common/errors.ts';
 import type { Cluster, RootCA, RootRotation } from '../../proto/gen/swarm/objects.ts';
 import type { CAConfig, ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -186,10 +186,6 @@ function noExternalCa(which: string, reason?: string): SwarmError {
   return refused(reason === undefined ? message : `${message}: ${reason}`, {
     hint: 'Specify it with --external-ca protocol=cfssl,url=https://HOST/api/v1/cfssl/sign,cacert=FILE.',
   });
-}
-
-function invalid(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
 function refused(message: string, init: { hint?: string } = {}): SwarmError {

@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { invalid, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
@@ -14,7 +14,7 @@ import {
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
-import { invalid, validateDnsName, validateFileName } from '../admission/names.ts';
+import { validateDnsName, validateFileName } from '../admission/names.ts';
 import { withSettledPorts } from '../admission/service/defaults.ts';
 import { isJob } from '../model/modes.ts';
 import { restartOf } from '../model/restart-policy.ts';

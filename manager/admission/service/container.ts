@@ -11,6 +11,7 @@ import { REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
+import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import {
@@ -25,7 +26,6 @@ import {
   type Ulimit,
 } from '../../../proto/gen/swarm/specs.ts';
 import { negative } from '../field-limits.ts';
-import { invalid } from '../names.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 
 import { optionViolations } from './options.ts';

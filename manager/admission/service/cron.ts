@@ -1,13 +1,12 @@
 import { CRON_LABELS, hasSchedule } from '../../../common/cron/labels.ts';
 import { parseCronLabels } from '../../../common/cron/settings.ts';
 import { durationMs } from '../../../common/docker/duration.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { isJob } from '../../model/modes.ts';
-import { invalid } from '../names.ts';
 
 /** Throws SWM_INVALID_ARGUMENT for cron labels that are wrong, or that do not suit the rest of the spec. */
 export function validateCron({ annotations, mode, task }: ServiceSpec): void {

@@ -16,7 +16,7 @@ import {
   SERVICE_OPTION_NAMES,
   type ServiceOptionName,
 } from '../../../common/docker/service-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import {
@@ -25,7 +25,6 @@ import {
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { containerOf } from '../../model/specs.ts';
-import { invalid } from '../names.ts';
 import { amountOver, attempt, type Violations, violation } from '../violations.ts';
 
 const LABELS = SERVICE_OPTION_NAMES.map(optionLabel);

@@ -1,6 +1,6 @@
 import { checkEndpointOptions, deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { VIP_OPTION } from '../../../common/docker/network-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -13,7 +13,6 @@ import { driverOf, isIngress, networkName, requireNetwork } from '../../model/ne
 import { removedReferences } from '../../model/references.ts';
 import { containerOf, nameOf, networksOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { invalid } from '../names.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 

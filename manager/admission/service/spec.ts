@@ -1,5 +1,6 @@
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
+import { invalid } from '../../../common/errors.ts';
 import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
 import {
   type EndpointSpec,
@@ -14,7 +15,7 @@ import {
 import { isJob } from '../../model/modes.ts';
 import { containerOf, networksOf } from '../../model/specs.ts';
 import { negative } from '../field-limits.ts';
-import { invalid, validateDnsName } from '../names.ts';
+import { validateDnsName } from '../names.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 import { validateCron } from './cron.ts';
 import { specOverLimits } from './limits.ts';
