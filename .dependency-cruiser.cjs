@@ -29,10 +29,11 @@ const LAYERS = require('./test/architecture/manager-layers.json');
 
 // Pure code: it opens no file, socket or process.
 const DECIDES = [
+  'common/async/token-bucket\\.ts$',
   'common/net/(cidr|dual-stack|ipv4)\\.ts$',
   // All of manager/ but these, so that a new feature is covered.
   'manager/(?!(backup|ca|consensus|dispatcher|logbroker|rpc|server|startup)/|alerts/post-webhook\\.ts$)',
-  'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|token-bucket|tombstone-gc)\\.ts$',
+  'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
   'netdriver/resolver/(answer|name-table|messages)\\.ts$',
   'swarmd/diagnostics/trace/(causes|delivery|drops|losses|path|services|verdict)\\.ts$',

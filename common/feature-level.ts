@@ -1,6 +1,7 @@
 import type { Node } from '../proto/gen/swarm/objects.ts';
 import { type NodeDescription, NodeState } from '../proto/gen/swarm/types.ts';
 import { SwarmError } from './errors.ts';
+import { truncatedList } from './text.ts';
 import { FEATURE_LEVEL, VERSION } from './version.ts';
 
 /** The version of the two releases that report no feature level. */
@@ -66,9 +67,8 @@ export function describeNodes(nodes: readonly NodeRelease[]): string {
   const sorted = nodes.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   const groups = [...new Set(sorted.map(releaseName))].map((release) => {
     const group = sorted.filter((node) => releaseName(node) === release);
-    const names = group.slice(0, NAMES_SHOWN).map(({ name }) => name);
-    const more = group.length > NAMES_SHOWN ? ` and ${group.length - NAMES_SHOWN} more` : '';
-    return `${names.join(', ')}${more} (${release})`;
+    const names = group.map(({ name }) => name);
+    return `${truncatedList(names, NAMES_SHOWN)} (${release})`;
   });
   // Nodes choose their names and versions, and terminals show them.
   return groups.join('; ').replace(/\p{C}/gu, '?');

@@ -25,3 +25,9 @@ export function elide(text: string, length: number): string {
   const tail = Math.floor((length - 1) / 2);
   return `${text.slice(0, length - 1 - tail)}…${text.slice(text.length - tail)}`;
 }
+
+/** `a, b and 3 more`. Pass `total` if `names` is already incomplete. */
+export function truncatedList(names: readonly string[], max: number, total = names.length): string {
+  const shown = names.slice(0, max).join(', ');
+  return total > max ? `${shown} and ${total - max} more` : shown;
+}

@@ -1,3 +1,4 @@
+import { truncatedList } from '../text.ts';
 import type { DataOutcome, StackData } from './api-stack.ts';
 
 const OUTCOMES: Readonly<Record<DataOutcome, string>> = {
@@ -23,8 +24,8 @@ export function describeStackData(data: StackData): string {
 
 function place({ Outcome, Nodes, NodeCount }: StackData): string {
   if (NodeCount === 0 || Outcome === 'blocked') return '';
-  const more = NodeCount > Nodes.length ? ` and ${NodeCount - Nodes.length} more` : '';
-  return `${Outcome === 'per-node' ? ', now' : ''} on ${Nodes.join(', ')}${more}`;
+  const nodes = truncatedList(Nodes, Nodes.length, NodeCount);
+  return `${Outcome === 'per-node' ? ', now' : ''} on ${nodes}`;
 }
 
 /** `1, 3-5`, for ascending numbers. */

@@ -1,5 +1,6 @@
 import { append } from '../../common/group-by.ts';
 import { overlaps, parseSubnet, type Subnet } from '../../common/net/cidr.ts';
+import { truncatedList } from '../../common/text.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
 import { networkName } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -53,9 +54,6 @@ export function nodeRoutes(tx: ReadTx): ReadonlyMap<string, NodeRoute> {
 }
 
 function namesOf(nodes: readonly Node[]): string {
-  const [first = '', ...others] = nodes
-    .map(({ id, description }) => description?.hostname || id)
-    .sort();
-  if (others.length === 0) return `node ${first}`;
-  return `node ${first} and ${others.length} more`;
+  const names = nodes.map(({ id, description }) => description?.hostname || id).sort();
+  return `node ${truncatedList(names, 1)}`;
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { networkOf } from '../rpc/caller-network.ts';
 import { RetryLater } from './retry-later.ts';
 
@@ -19,23 +20,19 @@ const ADDRESSES_MAX = 4096;
 const OTHERS = 'others';
 const PRUNE_MS = 1_000;
 
-interface Account {
-  calls: number;
-  /** When `calls` was last updated, in monotonic milliseconds. */
-  at: number;
-  open: number;
-}
-
 /** Rate-limits anonymous calls by source address, so that they cannot overload a manager. */
 export class AnonymousRateLimit {
   readonly #clock: Pick<Clock, 'monotonic'>;
   readonly #limits: AnonymousLimits;
-  readonly #accounts = new Map<string, Account>();
+  readonly #buckets: TokenBuckets;
+  /** Concurrent calls, for each key that has a bucket. */
+  readonly #open = new Map<string, { calls: number }>();
   #prunedAt = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonic'>, limits = ANONYMOUS_LIMITS) {
     this.#clock = clock;
     this.#limits = limits;
+    this.#buckets = new TokenBuckets(clock, limits);
   }
 
   /**
@@ -43,40 +40,34 @@ export class AnonymousRateLimit {
    * `RetryLater` above a limit.
    */
   enter(addr: string): () => void {
-    const now = this.#clock.monotonic();
-    const account = this.#accountOf(networkOf(addr), now);
-    const { burst, perSecond, open } = this.#limits;
-    account.calls = Math.max(0, account.calls - ((now - account.at) * perSecond) / 1000);
-    account.at = now;
-    if (account.open >= open) throw tooMany(1_000);
-    if (account.calls + 1 > burst) throw tooMany(((account.calls + 1 - burst) / perSecond) * 1000);
-    account.calls++;
-    account.open++;
+    const key = this.#keyOf(networkOf(addr));
+    const open = this.#open.get(key) ?? { calls: 0 };
+    this.#open.set(key, open);
+    if (open.calls >= this.#limits.open) throw tooMany(1_000);
+    const missing = 1 - this.#buckets.left(key);
+    if (!this.#buckets.spend(key)) throw tooMany((missing / this.#limits.perSecond) * 1000);
+    open.calls++;
     let isOver = false;
     return () => {
-      if (!isOver) account.open--;
+      if (!isOver) open.calls--;
       isOver = true;
     };
   }
 
-  #accountOf(network: string, now: number): Account {
-    const known = this.#accounts.get(network);
-    if (known) return known;
-    if (this.#accounts.size >= ADDRESSES_MAX) this.#prune(now);
-    const key = this.#accounts.size < ADDRESSES_MAX ? network : OTHERS;
-    const account = this.#accounts.get(key) ?? { calls: 0, at: now, open: 0 };
-    this.#accounts.set(key, account);
-    return account;
+  #keyOf(network: string): string {
+    if (this.#open.has(network)) return network;
+    if (this.#open.size >= ADDRESSES_MAX) this.#prune(this.#clock.monotonic());
+    return this.#open.size < ADDRESSES_MAX ? network : OTHERS;
   }
 
   /** Drops idle buckets, which are equivalent to new ones. */
   #prune(now: number): void {
     if (now - this.#prunedAt < PRUNE_MS) return;
     this.#prunedAt = now;
-    for (const [key, { calls, at, open }] of this.#accounts) {
-      const isIdle = open === 0 && (now - at) * this.#limits.perSecond >= calls * 1000;
-      if (isIdle) this.#accounts.delete(key);
+    for (const [key, { calls }] of this.#open) {
+      if (calls === 0 && this.#buckets.has(key, this.#limits.burst)) this.#open.delete(key);
     }
+    this.#buckets.keep(new Set(this.#open.keys()));
   }
 }
 

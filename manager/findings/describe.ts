@@ -1,5 +1,5 @@
 import type { ObjectRef, TaskEvidence } from '../../common/findings.ts';
-import { capitalize } from '../../common/text.ts';
+import { capitalize, truncatedList } from '../../common/text.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal } from '../model/modes.ts';
@@ -53,8 +53,7 @@ export function stateName(task: Task): string {
 
 /** `a, b, c and 7 more`. Only the names that are shown are computed. */
 export function listOf<T>(items: readonly T[], nameOf: (item: T) => string): string {
-  const shown = items.slice(0, NAMES_SHOWN).map(nameOf).join(', ');
-  return items.length > NAMES_SHOWN ? `${shown} and ${items.length - NAMES_SHOWN} more` : shown;
+  return truncatedList(items.slice(0, NAMES_SHOWN).map(nameOf), NAMES_SHOWN, items.length);
 }
 
 /** Undefined for 0, which stands for an unknown time. */

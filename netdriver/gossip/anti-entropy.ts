@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { SyncRequest, SyncResponse, type SyncSummary } from '../../proto/gen/swarm/gossip.ts';
@@ -13,7 +14,6 @@ import type { Requests } from './requests.ts';
 import type { SyncRelay } from './sync-relay.ts';
 import { diffOf, type SyncScope, scopeOf, summarize } from './sync-summary.ts';
 import type { Tables } from './tables.ts';
-import { TokenBuckets } from './token-bucket.ts';
 
 const GOODBYE_TIMEOUT_MS = 1_000;
 /** Who does not answer by then is left out: rows of a node can be had from others too. */

@@ -1,10 +1,10 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { BLOCKED_PEERS_MAX } from './constants.ts';
 import type { FailureDetector } from './failure-detector.ts';
 import type { NetworkMembership } from './network-membership.ts';
 import type { Publication } from './outbox.ts';
 import type { SyncRelay } from './sync-relay.ts';
-import { TokenBuckets } from './token-bucket.ts';
 import type { GossipTransport } from './transport.ts';
 
 /**

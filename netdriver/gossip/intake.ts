@@ -1,4 +1,5 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { RateLimitedLog } from '../base/rate-limited-log.ts';
 import { type Entry, openEntry } from './entry.ts';
@@ -9,7 +10,6 @@ import {
   openAnnouncement,
 } from './network-membership.ts';
 import { ChangeList, type Changes, type Tables } from './tables.ts';
-import { TokenBuckets } from './token-bucket.ts';
 
 /** Signatures that were none, by who sent them. Each costs a check, and an honest node sends none. */
 const FORGERIES = { burst: 50, perSecond: 1 };

@@ -1,11 +1,11 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { type Random, shuffled } from '../../common/random.ts';
 import { Probe, ProbeAck } from '../../proto/gen/swarm/gossip.ts';
 import { LONE_SILENCE_MS, PROBE_TIMEOUT_MS, RELAY_HOPS_MAX, TICK_MAX_MS } from './constants.ts';
 import type { Effect, FailureDetector } from './failure-detector.ts';
 import type { Keyring } from './keyring.ts';
 import type { Requests } from './requests.ts';
-import { TokenBuckets } from './token-bucket.ts';
 import type { GossipTransport } from './transport.ts';
 import type { DataPathCheck } from './types.ts';
 

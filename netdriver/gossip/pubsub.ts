@@ -11,10 +11,10 @@ import {
 import type { Connection, PeerId, StreamHandler, Topology } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { type Clock, sleep } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { libp2pKey } from './libp2p-key.ts';
 import { incoming, outgoing, SILENT } from './pubsub-streams.ts';
-import { TokenBuckets } from './token-bucket.ts';
 
 /**
  * Messages by who publishes them. A node sends MESSAGES_PER_TICK ten times a second at most; what is

@@ -1,11 +1,11 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { append } from '../../common/group-by.ts';
 import { SyncRequest, SyncResponse } from '../../proto/gen/swarm/gossip.ts';
 import { RELAY_HOPS_MAX, SYNC_TIMEOUT_MS } from './constants.ts';
 import type { FailureDetector } from './failure-detector.ts';
 import type { Intake } from './intake.ts';
 import type { Requests } from './requests.ts';
-import { TokenBuckets } from './token-bucket.ts';
 
 /** Pushes and relayed requests by sender. Each target costs a token, and one more per TOKEN_BYTES. */
 const DELIVERIES = { burst: 2_000, perSecond: 300 };

@@ -4,6 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { unlessAborted } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { TokenBuckets } from '../../common/async/token-bucket.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
@@ -24,7 +25,6 @@ import { Pubsub } from './pubsub.ts';
 import { RejectedPeerLog } from './rejected-peer-log.ts';
 import { RequestLink } from './request-link.ts';
 import { RetrySchedule } from './retry-schedule.ts';
-import { TokenBuckets } from './token-bucket.ts';
 import type { GossipTransport, RequestProtocol, TransportHandlers } from './transport.ts';
 
 const DIAL_TIMEOUT_MS = 5_000;

@@ -1,6 +1,6 @@
+import { compact } from '../../common/compact.ts';
 import { deviceConfig } from '../../common/docker/devices.ts';
 import { CliError } from '../cli-error.ts';
-import { compact } from '../compact.ts';
 import type { Caller } from '../context.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';

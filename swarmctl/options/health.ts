@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
+import { compact } from '../../common/compact.ts';
 import type { Healthcheck } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { compact } from '../compact.ts';
 import { parseCount, parseDuration } from './parse.ts';
 
 export interface HealthFlags {

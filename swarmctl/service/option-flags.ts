@@ -1,5 +1,6 @@
 // The flags of `service create` and `service update` that come from the table of service options.
 import { type Command, InvalidArgumentError } from 'commander';
+import { compact } from '../../common/compact.ts';
 import type { ContainerSpec, ServiceSpec, TaskTemplate } from '../../common/docker/api-types.ts';
 import {
   changeOptionList,
@@ -14,7 +15,6 @@ import {
 } from '../../common/docker/service-options.ts';
 import { withoutSecurityOption, withSecurityOption } from '../../common/docker/service-security.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { compact } from '../compact.ts';
 import { securityOption } from '../options/container-values.ts';
 import { collect, collectParsed, parseBytes, parseInteger } from '../options/parse.ts';
 

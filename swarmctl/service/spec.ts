@@ -1,3 +1,4 @@
+import { compact } from '../../common/compact.ts';
 import type {
   ContainerSpec,
   ServiceMode,
@@ -7,7 +8,6 @@ import type {
 } from '../../common/docker/api-types.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CliError } from '../cli-error.ts';
-import { compact } from '../compact.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import { cronLabelsOf } from './cron-flags.ts';

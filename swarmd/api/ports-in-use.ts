@@ -1,5 +1,6 @@
 import { append } from '../../common/group-by.ts';
 import { isIngressPort, portInUseWarning } from '../../common/net/published-ports.ts';
+import { truncatedList } from '../../common/text.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, type PortConfig, PortConfig_Protocol } from '../../proto/gen/swarm/types.ts';
@@ -38,9 +39,7 @@ export function ofService(inUse: PortsInUse, { endpoint }: Service): PortsInUse 
 
 export function portWarnings(inUse: PortsInUse): string[] {
   return [...inUse].map(([port, nodes]) => {
-    const names = [...nodes].sort().slice(0, NAMED_NODES_MAX).join(', ');
-    const more =
-      nodes.length > NAMED_NODES_MAX ? ` and ${nodes.length - NAMED_NODES_MAX} more` : '';
-    return portInUseWarning(port, `${nodes.length > 1 ? 'nodes' : 'node'} ${names}${more}`);
+    const names = truncatedList(nodes.toSorted(), NAMED_NODES_MAX);
+    return portInUseWarning(port, `${nodes.length > 1 ? 'nodes' : 'node'} ${names}`);
   });
 }

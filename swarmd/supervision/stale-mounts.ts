@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { truncatedList } from '../../common/text.ts';
 import type { Container, EngineApi } from '../../worker/index.ts';
 
 /** The kernel appends this to the root of a bind mount whose source was unlinked. */
@@ -46,9 +47,8 @@ function deletedRoots(mountinfo: string): string[] {
 
 function warning(containers: readonly Container[]): string {
   const names = containers.map(({ name }) => name).sort();
-  const more = names.length > SHOWN_NAMES ? ` and ${names.length - SHOWN_NAMES} more` : '';
   return (
-    `these containers mount the API socket of an earlier daemon run and cannot reach the API: ${names.slice(0, SHOWN_NAMES).join(', ')}${more}. ` +
+    `these containers mount the API socket of an earlier daemon run and cannot reach the API: ${truncatedList(names, SHOWN_NAMES)}. ` +
     'Run "swarmctl restart CONTAINER", or "swarmctl service update --force SERVICE" for a task. ' +
     "To prevent this, start swarmd with swarmd.socket, or mount the socket's directory."
   );

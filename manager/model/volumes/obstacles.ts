@@ -1,4 +1,6 @@
 // Why a task cannot have its data, as "problem: remedy".
+
+import { truncatedList } from '../../../common/text.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -16,8 +18,7 @@ export function describeData(name: string): string {
 
 export function severalCopies(tx: ReadTx, name: string, copies: readonly VolumeClaim[]): string {
   const nodes = copies.map(({ nodeId }) => nodeName(tx, nodeId)).sort();
-  const more = nodes.length > NODES_SHOWN ? ` and ${nodes.length - NODES_SHOWN} more` : '';
-  const where = `${nodes.slice(0, NODES_SHOWN).join(', ')}${more}`;
+  const where = truncatedList(nodes, NODES_SHOWN);
   return `${describeData(name)} has several copies, on ${where}: choose one with "swarmctl volume adopt NODE/${name}"`;
 }
 

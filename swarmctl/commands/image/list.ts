@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { humanSize } from '../../../common/docker/units.ts';
+import { truncatedList } from '../../../common/text.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
@@ -153,6 +154,5 @@ function clusterColumns(nodes: number): Column<ImageRow>[] {
 
 /** `worker-1, worker-2 and 7 more` */
 function someOf(names: readonly string[]): string {
-  if (names.length <= SHOWN_MAX) return names.join(', ');
-  return `${names.slice(0, SHOWN_MAX - 1).join(', ')} and ${names.length - SHOWN_MAX + 1} more`;
+  return truncatedList(names, names.length > SHOWN_MAX ? SHOWN_MAX - 1 : SHOWN_MAX);
 }

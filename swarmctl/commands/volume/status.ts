@@ -1,5 +1,6 @@
 // The parts that the volume lists of one node and of the cluster share.
 import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
+import { truncatedList } from '../../../common/text.ts';
 import { naturalCompare } from '../../output/human.ts';
 import type { Column } from '../../output/list.ts';
 
@@ -30,6 +31,5 @@ export function stateText(state: string, status: ShownStatus): string {
 }
 
 export function slotsText(slots: readonly string[]): string {
-  const shown = slots.toSorted(naturalCompare).slice(0, SLOTS_SHOWN).join(', ');
-  return slots.length > SLOTS_SHOWN ? `${shown} and ${slots.length - SLOTS_SHOWN} more` : shown;
+  return truncatedList(slots.toSorted(naturalCompare), SLOTS_SHOWN);
 }

@@ -1,5 +1,5 @@
 import { isAbsolute, resolve } from 'node:path';
-import { compact } from '../../compact.ts';
+import { compact } from '../../../common/compact.ts';
 import type { Build } from '../../compose/project.ts';
 import { parseHost } from '../../options/container-values.ts';
 import { ulimits } from './container.ts';

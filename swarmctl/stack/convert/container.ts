@@ -1,3 +1,4 @@
+import { compact } from '../../../common/compact.ts';
 import type {
   ContainerSpec,
   Healthcheck,
@@ -7,7 +8,6 @@ import { checkDns, checkSysctls } from '../../../common/docker/container-names.t
 import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
 import { isSwarmError } from '../../../common/errors.ts';
-import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { hostLine } from '../../service/values.ts';
 import { withContainerOptions } from './container-options.ts';

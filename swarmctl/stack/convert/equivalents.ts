@@ -3,13 +3,13 @@
  * versions sort differently. Any such difference would restart the tasks of an adopted service.
  */
 import { posix } from 'node:path';
+import { compact } from '../../../common/compact.ts';
 import type {
   EndpointPort,
   Mount,
   SecretReference,
   ServiceSpec,
 } from '../../../common/docker/api-service-spec.ts';
-import { compact } from '../../compact.ts';
 
 /** Keeps the deployed form of each setting that means the same as the wanted one. */
 export function keepEquivalents(spec: ServiceSpec, deployed: ServiceSpec | undefined): ServiceSpec {

@@ -1,9 +1,10 @@
 /** Secrets and configs. */
+
+import { compact } from '../../../common/compact.ts';
 import type { FileTarget } from '../../../common/docker/api-service-spec.ts';
 import type { StackFile } from '../../../common/docker/api-stack.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { compact } from '../../compact.ts';
 import type { Config } from '../../compose/project.ts';
 import type { Report } from './report.ts';
 import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';

@@ -1,9 +1,9 @@
 /** Bind mounts of project files, which exist on the client but not on the nodes. */
 import { basename, posix, relative, resolve } from 'node:path';
+import { compact } from '../../../common/compact.ts';
 import type { Mount } from '../../../common/docker/api-service-spec.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { errorMessage, invalid, isSwarmError } from '../../../common/errors.ts';
-import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import {
   type BindLayout,

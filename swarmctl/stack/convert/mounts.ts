@@ -1,7 +1,7 @@
+import { compact } from '../../../common/compact.ts';
 import type { ContainerSpec, Mount } from '../../../common/docker/api-service-spec.ts';
 import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import { VOLUME_POLICIES, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
-import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { BIND_RECURSION } from '../../options/mount.ts';
 import { type BindLayout, bindLayout, isBoundAlready, mountTargets } from './bind-layout.ts';

@@ -1,9 +1,9 @@
+import { compact } from '../../../common/compact.ts';
 import type { NetworkAttachmentConfig } from '../../../common/docker/api-service-spec.ts';
 import type { StackNetwork } from '../../../common/docker/api-stack.ts';
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkEndpointOptions, NAME_OPTION } from '../../../common/docker/endpoint-options.ts';
 import { checkNetworkOptions, VIP_OPTION } from '../../../common/docker/network-options.ts';
-import { compact } from '../../compact.ts';
 import type { Ipam, Network, NetworkAttachment } from '../../compose/project.ts';
 import {
   definedServices,

@@ -1,4 +1,6 @@
 /** Mode, restarts, placement and rolling updates. */
+
+import { compact } from '../../../common/compact.ts';
 import type {
   EndpointSpec,
   Mount,
@@ -10,7 +12,6 @@ import type {
   UpdateConfig,
 } from '../../../common/docker/api-service-spec.ts';
 import { optionsIn } from '../../../common/docker/service-option-labels.ts';
-import { compact } from '../../compact.ts';
 import type * as Compose from '../../compose/project.ts';
 import { parseRestart } from '../../options/container-values.ts';
 import type { Report } from './report.ts';

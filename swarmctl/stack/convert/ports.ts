@@ -1,7 +1,7 @@
+import { compact } from '../../../common/compact.ts';
 import type { EndpointPort, EndpointSpec } from '../../../common/docker/api-service-spec.ts';
 import { isDeviceName } from '../../../common/docker/network-options.ts';
 import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
-import { compact } from '../../compact.ts';
 import type { Port } from '../../compose/project.ts';
 import { EXTENSION, optionsOf } from './extensions.ts';
 import type { Report } from './report.ts';

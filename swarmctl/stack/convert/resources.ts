@@ -1,8 +1,8 @@
+import { compact } from '../../../common/compact.ts';
 import type {
   GenericResource,
   ResourceRequirements,
 } from '../../../common/docker/api-service-spec.ts';
-import { compact } from '../../compact.ts';
 import type { ServiceScope } from './scope.ts';
 import { nonEmpty } from './values.ts';
 

@@ -1,3 +1,4 @@
+import { compact } from '../../../common/compact.ts';
 import { hasSchedule } from '../../../common/cron/labels.ts';
 import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
 import {
@@ -8,7 +9,6 @@ import {
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { withOption } from '../../../common/docker/service-option-labels.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
-import { compact } from '../../compact.ts';
 import type { Mapping } from '../../compose/project.ts';
 import { convertContainer, convertPreStart } from './container.ts';
 import { keepEquivalents } from './equivalents.ts';

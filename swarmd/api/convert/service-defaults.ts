@@ -1,3 +1,4 @@
+import { compact } from '../../../common/compact.ts';
 import { msToDuration } from '../../../common/docker/duration.ts';
 import { containerIn, isJob } from '../../../manager/index.ts';
 import {
@@ -31,8 +32,8 @@ export function withDefaults(spec: ServiceSpec): ServiceSpec {
     ...spec,
     task: spec.task && taskDefaults(spec.task, forJob),
     // A job is neither updated in steps nor rolled back.
-    update: forJob ? spec.update : { ...updateDefaults, ...defined(spec.update) },
-    rollback: forJob ? spec.rollback : { ...updateDefaults, ...defined(spec.rollback) },
+    update: forJob ? spec.update : { ...updateDefaults, ...compact(spec.update ?? {}) },
+    rollback: forJob ? spec.rollback : { ...updateDefaults, ...compact(spec.rollback ?? {}) },
     endpoint: spec.endpoint ?? { mode: ResolutionMode.VIP, ports: [] },
   };
 }
@@ -55,12 +56,7 @@ function taskDefaults(task: TaskSpec, forJob: boolean): TaskSpec {
       condition: forJob ? Condition.ON_FAILURE : Condition.ANY,
       delay: msToDuration(RESTART_DELAY_MS),
       maxAttempts: 0,
-      ...defined(task.restart),
+      ...compact(task.restart ?? {}),
     },
   };
-}
-
-function defined<T extends object>(value: T | undefined): Partial<T> {
-  const entries = Object.entries(value ?? {}).filter(([, field]) => field !== undefined);
-  return Object.fromEntries(entries) as Partial<T>;
 }

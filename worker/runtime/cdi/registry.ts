@@ -4,6 +4,7 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { append } from '../../../common/group-by.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { truncatedList } from '../../../common/text.ts';
 import { decodeText } from '../../../common/text-file.ts';
 import type { HostConfig } from '../config-types.ts';
 import { requestedNames } from './requests.ts';
@@ -108,8 +109,7 @@ async function specPaths(dir: string): Promise<string[]> {
 }
 
 function listed(items: readonly string[]): string {
-  const more = items.length > LISTED_MAX ? ` and ${items.length - LISTED_MAX} more` : '';
-  return items.slice(0, LISTED_MAX).join(', ') + more;
+  return truncatedList(items, LISTED_MAX);
 }
 
 function unusable(name: string, reason: string): SwarmError {
