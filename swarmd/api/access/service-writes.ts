@@ -18,7 +18,7 @@ const OPERATED = /^(Mode\.|TaskTemplate\.ForceUpdate$)/;
 /** Fields that a Docker client may not know, and then does not send back. */
 const DROPPED = /\.(HostAddresses|PreferLocal|ProxyProtocol|SwapBytes|MemorySwappiness)$/;
 
-export async function admitServiceCreate(access: Access, spec: ServiceSpec): Promise<void> {
+export async function authorizeServiceCreate(access: Access, spec: ServiceSpec): Promise<void> {
   const subject: Subject = { kind: 'service', spec };
   const violations = judge(await scopeFor(access, [subject]), subject);
   refuseViolations(access.caller, `create service ${spec.annotations?.name}`, violations);
@@ -34,7 +34,7 @@ export interface ServiceUpdate {
 }
 
 /** Resolves with the spec to store. */
-export async function admitServiceUpdate(
+export async function authorizeServiceUpdate(
   access: Access,
   { current, version, spec, rollback, credentialsFrom }: ServiceUpdate,
 ): Promise<ServiceSpec> {

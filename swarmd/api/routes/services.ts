@@ -13,7 +13,7 @@ import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/sw
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
-import { admitServiceCreate, admitServiceUpdate } from '../access/service-writes.ts';
+import { authorizeServiceCreate, authorizeServiceUpdate } from '../access/service-writes.ts';
 import { annotate } from '../audit/annotations.ts';
 import { serviceChanges } from '../audit/spec-changes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
@@ -116,7 +116,7 @@ async function create(
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
   const access = restrictedAccess(request);
-  if (access) await admitServiceCreate(access, complete);
+  if (access) await authorizeServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
   const { service } = await fromManager(manager.control.createService({ spec: complete }));
   return { service, inUse };
@@ -144,7 +144,13 @@ async function update(
   const sent = withContainer(spec, { pullOptions });
   const access = restrictedAccess(request);
   const complete = access
-    ? await admitServiceUpdate(access, { current, version, spec: sent, rollback, credentialsFrom })
+    ? await authorizeServiceUpdate(access, {
+        current,
+        version,
+        spec: sent,
+        rollback,
+        credentialsFrom,
+      })
     : sent;
   const inUse = await hostListeners(components, request, spec, current);
   const { service: updated } = await fromManager(
