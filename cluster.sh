@@ -33,6 +33,7 @@
 # SWARM_RUNTIMES=DIR       run the containerd and runc in DIR/bin (for up); see test/support/fetch-runtimes.sh
 # SWARM_LAB=NAME           name of the lab (default "swarm"); labs with different names are isolated
 # SWARM_LAB_DIR=DIR        its files (default /var/tmp/NAME-lab)
+# SWARM_LAB_DAEMON=FILE    run this program instead of swarmd, with the same flags (for up, add and restart)
 # SWARM_LAB_PREPARED=1     skip installing and building
 # SWARM_LAB_DEADLINE=N     timeout of each step in seconds (default 60)
 set -euo pipefail
@@ -268,7 +269,7 @@ start_daemon() {
   # with it by freeze, and would then keep the host from ending.
   # shellcheck disable=SC2086 # SWARMD_FLAGS holds several words.
   in_host "$name" sh -c 'setsid sh -c "echo \$\$ >/run/swarm/swarmd.pid; exec \"\$@\"" swarmd "$@" &' swarmd \
-    "$home/bin/swarmd" --state-dir /var/lib/swarm --run-dir /run/swarm \
+    "${SWARM_LAB_DAEMON:-$home/bin/swarmd}" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
     </dev/null >>"$home/swarmd.log" 2>&1
   wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name"

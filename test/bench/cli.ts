@@ -2,17 +2,15 @@
  * CPU time and memory of short commands of `swarmctl`, `docker` and an empty Node.js process, against
  * an API that answers at once. Arguments: [rounds]
  */
-import { existsSync } from 'node:fs';
 import { FakeEngine } from '../swarmctl/fake-engine.ts';
 import { routes } from '../swarmctl/swarm-fixture.ts';
 import { alternate, type Side } from './support/alternate.ts';
-import { PEER_CLI } from './support/peer.ts';
-import { BASELINE, nodeOf, OURS, swarmctlOf } from './support/programs.ts';
+import { fetchDocker } from './support/docker-engine.ts';
+import { BASELINE, nodeOf, OURS, swarmctlOf, WITH_PEERS } from './support/programs.ts';
 import { type Figure, print } from './support/report.ts';
 import { usageOf } from './support/usage.ts';
 
 const ROUNDS = Number(process.argv[2] ?? 21);
-const DOCKER = existsSync(PEER_CLI) ? PEER_CLI : 'docker';
 const API_VERSION = '1.45';
 const COMMANDS = ['node ls', 'service ls', '--version'];
 const TARGETS: Readonly<Record<string, string>> = { 'node ls': '≤ 3 × docker' };
@@ -31,7 +29,7 @@ try {
   });
   const sides = [
     side(OURS.name, swarmctlOf(OURS)),
-    side('docker', [DOCKER]),
+    ...(WITH_PEERS ? [side('docker', [(await fetchDocker()).cli])] : []),
     ...(BASELINE ? [side(BASELINE.name, swarmctlOf(BASELINE))] : []),
     side('node -e 0', [nodeOf(OURS), '-e', '0', '--']),
   ];

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { systemClock } from '../../common/async/clock.ts';
 import { privateKeyOf } from '../../common/crypto/ed25519.ts';
 import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
+import { isSwarmError } from '../../common/errors.ts';
 import { silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
@@ -39,6 +40,16 @@ function describe(i: number): NodeDescription {
     gossipAddr: `10.0.${i >> 8}.${i & 255}:7946`,
     gossipProof: proveGossipIdentity(key, { clusterId: 'cluster', nodeId: `n${i}` }),
   });
+}
+
+/** On a slow machine the registration queue times out, and an agent would try again. */
+async function register(i: number): Promise<void> {
+  try {
+    await runNode(i);
+  } catch (error) {
+    if (isSwarmError(error, 'SWM_RESOURCE_EXHAUSTED')) return register(i);
+    if (!stop.signal.aborted) throw error;
+  }
 }
 
 async function runNode(i: number): Promise<void> {
@@ -85,7 +96,7 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 await measure(`${nodeCount} sessions`, async () => {
-  for (const i of numbers(nodeCount)) runNode(i).catch(() => undefined);
+  for (const i of numbers(nodeCount)) void register(i);
   await until(() => sessions === nodeCount);
 });
 await measure(`${taskCount} assignments`, async () => {

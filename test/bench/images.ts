@@ -5,7 +5,7 @@
  */
 import { Api } from './support/api.ts';
 import { image, Lab } from './support/lab.ts';
-import { daemonPid } from './support/ours.ts';
+import { daemonPid } from './support/lab-swarm.ts';
 import { cpuMs } from './support/processes.ts';
 import { type Figure, print } from './support/report.ts';
 import { timeUntil } from './support/swarm.ts';

@@ -1,8 +1,8 @@
 /**
  * `npm run bench -- NAME… [-- ARGS]`: runs benches one after the other; without names, lists them.
- * Those with a lab need root. With DOCKER_SWARM_LAB=<script> they measure Docker Swarm beside ours.
+ * Those with a lab need root. See docs/benchmarks.md for the environment variables.
  */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { readdir } from 'node:fs/promises';
 
 const HERE = new URL('.', import.meta.url).pathname;
@@ -19,7 +19,16 @@ if (names.length === 0 || unknown.length > 0) {
   console.log(`benches: ${known.join(' ')}`);
   process.exitCode = unknown.length > 0 ? 1 : 0;
 } else {
+  if (!process.env['SWARM_LAB_PREPARED']) prepare();
   for (const name of names) await run(name);
+}
+
+/** Installs what the benches need and builds the programs, so that none measures a stale build. */
+function prepare(): void {
+  const options = { cwd: `${HERE}../..`, stdio: 'inherit' } as const;
+  execFileSync('test/support/install-packages.sh', ['bench'], options);
+  if (process.getuid?.() === 0) execFileSync('./cluster.sh', ['prepare'], options);
+  else execFileSync('npm', ['run', '--silent', 'build'], options);
 }
 
 async function run(name: string): Promise<void> {

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { alternate, together } from './support/alternate.ts';
 import type { Api } from './support/api.ts';
 import { image, LAB_NAME, Lab } from './support/lab.ts';
-import { daemonPid } from './support/ours.ts';
+import { daemonPid } from './support/lab-swarm.ts';
 import { cpuMs, memoryOf } from './support/processes.ts';
 import { type Figure, median, print } from './support/report.ts';
 import { runningTasks, serviceBody, timeUntil } from './support/swarm.ts';

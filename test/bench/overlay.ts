@@ -53,7 +53,7 @@ function figuresOf(overlay: number, byHand: number): Figure[] {
 
 /** The path of the network namespace of a container on the host. */
 async function containerOn(swarm: SwarmUnderTest, index: number): Promise<string> {
-  const hostname = swarm.hostname(swarm.hosts[index] as string);
+  const hostname = swarm.hosts[index] as string;
   const command = uniqueSleep();
   await startService(swarm, { name: `c${index}`, replicas: 1, command, hostname, network: 'fast' });
   const pid = findProcess(command.join(' '), (args) => args.join(' ') === command.join(' '));

@@ -28,10 +28,14 @@ await compare({
 
 async function prepare(swarm: SwarmUnderTest): Promise<Round> {
   const worker = swarm.hosts[1] as string;
-  const hostname = swarm.hostname(worker);
   const command = uniqueSleep();
   const containers = () => findProcesses((args) => args.join(' ') === command.join(' '));
-  const id = await startService(swarm, { name: 'stays', replicas: TASKS, command, hostname });
+  const id = await startService(swarm, {
+    name: 'stays',
+    replicas: TASKS,
+    command,
+    hostname: worker,
+  });
   return async () => {
     const before = containers();
     const answered = await killAndRestart(swarm, worker);

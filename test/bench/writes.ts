@@ -1,17 +1,26 @@
 /**
  * Writes a second with three managers by clients that each wait for an answer before the next write,
- * at the leader and at a follower: `POST /configs/create` at the managers' sockets. With ETCD=<path of
- * the program>, three members of etcd are measured in the same run, by `Put` of as many bytes.
+ * at the leader and at a follower: `POST /configs/create` at the managers' sockets. Three
+ * members of etcd are measured in the same run, by `Put` of as many bytes.
  * Arguments: [rounds] [seconds per measurement]
  */
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Round } from './support/alternate.ts';
 import { compare, type Reference } from './support/compare.ts';
-import { EtcdCluster, noEtcd, put } from './support/etcd.ts';
+import { ConfigWriter } from './support/config-writer.ts';
+import { EtcdCluster, put } from './support/etcd.ts';
 import { type Figure, quantile } from './support/report.ts';
 import type { SwarmUnderTest } from './support/swarm.ts';
 
 type Write = () => Promise<unknown>;
 type Role = 'leader' | 'follower';
+
+interface Writers extends Readonly<Record<Role, Write>> {
+  /** A measurement ends early after this many writes. */
+  readonly maxWrites: number;
+  /** Runs before each measurement, untimed. */
+  readonly prune?: () => Promise<void>;
+}
 
 interface Load {
   readonly role: Role;
@@ -30,39 +39,43 @@ const LOADS: readonly Load[] = [
   { role: 'follower', clients: 128 },
 ];
 
-let names = 0;
-
-if (noEtcd) console.log(noEtcd);
 await compare({
   title: 'Writes by the API, 3 managers',
   managers: 3,
   rounds: ROUNDS,
   prepare: (swarm) => prepare(apiWriters(swarm)),
-  references: noEtcd ? [] : [upEtcd],
+  references: [upEtcd],
 });
 
-function apiWriters({ api, managers }: SwarmUnderTest): Record<Role, Write> {
+function apiWriters({ api, managers }: SwarmUnderTest): Writers {
   const [leader = '', follower = ''] = managers;
-  const writer = (host: string) => () => {
-    const body = { Name: `config-${++names}`, Data: VALUE.toString('base64') };
-    return api(host).call('POST', '/configs/create', body);
+  const configs = new ConfigWriter(CLUSTER_LIMITS.files.max);
+  return {
+    leader: () => configs.create(api(leader), VALUE),
+    follower: () => configs.create(api(follower), VALUE),
+    maxWrites: configs.burst,
+    prune: () => configs.prune(api(leader)),
   };
-  return { leader: writer(leader), follower: writer(follower) };
 }
 
 async function upEtcd(): Promise<Reference> {
   const cluster = await EtcdCluster.up();
+  let names = 0;
   const writer = (role: Role) => () => put(cluster[role], `config-${++names}`, VALUE);
-  const round = await prepare({ leader: writer('leader'), follower: writer('follower') });
+  const round = await prepare({
+    leader: writer('leader'),
+    follower: writer('follower'),
+    maxWrites: Infinity,
+  });
   return { name: 'etcd', round, down: () => cluster.down() };
 }
 
-async function prepare(writers: Record<Role, Write>): Promise<Round> {
-  for (const write of Object.values(writers)) await writesPerSecond(write, 32); // Compiles the code.
+async function prepare(writers: Writers): Promise<Round> {
+  for (const role of ['leader', 'follower'] as const) await writesPerSecond(writers, role, 32); // Compiles the code.
   return async () => {
     const figures: Figure[] = [];
     for (const { role, clients, target } of LOADS) {
-      const { rate, latencies } = await writesPerSecond(writers[role], clients);
+      const { rate, latencies } = await writesPerSecond(writers, role, clients);
       const what = `${role}, ${clients === 1 ? '1 client' : `${clients} clients`}`;
       figures.push(
         { what, unit: 'writes/s', samples: [rate], better: 'higher', target },
@@ -74,15 +87,19 @@ async function prepare(writers: Record<Role, Write>): Promise<Round> {
 }
 
 async function writesPerSecond(
-  write: Write,
+  writers: Writers,
+  role: Role,
   clients: number,
 ): Promise<{ rate: number; latencies: number[] }> {
+  await writers.prune?.();
+  let remaining = writers.maxWrites;
   const latencies: number[] = [];
   const start = performance.now();
   const end = start + SECONDS * 1000;
   const client = async () => {
-    for (let now = start; now < end; ) {
-      await write();
+    for (let now = start; now < end && remaining > 0; ) {
+      remaining--;
+      await writers[role]();
       const done = performance.now();
       latencies.push(done - now);
       now = done;

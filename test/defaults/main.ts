@@ -1,13 +1,13 @@
 /**
  * `npm run defaults`: compares what a default container may do with one of Docker, and fails when ours
- * may do more. Needs root, and DOCKER_SWARM_LAB=<script> as the benches do. `--all` shows every row.
+ * may do more. Needs root. `--all` shows every row.
  * DOCKER_SECCOMP=<file> has Docker use another seccomp profile, such as that of a newer version.
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { hostFeatures } from '../../worker/runtime/host.ts';
 import { upOurs } from '../bench/support/ours.ts';
-import { noPeer, upPeer } from '../bench/support/peer.ts';
+import { upPeer } from '../bench/support/peer.ts';
 import { OURS } from '../bench/support/programs.ts';
 import type { SwarmUnderTest } from '../bench/support/swarm.ts';
 import { compare, type Fact, type Row } from './compare.ts';
@@ -16,7 +16,6 @@ import { allowedCalls, samplesOf } from './system-calls.ts';
 import { table } from './table.ts';
 
 const { values } = parseArgs({ options: { all: { type: 'boolean', default: false } } });
-if (noPeer) throw new Error(noPeer);
 
 const profile = process.env['DOCKER_SECCOMP'];
 const options = profile ? [`seccomp=${readFileSync(profile, 'utf8')}`] : [];

@@ -1,8 +1,8 @@
 /**
  * `npm run differential`: sends the same requests to a Docker engine and to ours, and lists where the
  * answers or the effects differ, except for the entries of known.jsonl. It starts both, which needs
- * root and DOCKER_SWARM_LAB=<script> as the benches do, or takes `--engine SOCKET --ours SOCKET` of
- * running managers. `--only PATTERN` chooses cases. `--record` keeps Docker's answers about the swarm
+ * root, or takes `--engine SOCKET --ours SOCKET` of running managers.
+ * `--only PATTERN` chooses cases. `--record` keeps Docker's answers about the swarm
  * for the unit tests. `--accept REASON` adds what it lists to known.jsonl, under a reason of known.ts.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';

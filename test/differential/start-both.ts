@@ -1,6 +1,6 @@
 import type { Api } from '../bench/support/api.ts';
 import { upOurs } from '../bench/support/ours.ts';
-import { noPeer, upPeer } from '../bench/support/peer.ts';
+import { upPeer } from '../bench/support/peer.ts';
 import { OURS } from '../bench/support/programs.ts';
 
 export interface Both {
@@ -11,7 +11,6 @@ export interface Both {
 
 /** A swarm with one manager of each, and the APIs of the managers. */
 export async function startBoth(): Promise<Both> {
-  if (noPeer) throw new Error(noPeer);
   const theirs = await upPeer(1);
   const started = await upOurs(OURS, 1, 1).catch(async (error: unknown) => {
     await theirs.down();

@@ -40,6 +40,8 @@ export interface LabOptions {
   readonly checkout?: string;
   /** A directory with an unpacked package, whose programs the hosts run. */
   readonly package?: string;
+  /** A program that the hosts run instead of swarmd. */
+  readonly daemon?: string;
   /** For a second lab in one process. */
   readonly name?: string;
   /** For `init`. */
@@ -71,6 +73,7 @@ export class Lab {
     this.#env = {
       SWARM_LAB: this.name,
       ...(options.package && { SWARM_PACKAGE: options.package }),
+      ...(options.daemon && { SWARM_LAB_DAEMON: options.daemon }),
     };
     this.hosts = hosts;
   }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# install-packages.sh lab|clocks|tests|long: installs the Debian packages that a lab, a lab with --clocks,
-# `npm test` or `test:long` needs. It starts no service and replaces no installed program. Without root or
-# apt-get it only lists what is missing.
+# install-packages.sh lab|clocks|tests|long|bench: installs the Debian packages that a lab, a lab with --clocks,
+# `npm test`, `test:long` or the benches need. It starts no service and replaces no installed program. Without
+# root or apt-get it only lists what is missing.
 set -euo pipefail
 
 TOOLS=/usr/local/lib/swarm-ts-tests # Also in tools.ts.
@@ -13,6 +13,7 @@ LAB=(containerd:containerd runc:runc nft:nftables ip:iproute2 conntrack:conntrac
   /bin/busybox:busybox-static docker-registry:docker-registry curl:curl nsenter:util-linux ps:procps
   buildah:buildah tini-static:tini)
 CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
+BENCH=(/usr/bin/time:time iperf3:iperf3 chromium:chromium)
 TESTS=(git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
   /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase
   "$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
@@ -25,7 +26,8 @@ case ${1:-} in
   lab) wanted=("${LAB[@]}") ;;
   clocks) wanted=("${LAB[@]}" "${CLOCKS[@]}") ;;
   tests | long) wanted=("${LAB[@]}" "${CLOCKS[@]}" "${TESTS[@]}") ;;
-  *) echo "usage: $0 lab|clocks|tests|long" >&2; exit 2 ;;
+  bench) wanted=("${LAB[@]}" "${BENCH[@]}") ;;
+  *) echo "usage: $0 lab|clocks|tests|long|bench" >&2; exit 2 ;;
 esac
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
@@ -35,11 +37,12 @@ packages=()
 for pair in "${wanted[@]}"; do has "${pair%:*}" || packages+=("${pair##*:}"); done
 
 # Only one program of these is unpacked, into $TOOLS: docker.io would add a second container engine,
-# prometheus a server, and busybox-static would remove the busybox package.
+# prometheus and etcd a server, and busybox-static would remove the busybox package.
 programs=()
 [[ $1 != tests && $1 != long ]] || has docker || programs+=(./usr/bin/docker:docker.io)
 [ "$1" != tests ] || has promtool || programs+=(./usr/bin/promtool:prometheus)
 [ "$1" != long ] || has prometheus || programs+=(./usr/bin/prometheus:prometheus)
+[ "$1" != bench ] || has etcd || programs+=(./usr/bin/etcd:etcd-server)
 has "$TOOLS/busybox" || ! ldd /bin/busybox >/dev/null 2>&1 || programs+=(./bin/busybox:busybox-static)
 
 missing=("${packages[@]}" "${programs[@]##*:}")

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { Api } from '../support/api.ts';
 import type { Lab } from '../support/lab.ts';
+import { daemonPid } from '../support/lab-swarm.ts';
 import { LoopFigures } from '../support/loop-figures.ts';
-import { daemonPid } from '../support/ours.ts';
 import { cpuMs } from '../support/processes.ts';
 import type { Task } from '../support/swarm.ts';
 

@@ -155,9 +155,11 @@ class Round {
 
   async #listTasks(): Promise<Set<string>> {
     console.error(`${this.#nodes} nodes: list all tasks`);
+    const used = this.#cpuMeter();
     const start = performance.now();
     const placements = await this.#leader.placements();
     this.#add('list all tasks', 'ms', performance.now() - start);
+    this.#add('  list all tasks: leader', 'CPU ms', used().leader);
     return placements;
   }
 

@@ -1,7 +1,7 @@
 import { alternate, type Round, type Side } from './alternate.ts';
 import { upOurs } from './ours.ts';
-import { noPeer, upPeer } from './peer.ts';
-import { BASELINE, OURS } from './programs.ts';
+import { upPeer } from './peer.ts';
+import { BASELINE, OURS, WITH_PEERS } from './programs.ts';
 import { print } from './report.ts';
 import type { SwarmUnderTest } from './swarm.ts';
 
@@ -40,7 +40,7 @@ export async function compare(comparison: Comparison): Promise<void> {
       started.push(swarm);
       sides.push({ name: swarm.name, round: await prepare(swarm) });
     }
-    for (const up of references) {
+    for (const up of WITH_PEERS ? references : []) {
       const reference = await up();
       started.push(reference);
       sides.push(reference);
@@ -56,7 +56,7 @@ function swarmsOf({ managers, peerCannot }: Comparison): (() => Promise<SwarmUnd
   const [ours, ...baseline] = (BASELINE ? [OURS, BASELINE] : [OURS]).map(
     (build) => () => upOurs(build, managers, HOSTS - managers),
   );
-  const withoutPeer = noPeer ?? peerCannot;
-  if (withoutPeer) console.log(withoutPeer);
+  if (peerCannot) console.log(peerCannot);
+  const withoutPeer = !WITH_PEERS || peerCannot;
   return [ours!, ...(withoutPeer ? [] : [() => upPeer(managers)]), ...baseline];
 }

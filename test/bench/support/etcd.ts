@@ -5,14 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js';
 import protobuf from 'protobufjs/minimal.js';
+import { programPath } from '../../support/tools.ts';
 
-/** The `etcd` to measure beside ours, as Debian's package etcd-server brings it. */
-const PROGRAM = process.env['ETCD'];
 const MEMBERS = ['1', '2', '3'];
 const READY_MS = 20_000;
-
-/** Why there is no etcd to compare with, or undefined. */
-export const noEtcd = PROGRAM ? undefined : 'no etcd: ETCD is not the path of its program';
 
 /** Three members of etcd on loopback, with its own settings for the log and for elections. */
 export class EtcdCluster {
@@ -68,7 +64,7 @@ class EtcdMember {
       'log-level': 'error',
     };
     const list = Object.entries(args).map(([key, value]) => `--${key}=${value}`);
-    this.#child = spawn(PROGRAM as string, list, { stdio: 'ignore' });
+    this.#child = spawn(process.env['ETCD'] ?? programPath('etcd'), list, { stdio: 'ignore' });
     const insecure: ChannelCredentials = credentials.createInsecure();
     this.client = new Client(client.replace('http://', ''), insecure);
   }

@@ -1,4 +1,4 @@
 /** The lab of the e2e tests under a name of its own, so that the two do not meet. */
 import './lab-name.ts';
 
-export { converges, image, LAB_NAME, Lab } from '../../e2e/lab.ts';
+export { converges, image, inUrl, LAB_NAME, Lab } from '../../e2e/lab.ts';

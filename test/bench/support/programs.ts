@@ -1,23 +1,35 @@
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** A build of swarm-ts to measure. */
 export interface Build {
   readonly name: string;
   /** An unpacked package; without it, this checkout's programs on this Node.js. */
-  readonly package: string | undefined;
+  readonly package?: string | undefined;
+  /** Another built checkout. */
+  readonly checkout?: string;
 }
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 export const OURS: Build = { name: 'swarm-ts', package: process.env['SWARM_PACKAGE'] };
 
-/** Another package, such as the last release, for a before-and-after column. */
+/** Another package or built checkout, such as the last release, for a before-and-after column. */
 const baseline = process.env['SWARM_BASELINE'];
-export const BASELINE: Build | undefined = baseline
-  ? { name: 'baseline', package: baseline }
-  : undefined;
+export const BASELINE: Build | undefined = baseline ? baselineIn(baseline) : undefined;
+
+/** Whether Docker, etcd and bare containerd are measured too. */
+export const WITH_PEERS = process.env['SWARM_BENCH_PEERS'] !== '0';
 
 // Node.js parses these certificates at each start, which takes longer than a whole command.
 delete process.env['NODE_EXTRA_CA_CERTS'];
+
+function baselineIn(directory: string): Build {
+  const name = 'baseline';
+  const isCheckout = existsSync(`${directory}/package.json`);
+  return isCheckout ? { name, checkout: directory } : { name, package: directory };
+}
 
 export function nodeOf(build: Build): string {
   return build.package ? `${build.package}/usr/lib/swarm-ts/node` : process.execPath;
@@ -27,7 +39,7 @@ export function nodeOf(build: Build): string {
 export function swarmctlOf(build: Build): string[] {
   const program = build.package
     ? launcherIn(`${build.package}/usr/lib/swarm-ts`)
-    : fileURLToPath(new URL('../../../dist/npm/swarmctl.mjs', import.meta.url));
+    : join(build.checkout ?? ROOT, 'dist/npm/swarmctl.mjs');
   return [nodeOf(build), program];
 }
 

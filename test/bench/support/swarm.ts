@@ -17,8 +17,6 @@ export interface SwarmUnderTest {
   address(host: string): string;
   /** The name of the host's network namespace. */
   netns(host: string): string;
-  /** As the swarm knows it. */
-  hostname(host: string): string;
   /** The network namespace of a machine that is no part of the swarm and reaches its hosts. */
   readonly outside: string;
   /** Starts the daemon of `host` again. */

@@ -1,0 +1,28 @@
+import { existsSync } from 'node:fs';
+import { copyFile, writeFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { run } from './shell.ts';
+
+export interface DockerEngine {
+  readonly cli: string;
+  /** Starts dockerd on a lab host. */
+  readonly daemon: string;
+}
+
+/** Debian 13 has Docker 26.1, whose programs also run on Debian 12. */
+const SUITE = 'trixie';
+const DIRECTORY = `/var/tmp/swarm-docker/${SUITE}`;
+const FETCH = fileURLToPath(new URL('../../support/debian-suite.sh', import.meta.url));
+
+/** Downloads and unpacks Debian's Docker packages on first use. Installs nothing. */
+export async function fetchDocker(): Promise<DockerEngine> {
+  const marker = `${DIRECTORY}/.unpacked`;
+  if (!existsSync(marker)) {
+    console.error(`downloading Docker from Debian ${SUITE} into ${DIRECTORY}`);
+    await run(FETCH, SUITE, 'unpack', DIRECTORY, 'docker.io', 'docker-cli');
+    await writeFile(marker, '');
+  }
+  const daemon = `${DIRECTORY}/dockerd.sh`;
+  await copyFile(new URL('dockerd.sh', import.meta.url), daemon);
+  return { cli: `${DIRECTORY}/usr/bin/docker`, daemon };
+}
