@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { NetworkAttachment, NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState as State, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
 import {
@@ -15,6 +16,8 @@ import {
 import { attachedNetworkToApi } from './network.ts';
 import { portToApi } from './published-port.ts';
 import { taskSpecToApi } from './task-spec-to-api.ts';
+
+const CACHED_SPECS_MAX = 256;
 
 export const taskStates = words({
   new: State.NEW,
@@ -34,12 +37,15 @@ export const taskStates = words({
 });
 
 /** A task in the API's JSON; `Rejections` is ours: why no node takes a waiting task. */
-export function taskToApi(task: Task): Api.TaskObject {
+export function taskToApi(
+  task: Task,
+  specToApi: typeof taskSpecToApi = taskSpecToApi,
+): Api.TaskObject {
   return {
     ID: task.id,
     ...metaToApi(task.meta),
     ...annotationsToApi(task.annotations),
-    Spec: task.spec ? taskSpecToApi(task.spec) : {},
+    Spec: task.spec ? specToApi(task.spec) : {},
     ...nonEmpty('ServiceID', task.serviceId),
     ...nonZero('Slot', task.slot),
     ...nonEmpty('NodeID', task.nodeId),
@@ -54,6 +60,18 @@ export function taskToApi(task: Task): Api.TaskObject {
     ...nonEmptyList('Warnings', task.volumePlacement?.warnings ?? []),
     ...nonEmptyList('Rejections', task.rejections.map(rejectionToApi)),
   };
+}
+
+/** `taskToApi` for one list. The tasks of a service share their spec, which is converted once. */
+export function taskListConverter(): (task: Task) => Api.TaskObject {
+  const specs = new Map<TaskSpec, ReturnType<typeof taskSpecToApi>>();
+  const specToApi = (spec: TaskSpec) => {
+    const converted = specs.get(spec) ?? taskSpecToApi(spec);
+    if (specs.size >= CACHED_SPECS_MAX) specs.clear();
+    specs.set(spec, converted);
+    return converted;
+  };
+  return (task) => taskToApi(task, specToApi);
 }
 
 function statusToApi(status: TaskStatus | undefined) {

@@ -7,7 +7,7 @@ import {
 } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';
-import { rejectionToApi, taskStates, taskToApi } from '../convert/task.ts';
+import { rejectionToApi, taskListConverter, taskStates, taskToApi } from '../convert/task.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { requireManager } from '../guards.ts';
 import { Filters } from '../http/filters.ts';
@@ -26,6 +26,9 @@ const FILTERS = [
   'service',
 ];
 
+/** A longer list would overflow the cache: no hits, and its JSON would survive into the old generation. */
+const MEMOIZED_TASKS_MAX = 4_000;
+
 const WORDS = { 'desired-state': taskStates.all };
 
 export const taskRoutes: RouteGroup = (app, components) => {
@@ -36,8 +39,9 @@ export const taskRoutes: RouteGroup = (app, components) => {
     const filters = new Filters(request, FILTERS, WORDS);
     const manager = requireManager(node);
     const tasks = await manager.read((tx) => candidates(tx, filters));
+    const convert = tasks.length > MEMOIZED_TASKS_MAX ? taskListConverter() : listed;
     return sendList(reply, components, tasks, (task) =>
-      matches(manager, filters, task) ? listed(task) : undefined,
+      matches(manager, filters, task) ? convert(task) : undefined,
     );
   });
 
