@@ -110,6 +110,7 @@ export class Agent implements AgentApi {
     const onChange = init.onPeers ?? (() => undefined);
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
     this.#dialer = new ManagerDialer({
+      clock,
       dial: components.dial,
       remotes: this.#remotes,
       localManager: () => init.localManager?.(),

@@ -39,5 +39,5 @@ export interface ManagerConnection {
   close(): void;
 }
 
-/** Makes a connection to the manager at `addr`; failures show with its first use. */
+/** Starts connecting to the manager at `addr`; failures show with its first use. */
 export type Dial = (addr: string) => ManagerConnection;

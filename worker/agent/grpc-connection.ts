@@ -43,6 +43,8 @@ function connect(
 ): ManagerConnection {
   const dispatcher = new DispatcherClient(addr, credentials, options);
   const channelOverride = dispatcher.getChannel();
+  // Starts the handshake, which would otherwise wait for the first call.
+  channelOverride.getConnectivityState(true);
   const allocator = new ResourceAllocatorClient(addr, credentials, { channelOverride });
   const logs = new LogBrokerClient(addr, credentials, { channelOverride });
   const heartbeats = new Exchange(() => dispatcher.heartbeats());

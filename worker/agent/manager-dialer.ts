@@ -1,8 +1,10 @@
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
 import type { Remotes } from './remotes.ts';
 
 export interface ManagerDialerComponents {
+  readonly clock: Clock;
   readonly dial: Dial;
   readonly remotes: Remotes;
   /** The manager of this node, while it has one: it is asked first. */
@@ -13,6 +15,11 @@ export interface Attempt {
   readonly addr: string;
   readonly connection: ManagerConnection;
 }
+
+/** Applies only while another manager is reachable, so that slow handshakes can still finish. */
+const HANDSHAKE_TIMEOUT_MS = 6_000;
+/** No attempt waits for it. */
+const BACKGROUND_HANDSHAKE_TIMEOUT_MS = 20_000;
 
 /** The leader is starting or busy: no other manager would do better. */
 const LEADER_NOT_READY = ['SWM_NOT_LEADER', 'SWM_RESOURCE_EXHAUSTED'] as const;
@@ -28,15 +35,19 @@ const LEADER_CHANGE = [
 /**
  * Chooses the manager for each attempt at a session. Healthy connections are reused until a session
  * is established: a TLS handshake per attempt of every node would keep the managers from electing
- * a leader.
+ * a leader. While one manager is connected, others are dialed in the background, because a frozen
+ * one never completes its handshake.
  */
 export class ManagerDialer {
   readonly #components: ManagerDialerComponents;
   /** By address. */
   readonly #idle = new Map<string, ManagerConnection>();
+  readonly #handshakeTimers = new Map<string, Timer>();
   #established: Attempt | undefined;
   #retryAt: string | undefined;
   #localFailed = false;
+  /** Whether the last failed attempt had completed its handshake. */
+  #wasConnected = false;
 
   constructor(components: ManagerDialerComponents) {
     this.#components = components;
@@ -50,23 +61,26 @@ export class ManagerDialer {
     const addr = this.#retryAt ?? this.#choose();
     this.#retryAt = undefined;
     if (addr === undefined) throw new SwarmError('SWM_UNAVAILABLE', 'no manager is known');
-    const idle = this.#idle.get(addr);
-    this.#idle.delete(addr);
-    if (idle?.isConnected()) return { addr, connection: idle };
-    idle?.close();
-    return { addr, connection: this.#components.dial(addr) };
+    const fallback = addr === this.#components.localManager() ? undefined : this.#connectedAddr();
+    const timeoutMs = fallback ? BACKGROUND_HANDSHAKE_TIMEOUT_MS : HANDSHAKE_TIMEOUT_MS;
+    if (this.#connect(addr, timeoutMs).isConnected() || !fallback) return this.#take(addr);
+    this.#avoid(addr);
+    return this.#take(fallback);
   }
 
   succeeded(attempt: Attempt): void {
     this.#established = attempt;
     this.#localFailed = false;
+    this.#wasConnected = false;
     this.#components.remotes.succeeded(attempt.addr);
     this.closeIdle();
   }
 
   failed(attempt: Attempt, error: unknown): void {
     const { addr, connection } = attempt;
-    const isHealthy = isSwarmError(error, ...LEADER_CHANGE) && connection.isConnected();
+    this.#cancelHandshakeTimer(addr);
+    this.#wasConnected = connection.isConnected();
+    const isHealthy = isSwarmError(error, ...LEADER_CHANGE) && this.#wasConnected;
     if (isHealthy) this.#idle.set(addr, connection);
     else connection.close();
     // One without a leader may be partitioned from the others.
@@ -81,6 +95,38 @@ export class ManagerDialer {
   closeIdle(): void {
     for (const connection of this.#idle.values()) connection.close();
     this.#idle.clear();
+    for (const addr of this.#handshakeTimers.keys()) this.#cancelHandshakeTimer(addr);
+  }
+
+  /** The idle connection to `addr`; a new one unless it is connected or still in its handshake. */
+  #connect(addr: string, timeoutMs: number): ManagerConnection {
+    const idle = this.#idle.get(addr);
+    if (idle && (idle.isConnected() || this.#handshakeTimers.has(addr))) return idle;
+    idle?.close();
+    const connection = this.#components.dial(addr);
+    this.#idle.set(addr, connection);
+    const timer = this.#components.clock.setTimer(timeoutMs, () => {
+      this.#handshakeTimers.delete(addr);
+      if (this.#wasConnected && !connection.isConnected()) connection.close();
+    });
+    this.#handshakeTimers.set(addr, timer);
+    return connection;
+  }
+
+  /** The least recently used one, so that each gets its turn. */
+  #connectedAddr(): string | undefined {
+    return [...this.#idle].find(([, connection]) => connection.isConnected())?.[0];
+  }
+
+  #take(addr: string): Attempt {
+    const connection = this.#idle.get(addr) as ManagerConnection;
+    this.#idle.delete(addr);
+    return { addr, connection };
+  }
+
+  #cancelHandshakeTimer(addr: string): void {
+    this.#handshakeTimers.get(addr)?.cancel();
+    this.#handshakeTimers.delete(addr);
   }
 
   #avoid(addr: string): void {

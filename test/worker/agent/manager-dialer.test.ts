@@ -5,6 +5,7 @@ import type { ManagerConnection } from '../../../worker/agent/connection.ts';
 import { ManagerDialer } from '../../../worker/agent/manager-dialer.ts';
 import { Remotes } from '../../../worker/agent/remotes.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const MANAGERS = ['a', 'b', 'c'];
 
@@ -12,6 +13,7 @@ function setUp() {
   const dialed: { addr: string; isOpen: boolean }[] = [];
   const peers = MANAGERS.map((addr) => ({ nodeId: addr, addr }));
   const dialer = new ManagerDialer({
+    clock: new VirtualClock(),
     remotes: new Remotes({ random: seededRandom(1) }, { peers }),
     localManager: () => undefined,
     dial(addr) {
