@@ -7,9 +7,24 @@ export interface Random {
   bytes(size: number): Uint8Array;
 }
 
+const POOL_BYTES = 4096;
+/** Longer values, such as keys, are not generated ahead of their use. */
+const POOLED_MAX_BYTES = 24;
+let pool: Buffer = Buffer.alloc(0);
+
+/** Every new object needs an id, and the cost of OpenSSL's generator is mostly per call. */
+function pooledBytes(size: number): Buffer {
+  if (size > POOLED_MAX_BYTES) return randomBytes(size);
+  if (pool.length < size) pool = randomBytes(POOL_BYTES);
+  const bytes = Buffer.alloc(size);
+  bytes.set(pool.subarray(0, size));
+  pool = pool.fill(0, 0, size).subarray(size);
+  return bytes;
+}
+
 export const systemRandom: Random = {
-  float: () => randomBytes(6).readUIntBE(0, 6) / 2 ** 48,
-  bytes: (size) => randomBytes(size),
+  float: () => pooledBytes(6).readUIntBE(0, 6) / 2 ** 48,
+  bytes: pooledBytes,
 };
 
 /** Uniform integer in [low, high]. */

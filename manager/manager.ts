@@ -367,7 +367,7 @@ export class Manager implements ManagerApi {
   async #ledBySomebody(): Promise<void> {
     const consensus = this.#running();
     if (this.#failure) throw this.#failure;
-    await waitForNextLeader({ ...this.#components, consensus }, this.#closing.signal);
+    await waitForNextLeader({ clock: this.#components.clock, consensus }, this.#closing.signal);
   }
 
   #controlTarget(request: RequestId): ControlApi {
@@ -379,7 +379,7 @@ export class Manager implements ManagerApi {
   }
 
   #controlHere(request?: RequestId): ControlApi {
-    return leaderControl({ ...this.#controlContext(), request });
+    return leaderControl({ request, ...this.#controlContext() });
   }
 
   #controlContext(): OperationContext {

@@ -43,7 +43,9 @@ export function encodeAction(kind: Kind, object: AnyObject, isNew: boolean): Uin
 /** Completes the `meta` of an object that nobody else holds yet, and that the entry at `version` wrote. */
 export function atVersion(kind: Kind, object: AnyObject, version: Version): void {
   const specVersion = hasSpecVersion(kind) ? (object.meta?.specVersion ?? version) : undefined;
-  Object.assign(object, { meta: { ...object.meta, version, specVersion } });
+  // On Node.js 20, a spread followed by a new property gives each result its own hidden class.
+  const { createdAt, updatedAt } = object.meta ?? {};
+  Object.assign(object, { meta: { version, createdAt, updatedAt, specVersion } });
 }
 
 export function encodeRemoval(kind: Kind, id: string): Uint8Array {

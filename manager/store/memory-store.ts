@@ -111,7 +111,7 @@ export class MemoryStore implements Store, StateMachine {
       if (earlier !== undefined) return [earlier, this.#newest] as const;
       const objectId = write(tx);
       refuseTooLarge(tx);
-      return [objectId, this.#propose(tx, { ...request, objectId })] as const;
+      return [objectId, this.#propose(tx, { objectId, ...request })] as const;
     });
     await committed;
     return result;

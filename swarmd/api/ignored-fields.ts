@@ -162,6 +162,13 @@ export const IGNORED_FIELDS: readonly IgnoredFields[] = [
   ...ofSwarm('CAConfig.ExternalCAs.Options', { reason: 'the cfssl protocol takes no options' }),
 ];
 
+const BY_ROUTE = new Map(
+  [...new Set(IGNORED_FIELDS.flatMap(({ routes }) => routes))].map((route) => [
+    route,
+    IGNORED_FIELDS.filter(({ routes }) => routes.includes(route)),
+  ]),
+);
+
 /** One warning for each group of ignored fields that the body sets. */
 export function ignoredFieldWarnings(route: string, body: JsonReader | undefined): string[] {
   return warningsOf(route, (field) => (body ? valuesAt(body, field.split('.')) : []));
@@ -180,7 +187,7 @@ export function warnOfIgnoredFields(reply: FastifyReply, route: string, body?: J
 }
 
 function warningsOf(route: string, valuesOf: (field: string) => unknown[]): string[] {
-  const groups = IGNORED_FIELDS.filter(({ routes }) => routes.includes(route));
+  const groups = BY_ROUTE.get(route) ?? [];
   return groups.flatMap(({ fields, reason, harmless }) => {
     const asks = (value: unknown) => (harmless ? !harmless.includes(value) : !isZero(value));
     const set = fields.filter((field) => valuesOf(field).some(asks));

@@ -32,7 +32,7 @@ export function operationOf(request: FastifyRequest): Operation | undefined {
     const [right, action, options] = rule;
     const type = action.slice(0, action.indexOf('.'));
     const changes = !['GET', 'HEAD'].includes(request.method) && !options?.isSafe;
-    const operation = { ...options, route, right, action, type, ref, changes };
+    const operation = { route, right, action, type, ref, changes, ...options };
     operations.set(request, operation);
     return operation;
   }

@@ -24,12 +24,12 @@ export function auditedOperation(
   request: FastifyRequest,
   isRefused: boolean,
 ): AuditedOperation | undefined {
-  const { is404, method, raw, routeOptions } = request;
+  const { is404, method, raw } = request;
   // A route that is missing from the table is recorded all the same.
   const { action, changes, ref } = operationOf(request) ?? {
     action: 'api.request',
     changes: !is404 && method !== 'GET' && method !== 'HEAD',
-    ref: `${method} ${routeOptions.url ?? ''}`,
+    ref: `${method} ${request.routeOptions.url ?? ''}`,
   };
   // Only admins see the join tokens.
   const isSensitive =

@@ -18,7 +18,7 @@ const requests = new WeakMap<IncomingMessage, AuditedRequest>();
 
 /** Records the app's changes, sensitive reads and refusals, each once. */
 export function auditRequests(app: FastifyInstance, components: AuditHookComponents): void {
-  const { audit } = components;
+  const { audit, clock, node } = components;
   if (!audit) return;
 
   const track = (request: FastifyRequest, reply: FastifyReply, isRefused: boolean) => {
@@ -26,7 +26,7 @@ export function auditRequests(app: FastifyInstance, components: AuditHookCompone
     if (known || isSkipped(request.raw)) return known;
     const operation = auditedOperation(request, isRefused);
     if (!operation) return undefined;
-    const audited = new AuditedRequest({ ...components, audit }, request, reply.raw, operation);
+    const audited = new AuditedRequest({ audit, clock, node }, request, reply.raw, operation);
     requests.set(request.raw, audited);
     return audited;
   };
