@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { ContainerUsage, NodeUsage } from '../../common/docker/usage.ts';
 import { cgroupUsage } from '../runtime/cgroup-stats.ts';
+import { readOrEmptySync } from '../runtime/optional-files.ts';
 import { type ContainerRecord, isActive } from './container/record.ts';
 import { deviceCounters } from './container/stats.ts';
 import { machineUsage, secondsNow } from './machine-usage.ts';
@@ -22,14 +22,14 @@ export async function readUsage(
   records: readonly ContainerRecord[],
   init: UsageInit,
 ): Promise<NodeUsage> {
-  const machine = await machineUsage(read, init.stateDir);
+  const machine = await machineUsage(readOrEmptySync, init.stateDir);
   const slices = new TimeSlices(pacing, 'usage of containers');
   const containers: ContainerUsage[] = [];
   for (const record of records) {
     if (!isActive(record)) continue;
     // Of each its own: on a busy machine much time may pass between two of them.
     const atSeconds = secondsNow();
-    const usage = containerUsage(read, record, init);
+    const usage = containerUsage(readOrEmptySync, record, init);
     if (usage) containers.push({ atSeconds, ...usage });
     if (slices.isUsedUp) await slices.next();
   }
@@ -68,12 +68,4 @@ function taskOf({ config, taskId }: ContainerRecord): ContainerUsage['task'] {
   // SERVICE.SLOT.TASK, or SERVICE.NODE.TASK where each node has one.
   const [, slot = ''] = /\.(\d{1,20})\.\w+$/.exec(label('task.name')) ?? [];
   return { id: taskId, slot, serviceId: label('service.id'), service: label('service.name') };
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

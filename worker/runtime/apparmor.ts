@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { access, readFile, writeFile } from 'node:fs/promises';
+import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
@@ -8,6 +8,7 @@ import type { Logger } from '../../common/logger.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import type { AppArmorState } from './oci/apparmor.ts';
 import { DEFAULT_APPARMOR_PROFILE, defaultAppArmorText } from './oci/apparmor-default.ts';
+import { readOrEmpty } from './optional-files.ts';
 
 const ENABLED = '/sys/module/apparmor/parameters/enabled';
 const KERNEL = '/sys/kernel/security/apparmor';
@@ -29,7 +30,7 @@ export class AppArmor {
 
   /** Asks the kernel, and loads the default profile of this version. */
   async start(): Promise<void> {
-    const enabled = (await readFile(ENABLED, 'utf8').catch(() => '')).startsWith('Y');
+    const enabled = (await readOrEmpty(ENABLED)).startsWith('Y');
     if (!enabled) return;
     try {
       await load(defaultAppArmorText(await available()));
@@ -73,7 +74,7 @@ export async function unloadDefaultProfile(kernel = KERNEL): Promise<void> {
 }
 
 async function isLoaded(name: string, kernel = KERNEL): Promise<boolean> {
-  const profiles = await readFile(join(kernel, 'profiles'), 'utf8').catch(() => '');
+  const profiles = await readOrEmpty(join(kernel, 'profiles'));
   const lines = profiles.split('\n');
   return lines.some((line) => line.replace(/ \(\w+\)$/, '') === name);
 }

@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { CGROUP_ROOT } from './cgroup.ts';
+import { readOrEmpty } from './optional-files.ts';
 
-const CGROUP_ROOT = '/sys/fs/cgroup';
 const NS_PER_TICK = 1e7;
 const NS_PER_US = 1000;
 /** What the kernel says for "no limit". */
@@ -34,7 +34,7 @@ export async function cgroupStats(
   container: { readonly id: string; readonly pid: number },
   version: 1 | 2,
 ): Promise<CgroupStats> {
-  const groups = containerCgroups(await text(`/proc/${container.pid}/cgroup`), container.id);
+  const groups = containerCgroups(await readOrEmpty(`/proc/${container.pid}/cgroup`), container.id);
   if (version === 2) return unified(join(CGROUP_ROOT, groups.get('') ?? '/nonexistent'));
   const dir = (controller: string) =>
     join(CGROUP_ROOT, controller, groups.get(controller) ?? '/nonexistent');
@@ -92,12 +92,12 @@ function valueIn(content: string, key: string): number {
 export async function oomKills(cgroupsPath: string, version: 1 | 2): Promise<number> {
   const file = version === 2 ? 'memory.events' : 'memory.oom_control';
   const dir = version === 2 ? CGROUP_ROOT : join(CGROUP_ROOT, 'memory');
-  const pairs = parsePairs(await text(join(dir, cgroupsPath, file)));
+  const pairs = parsePairs(await readOrEmpty(join(dir, cgroupsPath, file)));
   return pairs['oom_kill'] ?? 0;
 }
 
 async function unified(dir: string): Promise<CgroupStats> {
-  const file = (name: string) => text(join(dir, name));
+  const file = (name: string) => readOrEmpty(join(dir, name));
   const [cpu, memory, events, io, ...numbers] = await Promise.all([
     file('cpu.stat').then(parsePairs),
     file('memory.stat').then(parsePairs),
@@ -132,7 +132,7 @@ async function unified(dir: string): Promise<CgroupStats> {
 }
 
 async function separate(dir: (controller: string) => string): Promise<CgroupStats> {
-  const file = (controller: string, name: string) => text(join(dir(controller), name));
+  const file = (controller: string, name: string) => readOrEmpty(join(dir(controller), name));
   const [total, ticks, cpu, memory, io, ...numbers] = await Promise.all([
     file('cpuacct', 'cpuacct.usage').then(number),
     file('cpuacct', 'cpuacct.stat').then(parsePairs),
@@ -216,8 +216,4 @@ function parseBlkio(content: string): CgroupStats['io'] {
 function number(content: string): number {
   const value = Number(content.trim());
   return Number.isFinite(value) && value < UNLIMITED ? value : 0;
-}
-
-function text(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
 }

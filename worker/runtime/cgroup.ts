@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
-import { readdir, readFile, rmdir, writeFile } from 'node:fs/promises';
+import { readdir, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { retry } from '../../common/async/retry.ts';
 import { errorCode, ignoreMissing } from '../../common/system-errors.ts';
+import { readOrEmpty } from './optional-files.ts';
+import { kill } from './processes.ts';
 
-const CGROUP_ROOT = '/sys/fs/cgroup';
+export const CGROUP_ROOT = '/sys/fs/cgroup';
 /** The file and value that thaw a cgroup, in v1 and in v2. */
 const THAWED = { 'freezer.state': 'THAWED', 'cgroup.freeze': '0' };
 const POLL_MS = 20;
@@ -32,7 +34,7 @@ export async function thawCgroup(path: string): Promise<void> {
 
 /** Returns false if `pid` is not in the cgroup or one of its descendants. */
 export async function signalMember(path: string, pid: number, signal: number): Promise<boolean> {
-  const groups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
+  const groups = await readOrEmpty(`/proc/${pid}/cgroup`);
   if (!groups.includes(`:${path}\n`) && !groups.includes(`:${path}/`)) return false;
   return kill(pid, signal);
 }
@@ -53,7 +55,7 @@ async function removeGroup(group: string): Promise<void> {
   for (const entry of await readdir(group, { withFileTypes: true }).catch(() => [])) {
     if (entry.isDirectory()) await removeGroup(join(group, entry.name));
   }
-  const processes = await readFile(join(group, 'cgroup.procs'), 'utf8').catch(() => '');
+  const processes = await readOrEmpty(join(group, 'cgroup.procs'));
   for (const pid of processes.split('\n').map(Number)) if (pid > 0) kill(pid);
   // In cgroup v1, a frozen process dies only after it is thawed.
   await thaw(group);
@@ -63,14 +65,5 @@ async function removeGroup(group: string): Promise<void> {
 async function thaw(group: string): Promise<void> {
   for (const [file, word] of Object.entries(THAWED)) {
     await writeFile(join(group, file), word, { flag: 'r+' }).catch(() => {});
-  }
-}
-
-/** Returns false if the process has already exited. */
-export function kill(pid: number, signal: number | NodeJS.Signals = 'SIGKILL'): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
   }
 }

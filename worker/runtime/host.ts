@@ -1,14 +1,15 @@
 import { execFile } from 'node:child_process';
-import { access, readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import koffi from 'koffi';
+import { CGROUP_ROOT } from './cgroup.ts';
 import { capabilitiesIn } from './oci/capabilities.ts';
 import { isKernelAtLeast } from './oci/seccomp-filter.ts';
 import type { BlockIoFeatures, HostFeatures } from './oci/spec.ts';
+import { exists, readOrEmpty } from './optional-files.ts';
 
-const CGROUP_ROOT = '/sys/fs/cgroup';
 /** The test of sd_booted(3). */
 const SYSTEMD_DIR = '/run/systemd/system';
 const X32_GETPID = 0x40000000 + 39;
@@ -16,7 +17,7 @@ const CPU_SYSFS_DIR = '/sys/devices/system/cpu';
 
 /** Asks the kernel what it has; what AppArmor does there is for who loads its profiles. */
 export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
-  const status = await textOf('/proc/self/status');
+  const status = await readOrEmpty('/proc/self/status');
   const own = /^CapEff:\s*(\w+)$/m.exec(status)?.[1] ?? '0';
   const runc = await runcFeatures();
   const cgroupVersion = (await exists(join(CGROUP_ROOT, 'cgroup.controllers'))) ? 2 : 1;
@@ -44,7 +45,7 @@ export async function hostFeatures(): Promise<Omit<HostFeatures, 'apparmor'>> {
 /** In cgroup v1 each controller is a directory, or a link to a shared one. */
 async function cgroupControllers(cgroupVersion: 1 | 2): Promise<string[]> {
   if (cgroupVersion === 1) return readdir(CGROUP_ROOT).catch(() => []);
-  return (await textOf(join(CGROUP_ROOT, 'cgroup.controllers'))).trim().split(' ');
+  return (await readOrEmpty(join(CGROUP_ROOT, 'cgroup.controllers'))).trim().split(' ');
 }
 
 /** What runc says that it can do; versions before 1.1 say nothing. */
@@ -97,7 +98,7 @@ async function blockIoFeatures(cgroupVersion: 1 | 2): Promise<BlockIoFeatures> {
 /** '' where the hierarchy has no such controller. */
 async function cpuset(kind: 'cpus' | 'mems', cgroupVersion: 1 | 2): Promise<string> {
   const file = cgroupVersion === 1 ? `cpuset/cpuset.${kind}` : `cpuset.${kind}.effective`;
-  return (await textOf(join(CGROUP_ROOT, file))).trim();
+  return (await readOrEmpty(join(CGROUP_ROOT, file))).trim();
 }
 
 async function hasSwapAccounting(cgroupVersion: 1 | 2): Promise<boolean> {
@@ -106,18 +107,7 @@ async function hasSwapAccounting(cgroupVersion: 1 | 2): Promise<boolean> {
   }
   // The root has no limits, so look at the daemon's cgroup. If that has no memory controller, rely on
   // swap accounting being the default of a kernel with swap.
-  const own = /^0::(.*)$/m.exec(await textOf('/proc/self/cgroup'))?.[1] ?? '/';
+  const own = /^0::(.*)$/m.exec(await readOrEmpty('/proc/self/cgroup'))?.[1] ?? '/';
   if (!(await exists(join(CGROUP_ROOT, own, 'memory.max')))) return exists('/proc/swaps');
   return exists(join(CGROUP_ROOT, own, 'memory.swap.max'));
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
-}
-
-function textOf(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
 }

@@ -1,5 +1,6 @@
 import { constants, mkdirSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { SwarmError } from '../../common/errors.ts';
 import { ignoringErrors } from '../../common/system-errors.ts';
 import { type FileName, HeldFile, unlessMissing } from './held-file.ts';
@@ -88,9 +89,7 @@ export class RootedFs {
     try {
       if (!file.stats().isFile()) return Buffer.alloc(0);
       const handle = await file.read();
-      const chunks: Buffer[] = [];
-      for await (const chunk of handle.createReadStream({ end: maxBytes })) chunks.push(chunk);
-      const whole = Buffer.concat(chunks);
+      const whole = await buffer(handle.createReadStream({ end: maxBytes }));
       if (whole.length <= maxBytes) return whole;
     } finally {
       file.close();

@@ -10,7 +10,6 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { TaskOOM } from '../../proto/gen/containerd/task_events.ts';
 import { AppArmor } from './apparmor.ts';
-import { kill } from './cgroup.ts';
 import { Binary, binaryVersion, versionIn } from './containerd/binary.ts';
 import { ContainerdClient } from './containerd/client.ts';
 import { PrivateContainerd } from './containerd/daemon.ts';
@@ -31,6 +30,7 @@ import { ImageStore } from './image/store.ts';
 import type { Platform } from './image/types.ts';
 import { Unpacker } from './image/unpack.ts';
 import type { HostFeatures } from './oci/spec.ts';
+import { kill } from './processes.ts';
 import { Snapshots } from './snapshots.ts';
 import { Tasks } from './task.ts';
 

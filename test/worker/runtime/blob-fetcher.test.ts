@@ -12,7 +12,7 @@ import { systemRandom } from '../../../common/random.ts';
 import { WriteAction, WriteContentRequest } from '../../../proto/gen/containerd/content.ts';
 import { withLease } from '../../../worker/runtime/containerd/lease.ts';
 import { BlobFetcher } from '../../../worker/runtime/image/blob-fetcher.ts';
-import { sha256 } from '../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../worker/runtime/image/documents.ts';
 import { parseReference } from '../../../worker/runtime/image/reference.ts';
 import { Repository } from '../../../worker/runtime/image/registry.ts';
 import { Runtime } from '../../../worker/runtime/runtime.ts';

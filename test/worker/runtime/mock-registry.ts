@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { pack } from 'tar-stream';
-import { sha256 } from '../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../worker/runtime/image/documents.ts';
 import { hostPlatform } from '../../../worker/runtime/image/platform.ts';
 import { type Descriptor, MediaType } from '../../../worker/runtime/image/types.ts';
 import { onEnd } from '../../support/cleanup.ts';

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
-import { sha256 } from '../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../worker/runtime/image/documents.ts';
 import { PushTarget } from '../../../worker/runtime/image/push-target.ts';
 import { parseReference } from '../../../worker/runtime/image/reference.ts';
 

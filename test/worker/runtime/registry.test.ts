@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { RegistryAuth } from '../../../worker/engine/types.ts';
-import { sha256 } from '../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../worker/runtime/image/documents.ts';
 import { parseReference } from '../../../worker/runtime/image/reference.ts';
 import { Repository } from '../../../worker/runtime/image/registry.ts';
 import { MediaType } from '../../../worker/runtime/image/types.ts';

@@ -1,4 +1,4 @@
-import { unlessMissing } from '../../runtime/held-file.ts';
+import { unlessMissing, using } from '../../runtime/held-file.ts';
 import { RootedFs } from '../../runtime/rooted-fs.ts';
 import { bindMount, makeReadOnly } from '../../runtime/rootfs.ts';
 import { holdSource, type Source } from '../volume/source.ts';
@@ -48,10 +48,5 @@ function bind(root: RootedFs, { destination, source, ...options }: SourceBind): 
 
 /** Makes the rootfs read-only, as in the running container. Its mounts may still be writable. */
 function closeForWriting(root: RootedFs): void {
-  const top = root.directory('/');
-  try {
-    makeReadOnly(top);
-  } finally {
-    top.close();
-  }
+  using(root.directory('/'), makeReadOnly);
 }

@@ -1,7 +1,7 @@
 import { readlinkSync, type Stats } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
-import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { HeldFile, unlessMissing, using } from '../../runtime/held-file.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { openRootfs, parentMounts, readOnlyMounts, upperLayer } from '../../runtime/rootfs.ts';
 import { MARKER_FILE } from '../container/marker-file.ts';
@@ -113,9 +113,5 @@ function mountedIn(whole: RootedFs, { injected, mounts }: ContainerRecord): Moun
 
 function withoutLinks(whole: RootedFs, path: string): string {
   const file = unlessMissing(() => whole.follow(path));
-  try {
-    return file ? readlinkSync(file.path) : path;
-  } finally {
-    file?.close();
-  }
+  return file ? using(file, (held) => readlinkSync(held.path)) : path;
 }

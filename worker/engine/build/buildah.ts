@@ -5,6 +5,7 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { kill } from '../../runtime/processes.ts';
 import { FailedStep } from './failed-step.ts';
 
 /** Time to end the step that runs, before what is left is killed. */
@@ -82,18 +83,9 @@ export class Buildah {
   #end(child: ChildProcess): void {
     const { pid } = child;
     if (pid === undefined) return;
-    signalGroup(pid, 'SIGTERM');
-    const timer = this.#clock.setTimer(STOP_TIMEOUT_MS, () => signalGroup(pid, 'SIGKILL'));
+    kill(-pid, 'SIGTERM');
+    const timer = this.#clock.setTimer(STOP_TIMEOUT_MS, () => kill(-pid, 'SIGKILL'));
     child.once('close', () => timer.cancel());
-  }
-}
-
-function signalGroup(id: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(-id, signal);
-  } catch (error) {
-    // It has just ended.
-    if (errorCode(error) !== 'ESRCH') throw error;
   }
 }
 

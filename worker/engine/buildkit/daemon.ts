@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Clock, sleep, type Timer } from '../../../common/async/clock.ts';
@@ -10,6 +10,7 @@ import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { CERTIFICATES_DIR } from '../../runtime/image/registry-connection.ts';
+import { kill, runningPid } from '../../runtime/processes.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { StepNetwork, StepNetworks } from '../build/step-networks.ts';
 import { ToolVersion } from '../build/tool-version.ts';
@@ -72,9 +73,8 @@ export class Buildkitd {
 
   /** Kills the buildkitd of a daemon that crashed. */
   async killLeftover(): Promise<void> {
-    const pid = Number(await readFile(this.#pidFile, 'utf8').catch(() => ''));
-    const command = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    if (command.includes(this.#configFile)) process.kill(pid, 'SIGKILL');
+    const pid = await runningPid(this.#pidFile, this.#configFile);
+    if (pid) kill(pid);
   }
 
   /** Resolves when it listens, and keeps it running until `done` settles. Throws SWM_FAILED_PRECONDITION. */

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { SwarmError } from '../../../common/errors.ts';
 import { statFields } from '../../../common/process/process-stat.ts';
+import { readOrEmpty } from '../../runtime/optional-files.ts';
 
 const TICKS_PER_SECOND = 100;
 
@@ -49,7 +50,7 @@ function readTable(text: string, pids: readonly number[]): ProcessTable {
 /** The equivalent of `ps -ef` for these processes. */
 export async function processTable(pids: readonly number[]): Promise<ProcessTable> {
   const [passwd, stat, uptime] = await Promise.all([
-    readFile('/etc/passwd', 'utf8').catch(() => ''),
+    readOrEmpty('/etc/passwd'),
     readFile('/proc/stat', 'utf8'),
     readFile('/proc/uptime', 'utf8'),
   ]);

@@ -1,10 +1,10 @@
-import { access } from 'node:fs/promises';
 import { SwarmError } from '../../../common/errors.ts';
 import { RESTRICTIONS } from '../../runtime/libc.ts';
 import { bindMount, tmpfsMount } from '../../runtime/oci/mounts.ts';
 import { type HostFeatures, INIT_PATH, type SpecInput } from '../../runtime/oci/spec.ts';
 import type { OciMount } from '../../runtime/oci/types.ts';
 import { type AccountFiles, resolveUser } from '../../runtime/oci/user.ts';
+import { exists } from '../../runtime/optional-files.ts';
 import { etcFiles } from '../network/etc-files.ts';
 import type { CheckedMountPoint } from '../volume/held-sources.ts';
 import { blockLimits } from './block-limits.ts';
@@ -95,12 +95,5 @@ async function findInit(): Promise<string> {
     'SWM_FAILED_PRECONDITION',
     'the container requires an init process, but neither docker-init nor tini-static is installed on this node',
     { hint: 'Install it: apt-get install tini. Or run the container without --init.' },
-  );
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
   );
 }

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { cgroupStats } from '../../runtime/cgroup-stats.ts';
 import { formatNanos } from '../../runtime/io/log-format.ts';
+import { readOrEmpty } from '../../runtime/optional-files.ts';
 import { sandboxMode } from '../network/plan.ts';
 import { type ContainerRecord, isActive } from './record.ts';
 
@@ -75,7 +76,7 @@ async function systemCpu(): Promise<number> {
 async function networkCounters(
   pid: number,
 ): Promise<Record<string, Record<string, number>> | undefined> {
-  const counters = deviceCounters(await readFile(`/proc/${pid}/net/dev`, 'utf8').catch(() => ''));
+  const counters = deviceCounters(await readOrEmpty(`/proc/${pid}/net/dev`));
   return Object.keys(counters).length > 0 ? counters : undefined;
 }
 

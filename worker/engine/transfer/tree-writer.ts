@@ -3,7 +3,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { bytesOf, type Entry, parentOf, quoted } from '../../../common/tar/entry.ts';
 import { syncFilesystem } from '../../runtime/file-syscalls.ts';
-import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { HeldFile, unlessMissing, using } from '../../runtime/held-file.ts';
 import { makeFile } from '../tree/make-file.ts';
 import { removeTree } from '../tree/remove-tree.ts';
 
@@ -47,12 +47,9 @@ export class TreeWriter {
     if (existing) await removeTree(dir, name);
     if (type !== 'link') return makeFile(dir, name, entry);
     const targetName = nameOf(target);
-    const targetDir = this.#descend(parentOf(target), false);
-    try {
-      linkSync(targetDir.child(targetName), dir.child(name));
-    } finally {
-      targetDir.close();
-    }
+    using(this.#descend(parentOf(target), false), (targetDir) =>
+      linkSync(targetDir.child(targetName), dir.child(name)),
+    );
     return dir.hold(name);
   }
 
@@ -89,12 +86,7 @@ export class TreeWriter {
   #descend(path: string, creates: boolean): HeldFile {
     let dir = new HeldFile(openSync(this.#root.path, constants.O_RDONLY));
     for (const name of path === '' ? [] : path.split('/')) {
-      const parent = dir;
-      try {
-        dir = enter(parent, checkedName(name, path), creates);
-      } finally {
-        parent.close();
-      }
+      dir = using(dir, (parent) => enter(parent, checkedName(name, path), creates));
     }
     return dir;
   }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 // Not the clock's `sleep`: its timers are unreferenced, and Node would exit while only this waits.
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,7 +11,8 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
-import { kill } from '../cgroup.ts';
+import { readOrEmpty } from '../optional-files.ts';
+import { kill, runningPid } from '../processes.ts';
 import { Binary, binaryVersion, fileIdentity } from './binary.ts';
 import { BUNDLES_DIR, type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 
@@ -194,27 +195,13 @@ export class PrivateContainerd {
     }
   }
 
-  async #runningPid(): Promise<number | undefined> {
-    const text = await readFile(this.paths.pidFile, 'utf8').catch(() => '');
-    const pid = Number.parseInt(text, 10);
-    if (!(pid > 0) || !isAlive(pid)) return undefined;
-    // The number may have been given to another program since.
-    const command = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    return command.includes(this.paths.configFile) ? pid : undefined;
-  }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
+  #runningPid(): Promise<number | undefined> {
+    return runningPid(this.paths.pidFile, this.paths.configFile);
   }
 }
 
 async function tailOf(path: string): Promise<string> {
-  const text = await readFile(path, 'utf8').catch(() => '');
+  const text = await readOrEmpty(path);
   return text.trim().split('\n').slice(-3).join(' | ') || 'no log output';
 }
 

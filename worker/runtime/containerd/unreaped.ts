@@ -1,5 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { statFields } from '../../../common/process/process-stat.ts';
+import { readOrEmptySync } from '../optional-files.ts';
 import type { UnreapedProcess } from './watchdog.ts';
 
 const FIELD = { parent: 4, flags: 9, threads: 20, exitStatus: 52 } as const;
@@ -10,12 +11,13 @@ const PF_EXITING = 4;
  * the kernel holds it back until the shim has reaped what `exec` started beside it.
  */
 export function unreapedProcess(containerId: string, pid: number): UnreapedProcess | undefined {
-  const field = statFields(read(`/proc/${pid}/stat`));
+  const field = statFields(readOrEmptySync(`/proc/${pid}/stat`));
   // A program may end its first thread, and go on with the others.
   if (!(Number(field(FIELD.flags)) & PF_EXITING) || field(FIELD.threads) !== '1') return undefined;
   const shimPid = Number(field(FIELD.parent));
   // The number may have been given to another program since.
-  if (!read(`/proc/${shimPid}/cmdline`).includes(`\0-id\0${containerId}\0`)) return undefined;
+  if (!readOrEmptySync(`/proc/${shimPid}/cmdline`).includes(`\0-id\0${containerId}\0`))
+    return undefined;
   // As waitpid(2) has it.
   const status = Number(field(FIELD.exitStatus));
   const signal = status & 0x7f;
@@ -24,12 +26,4 @@ export function unreapedProcess(containerId: string, pid: number): UnreapedProce
 
 export function isGone(pid: number): boolean {
   return !existsSync(`/proc/${pid}`);
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

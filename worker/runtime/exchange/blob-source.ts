@@ -1,4 +1,4 @@
-import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
+import { type FileHandle, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
@@ -6,6 +6,7 @@ import { PluginsRequest } from '../../../proto/gen/containerd/introspection.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import type { ContentStore } from '../image/content.ts';
 import type { ImageStore } from '../image/store.ts';
+import { readOrEmpty } from '../optional-files.ts';
 import type { Download, Downloads } from './downloads.ts';
 import { keyOf } from './proof.ts';
 
@@ -129,7 +130,7 @@ export class BlobSource {
   async #openPart(digest: string): Promise<FileHandle> {
     const ingest = join(await this.#contentRoot(), 'ingest');
     for (const directory of await readdir(ingest)) {
-      const name = await readFile(join(ingest, directory, 'ref'), 'utf8').catch(() => '');
+      const name = await readOrEmpty(join(ingest, directory, 'ref'));
       if (!name.endsWith(`/layer-${digest}`)) continue;
       const file = await open(join(ingest, directory, 'data')).catch(() => undefined);
       if (file) return file;

@@ -110,7 +110,11 @@ export class BlobFetcher {
       ...(signal ? { signal } : {}),
       ...(onWritten ? { onWritten } : {}),
     };
-    const write = () => content.write((offset) => counted(source(offset), offset, line), options);
+    const write = () =>
+      content.write(
+        (offset) => line?.track('Downloading', source(offset), offset) ?? source(offset),
+        options,
+      );
     const onRetry = () => line?.status('Waiting');
     // A locked blob is being fetched by another daemon that shares this containerd.
     await retry(clock, { delayMs: RETRY_STEP_MS, isRetryable: isLocked, onRetry, signal }, write);
@@ -127,17 +131,4 @@ function registryBlob(
     'SWM_NOT_FOUND',
     `image blob ${blob.digest} is not available from any registry`,
   );
-}
-
-async function* counted(
-  source: AsyncIterable<Uint8Array>,
-  offset: number,
-  progress: LayerProgress | undefined,
-): AsyncGenerator<Uint8Array> {
-  let current = offset;
-  for await (const chunk of source) {
-    current += chunk.length;
-    progress?.moved('Downloading', current);
-    yield chunk;
-  }
 }

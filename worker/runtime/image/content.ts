@@ -10,7 +10,7 @@ import {
 } from '../../../proto/gen/containerd/content.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
 import { callMessage, isAlreadyExists, isNotFound, isRefused } from '../containerd/errors.ts';
-import { parseDocument, readDocument } from './documents.ts';
+import { parseDocument, readDocument, sha256 } from './documents.ts';
 import type { Descriptor } from './types.ts';
 
 /** Below gRPC's limits, and large enough that the round trip for each does not matter. */
@@ -179,10 +179,6 @@ type Source = Bytes | ((offset: number) => Bytes);
 interface Written {
   readonly digest: string;
   readonly size: number;
-}
-
-export function sha256(data: Uint8Array): string {
-  return `sha256:${createHash('sha256').update(data).digest('hex')}`;
 }
 
 /** One bidirectional Write call, in lock step: each message is answered before the next. */

@@ -21,8 +21,12 @@ export interface FetchedManifest {
   readonly data: Buffer;
 }
 
+export function sha256(data: Uint8Array | string): string {
+  return `sha256:${createHash('sha256').update(data).digest('hex')}`;
+}
+
 export function manifestOf(data: Buffer): FetchedManifest {
-  const digest = `sha256:${createHash('sha256').update(data).digest('hex')}`;
+  const digest = sha256(data);
   const mediaType = documentType(data, `manifest ${digest}`);
   return { descriptor: { mediaType, digest, size: data.length }, data };
 }

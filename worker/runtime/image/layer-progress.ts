@@ -27,7 +27,20 @@ export class LayerProgress {
     this.#progress({ status, progressDetail: {}, id: this.#id });
   }
 
-  /** `status` is `Downloading` or `Pushing`. */
+  /** Passes on `source`, the layer from `offset` on, and reports its progress. */
+  async *track(
+    status: 'Downloading' | 'Pushing',
+    source: AsyncIterable<Uint8Array>,
+    offset = 0,
+  ): AsyncGenerator<Uint8Array> {
+    let current = offset;
+    for await (const chunk of source) {
+      current += chunk.length;
+      this.moved(status, current);
+      yield chunk;
+    }
+  }
+
   moved(status: string, current: number): void {
     const now = this.#now();
     if (now - this.#last < STEP_MS) return;

@@ -2,8 +2,7 @@ import { familiarName, type Reference } from '../../../common/docker/image-refer
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { challengeOf } from './auth.ts';
-import { sha256 } from './content.ts';
-import { documentType, type FetchedManifest, readDocument } from './documents.ts';
+import { documentType, type FetchedManifest, readDocument, sha256 } from './documents.ts';
 import { isDigest } from './reference.ts';
 import { errorText, readErrors } from './registry-errors.ts';
 import type { RegistryResponse } from './registry-response.ts';

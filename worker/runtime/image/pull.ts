@@ -17,9 +17,15 @@ import { ActivePulls } from './active-pulls.ts';
 import type { Assembler } from './assemble.ts';
 import { Backoff } from './backoff.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
-import { type ContentStore, sha256 } from './content.ts';
+import type { ContentStore } from './content.ts';
 import { explainDiskFull } from './disk-full.ts';
-import { type FetchedManifest, manifestOf, parseIndex, parseManifest } from './documents.ts';
+import {
+  type FetchedManifest,
+  manifestOf,
+  parseIndex,
+  parseManifest,
+  sha256,
+} from './documents.ts';
 import { CONTENT_REFERENCE } from './gc-labels.ts';
 import { checkDocumentLimits, checkManifestLimits } from './image-limits.ts';
 import { ImageSource } from './image-source.ts';

@@ -162,7 +162,8 @@ export class Pusher {
         hint: 'Pull the image again.',
       });
     }
-    await target.upload(location, blob, () => counted(content.stream(blob.digest), line));
+    const read = () => content.stream(blob.digest);
+    await target.upload(location, blob, () => line?.track('Pushing', read()) ?? read());
   }
 }
 
@@ -177,16 +178,4 @@ function chooseTags(names: readonly ImageName[], reference: Reference): ImageNam
   const tag = tags.find(({ name }) => name === `${repository}${reference.tag}`);
   if (tag) return [tag];
   throw new SwarmError('SWM_NOT_FOUND', `tag does not exist: ${familiarReference(reference)}`);
-}
-
-async function* counted(
-  source: AsyncIterable<Buffer>,
-  line: LayerProgress | undefined,
-): AsyncGenerator<Uint8Array> {
-  let current = 0;
-  for await (const chunk of source) {
-    current += chunk.length;
-    line?.moved('Pushing', current);
-    yield chunk;
-  }
 }

@@ -3,8 +3,14 @@ import { DOCKER_HUB, type Reference } from '../../../common/docker/image-referen
 import { hasCredentials } from '../../../common/docker/registry-auth.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { type ContentStore, sha256 } from './content.ts';
-import { type FetchedManifest, manifestOf, parseDocument, readDocument } from './documents.ts';
+import type { ContentStore } from './content.ts';
+import {
+  type FetchedManifest,
+  manifestOf,
+  parseDocument,
+  readDocument,
+  sha256,
+} from './documents.ts';
 import { PullEndpoint, type WantedBlob } from './pull-endpoint.ts';
 import { isDigest } from './reference.ts';
 import type { ConnectionInit } from './registry-connection.ts';

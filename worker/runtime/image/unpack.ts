@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { SwarmError } from '../../../common/errors.ts';
 import { ApplyRequest } from '../../../proto/gen/containerd/diff.ts';
@@ -6,6 +5,7 @@ import type { ContainerdClient } from '../containerd/client.ts';
 import { ignoreNotFound, isAlreadyExists, isNotFound } from '../containerd/errors.ts';
 import { decompressed, formatOf, HEAD_BYTES } from './compression.ts';
 import type { ContentStore } from './content.ts';
+import { sha256 } from './documents.ts';
 import type { Descriptor } from './types.ts';
 
 /** For this media type alone, containerd detects gzip and zstd from the content. */
@@ -16,7 +16,7 @@ export function chainIds(diffIds: readonly string[]): string[] {
   const chain: string[] = [];
   for (const diffId of diffIds) {
     const parent = chain.at(-1);
-    chain.push(parent === undefined ? diffId : sha256Text(`${parent} ${diffId}`));
+    chain.push(parent === undefined ? diffId : sha256(`${parent} ${diffId}`));
   }
   return chain;
 }
@@ -120,8 +120,4 @@ export class Unpacker {
       if (!isAlreadyExists(error)) throw error;
     }
   }
-}
-
-function sha256Text(text: string): string {
-  return `sha256:${createHash('sha256').update(text).digest('hex')}`;
 }

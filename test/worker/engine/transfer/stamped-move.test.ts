@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, chownSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
@@ -128,4 +129,17 @@ test('a restore continues an active stamp only, even without its directory', AS_
   await setState(a, State.MOVED);
   assert.notEqual((await restore('two'))?.id, stamp?.id);
   assert.equal(readFileSync(fileOn(a), 'utf8'), 'first');
+});
+
+test('a restore without an entry for "." keeps the owner and mode', AS_ROOT, async (t) => {
+  const { a } = await setUp(t);
+  const { mountpoint } = a.volumes.inspect(name);
+  chownSync(mountpoint, 999, 998);
+  chmodSync(mountpoint, 0o750);
+  const ref = { id: 'one', volume: name, force: true };
+  const input = Readable.from([execFileSync('sh', ['-c', 'tar -c *'], { cwd: mountpoint })]);
+  await a.transfers.backups.unpack(ref, false, { signal, input });
+  await a.transfers.backups.replace(ref, signal);
+  const { gid, mode, uid } = statSync(mountpoint);
+  assert.deepEqual([uid, gid, mode & 0o7777], [999, 998, 0o750]);
 });

@@ -11,7 +11,7 @@ import { silentLogger } from '../../../../common/logger.ts';
 import { systemRandom } from '../../../../common/random.ts';
 import { LOCAL_ONLY_LABEL } from '../../../../worker/runtime/exchange/blob-source.ts';
 import { keyOf, proofOf } from '../../../../worker/runtime/exchange/proof.ts';
-import { sha256 } from '../../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../../worker/runtime/image/documents.ts';
 import { ImageSource } from '../../../../worker/runtime/image/image-source.ts';
 import { importRootfs } from '../../../../worker/runtime/image/import.ts';
 import { parseReference } from '../../../../worker/runtime/image/reference.ts';

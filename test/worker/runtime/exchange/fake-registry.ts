@@ -4,7 +4,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pack } from 'tar-stream';
-import { sha256 } from '../../../../worker/runtime/image/content.ts';
+import { sha256 } from '../../../../worker/runtime/image/documents.ts';
 import { MediaType } from '../../../../worker/runtime/image/types.ts';
 
 const PIECE = 64 * 1024;
