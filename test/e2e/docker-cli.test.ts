@@ -202,8 +202,8 @@ test('cp, export, commit and build keep capabilities and names that are not UTF-
       await sh(`mkdir ${client}; cd ${client}; mkdir copied exported committed built
         ${client} create --name copied ${image('alpine')}
         ${client} cp ../context/files copied:/
-        ${client} export copied | tar -x --xattrs --xattrs-include='*' -C exported files
-        ${client} commit copied committed
+        docker export copied | tar -x --xattrs --xattrs-include='*' -C exported files
+        docker commit copied committed
         ${client} build --no-cache -t built ../context
         for name in committed built; do ${client} create --name $name $name; done
         for name in copied committed built; do ${client} cp $name:/files $name; ${client} rm $name; done`);
