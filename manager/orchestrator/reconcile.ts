@@ -1,4 +1,4 @@
-import { type Steps } from '../../common/async/time-slices.ts';
+import type { Steps } from '../../common/async/time-slices.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { modeOf } from '../model/modes.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';

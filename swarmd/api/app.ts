@@ -6,14 +6,14 @@ import fastify, {
   LogController,
 } from 'fastify';
 import { abbreviate } from '../../common/abbreviate.ts';
-import { isSwarmError } from '../../common/errors.ts';
+import { invalid, isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { localEngines } from './access/engines.ts';
 import { guardRoutes } from './access/guard.ts';
 import { auditRequests } from './audit/hook.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
-import { badRequest, httpErrorOf } from './http/errors.ts';
+import { httpErrorOf } from './http/errors.ts';
 import { urlLimitError } from './http/url-limits.ts';
 import { notFoundHandler } from './not-found.ts';
 import { alertRoutes } from './routes/alerts.ts';
@@ -128,7 +128,7 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     const oversized = urlLimitError(request.originalUrl);
     if (oversized) throw oversized;
     checkVersion(request);
-    if (request.url.includes('%00')) throw badRequest('a name in the URL contains a NUL byte');
+    if (request.url.includes('%00')) throw invalid('a name in the URL contains a NUL byte');
     done();
   });
   app.addHook('onSend', (_request, reply, payload, done) => {

@@ -1,10 +1,9 @@
-import { SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { parseCidr } from '../../common/net/cidr.ts';
 import { admitCluster } from '../../manager/index.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
-import { badRequest } from './http/errors.ts';
 import type { InitRequest } from './node-api.ts';
 
 const MIN_DATA_PORT = 1024;
@@ -16,7 +15,7 @@ const IPV6_SUBNET_SIZE = 64;
 export function checkInit(init: InitRequest): void {
   const port = init.dataPathPort;
   if (port !== 0 && (port < MIN_DATA_PORT || port > MAX_DATA_PORT)) {
-    throw badRequest(
+    throw invalid(
       `Datapath port number is not in valid range (${MIN_DATA_PORT}-${MAX_DATA_PORT}) : ${port}`,
     );
   }
@@ -44,22 +43,22 @@ function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {
   if (subnetSize > MAX_SUBNET_SIZE) {
     const isForIpv6 = defaultAddrPool.some((text) => text.includes(':'));
     const why = isForIpv6 ? ' (it applies to IPv4 only: omit it, IPv6 subnets are always /64)' : '';
-    throw badRequest(`subnet size is out of range: ${subnetSize}${why}`);
+    throw invalid(`subnet size is out of range: ${subnetSize}${why}`);
   }
   for (const text of defaultAddrPool) {
     const pool = parseCidr(text);
     if (!pool) {
-      throw badRequest(
+      throw invalid(
         `invalid default address pool: expected a subnet such as 10.20.0.0/16, found "${text}"`,
       );
     }
     if (pool.family === 6 && pool.prefix > IPV6_SUBNET_SIZE) {
-      throw badRequest(
+      throw invalid(
         `the default address pool ${text} is too small: IPv6 subnets are /${IPV6_SUBNET_SIZE}`,
       );
     }
     if (subnetSize !== 0 && pool.family === 4 && subnetSize < pool.prefix) {
-      throw badRequest(`subnet size is out of range: ${subnetSize} (the pool ${text} is smaller)`);
+      throw invalid(`subnet size is out of range: ${subnetSize} (the pool ${text} is smaller)`);
     }
   }
 }

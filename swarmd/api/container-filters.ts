@@ -1,6 +1,6 @@
+import { invalid } from '../../common/errors.ts';
 import type { Container } from '../../worker/index.ts';
 import { isUp, portsOf } from './convert/container-summary.ts';
-import { badRequest } from './http/errors.ts';
 import type { Filters } from './http/filters.ts';
 
 export const CONTAINER_FILTERS = [
@@ -87,7 +87,7 @@ function matches(filters: Filters, container: Container): boolean {
 }
 
 function exitCode(text: string): number {
-  if (!/^-?\d{1,6}$/.test(text)) throw badRequest(`invalid filter 'exited=${text}'`);
+  if (!/^-?\d{1,6}$/.test(text)) throw invalid(`invalid filter 'exited=${text}'`);
   return Number(text);
 }
 
@@ -131,6 +131,6 @@ function matchesPorts(filters: Filters, container: Container): boolean {
 function portRange(text: string): { first: number; last: number; protocol: string } {
   const [, first, last = first, protocol = 'tcp'] =
     /^(\d{1,5})(?:-(\d{1,5}))?(?:\/(\w+))?$/.exec(text) ?? [];
-  if (first === undefined) throw badRequest(`invalid port in a filter: '${text}'`);
+  if (first === undefined) throw invalid(`invalid port in a filter: '${text}'`);
   return { first: Number(first), last: Number(last), protocol };
 }

@@ -5,13 +5,13 @@ import { createServer as createTlsServer } from 'node:https';
 import type { ListenOptions, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Startable } from '../../common/async/startable.ts';
+import { invalid } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { type ListenFailure, listenError } from '../../common/net/listen-error.ts';
 import { isSocketListening } from '../../common/net/socket-probe.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { isAccessUnit } from '../../manager/index.ts';
 import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
-import { badRequest } from './http/errors.ts';
 import { promoteToUpgrade, upgradeListener } from './http/upgrade.ts';
 
 /** Where the API is served. */
@@ -145,7 +145,7 @@ function handleApiRequests(server: Server, route: RequestListener): void {
 const HEADER_LIMIT = { maxHeaderSize: REQUEST_LIMITS.headerBytes.max };
 
 function malformed({ code, message }: NodeJS.ErrnoException): Error {
-  return badRequest(
+  return invalid(
     code === 'HPE_HEADER_OVERFLOW'
       ? `the URL and headers of the request are over the limit of ${HEADER_LIMIT.maxHeaderSize} bytes`
       : `malformed HTTP request: ${message}`,

@@ -2,9 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { readAtMost } from '../../common/async/read-at-most.ts';
 import type { AuditRecorder } from '../../common/audit.ts';
 import type { NewSession, SessionInfo } from '../../common/dashboard.ts';
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { invalid, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
-import { badRequest } from '../api/http/errors.ts';
 import type { AnonymousConnections } from '../user-api/anonymous-connections.ts';
 import type { Grant } from './grants.ts';
 import type { Session, Sessions } from './sessions.ts';
@@ -72,7 +71,7 @@ async function readLogin(
   request: IncomingMessage,
 ): Promise<{ method: 'code' | 'token'; secret: string }> {
   const { max } = DASHBOARD_LIMITS.loginBytes;
-  const tooLong = () => badRequest(`a login is limited to ${max} bytes`);
+  const tooLong = () => invalid(`a login is limited to ${max} bytes`);
   const body = await readAtMost(request.iterator({ destroyOnReturn: false }), max, tooLong);
   try {
     const { code, token } = JSON.parse(body.toString());
@@ -81,5 +80,5 @@ async function readLogin(
   } catch {
     // The parser's message would quote the secret.
   }
-  throw badRequest('a login is a JSON object with a "code" or a "token"');
+  throw invalid('a login is a JSON object with a "code" or a "token"');
 }

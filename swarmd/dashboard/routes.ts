@@ -1,9 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type Caller, ROLES } from '../../common/access.ts';
 import type { DashboardLogin } from '../../common/dashboard.ts';
-import { forbidden, SwarmError } from '../../common/errors.ts';
+import { forbidden, invalid, SwarmError } from '../../common/errors.ts';
 import { callerOf } from '../api/access/caller.ts';
-import { badRequest } from '../api/http/errors.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, upgradeBody } from '../api/http/upgrade.ts';
@@ -43,7 +42,7 @@ export function dashboardRoutes(
   // The connection becomes an anonymous one to the dashboard: its requests do not inherit the caller.
   app.post('/dashboard/tunnel', async (request, reply) => {
     personOf(request);
-    if (!upgradeBody(request.raw)) throw badRequest('a tunnel requires "Connection: Upgrade"');
+    if (!upgradeBody(request.raw)) throw invalid('a tunnel requires "Connection: Upgrade"');
     const dashboard = await server();
     dashboard.accept(hijack(request, reply, RAW_STREAM), 'http');
     return reply;
@@ -60,7 +59,7 @@ function personOf({ raw }: FastifyRequest): Caller {
 function withRole(caller: Caller, name: string): Caller {
   if (name === '') return caller;
   const Role = ROLES.find((role) => role === name);
-  if (!Role) throw badRequest(`invalid role "${name}": expected ${ROLES.join(', ')}`);
+  if (!Role) throw invalid(`invalid role "${name}": expected ${ROLES.join(', ')}`);
   if (ROLES.indexOf(Role) <= ROLES.indexOf(caller.Role)) return { ...caller, Role };
   throw forbidden(`${caller.Name} has the role ${caller.Role}, and cannot log in as ${Role}`);
 }

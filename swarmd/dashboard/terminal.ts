@@ -4,9 +4,10 @@ import type { WebSocket } from 'ws';
 import type { Caller } from '../../common/access.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { Trigger } from '../../common/async/trigger.ts';
+import { invalid } from '../../common/errors.ts';
 import { setCaller } from '../api/access/caller.ts';
 import { connectionPair } from '../api/http/connection-pair.ts';
-import { badRequest, type ErrorBody } from '../api/http/errors.ts';
+import type { ErrorBody } from '../api/http/errors.ts';
 import { type RequestListener, unboundApiServer } from '../api/listener.ts';
 import { responseText } from '../node-rpc/response.ts';
 import { send } from './web-sockets.ts';
@@ -29,7 +30,7 @@ export async function bridgeTerminal(
   socket: WebSocket,
   signal: AbortSignal,
 ): Promise<void> {
-  if (!/^[\da-f]{1,64}$/.test(terminal.execId)) throw badRequest('invalid exec ID');
+  if (!/^[\da-f]{1,64}$/.test(terminal.execId)) throw invalid('invalid exec ID');
   socket.pause();
   const exec = await startExec(route, terminal, signal).finally(() => socket.resume());
   const acknowledged = new Trigger();

@@ -1,5 +1,5 @@
+import { invalid } from '../../common/errors.ts';
 import type { TracerApi } from '../../netdriver/index.ts';
-import { badRequest } from '../api/http/errors.ts';
 import type { TracerMethod, TracerResponse } from './protocol.ts';
 
 const METHODS: Readonly<Record<TracerMethod, true>> = {
@@ -13,7 +13,7 @@ export async function serveTracer(
   query: URLSearchParams,
 ): Promise<TracerResponse> {
   const method = query.get('method') ?? '';
-  if (!Object.hasOwn(METHODS, method)) throw badRequest(`unknown tracer method "${method}"`);
+  if (!Object.hasOwn(METHODS, method)) throw invalid(`unknown tracer method "${method}"`);
   const args = JSON.parse(query.get('args') ?? '[]') as unknown[];
   const invoke = tracer[method as TracerMethod] as (...args: unknown[]) => unknown;
   return { result: await invoke.apply(tracer, args) } as TracerResponse;

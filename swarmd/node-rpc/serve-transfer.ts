@@ -1,8 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
+import { invalid } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { VolumeOffer, VolumeTransfers } from '../../worker/index.ts';
-import { badRequest, httpErrorOf } from '../api/http/errors.ts';
+import { httpErrorOf } from '../api/http/errors.ts';
 import type { TransferStep } from './protocol.ts';
 
 const HEARTBEAT_MS = 10_000;
@@ -83,7 +84,7 @@ export async function serveTransfer(
       response.write(HEARTBEATS[step]);
   }, HEARTBEAT_MS);
   try {
-    if (!Object.hasOwn(steps, step)) throw badRequest(`unknown transfer step "${step}"`);
+    if (!Object.hasOwn(steps, step)) throw invalid(`unknown transfer step "${step}"`);
     await steps[step as TransferStep]();
     response.end();
   } catch (error) {

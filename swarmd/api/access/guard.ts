@@ -1,7 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { isAllowed, roleHas } from '../../../common/access.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { badRequest } from '../http/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { responseFilter, setResponseFilter } from '../http/response-filter.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { type Access, lacksRight, refuseViolations, restrict } from './access.ts';
@@ -56,10 +55,10 @@ async function authorize(access: Access): Promise<void> {
 /** A manager rebuilds the URL that it proxies, and the node must read it as the guard does. */
 function refuseAmbiguousUrl(url: string, { ref, route }: Operation): void {
   // The router starts the query at a "#", where other parsers start a fragment.
-  if (url.split('?', 1)[0]?.includes('#')) throw badRequest('the path of the URL contains "#"');
+  if (url.split('?', 1)[0]?.includes('#')) throw invalid('the path of the URL contains "#"');
   // In a decoded name, these would select another route.
-  if (/[?#%]/.test(ref)) throw badRequest('a name in the URL contains "?", "#" or "%"');
+  if (/[?#%]/.test(ref)) throw invalid('a name in the URL contains "?", "#" or "%"');
   // The image routes would take their names from the query, and `NODE/` would select that node's list.
   const isEmpty = ref === '' || ref.endsWith('/');
-  if (isEmpty && route.includes('{id}')) throw badRequest('a name in the URL is empty');
+  if (isEmpty && route.includes('{id}')) throw invalid('a name in the URL is empty');
 }

@@ -17,7 +17,7 @@ import { judge, judgeRollback, type Subject } from './policy/judge.ts';
 /** A subject, and for a rollback what it replaces. */
 type Write = readonly [to: Subject, from?: Subject | undefined];
 
-export async function admitStackDeploy(
+export async function authorizeStackDeploy(
   access: Access,
   request: DeployStackRequest,
   slices: TimeSlices,
@@ -30,7 +30,7 @@ export async function admitStackDeploy(
 }
 
 /** Resolves with the request for exactly the revision that was judged. */
-export async function admitStackRollback(
+export async function authorizeStackRollback(
   access: Access,
   request: RollbackStackRequest,
   slices: TimeSlices,

@@ -1,13 +1,13 @@
 import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { ContainerCreateBody, EndpointSettings, HostConfig } from '../../../worker/index.ts';
-import { badRequest } from '../http/errors.ts';
 import { containerFields, endpointFields, hostFields } from './container-fields.ts';
 import { readFields } from './json-fields.ts';
 
 /** The body of POST /containers/create as our engine takes it. */
 export function containerCreateFromApi(json: JsonReader): ContainerCreateBody {
   const image = json.string('Image');
-  if (image === '') throw badRequest('invalid container: Image must name an image, found ""');
+  if (image === '') throw invalid('invalid container: Image must name an image, found ""');
   const endpoints = json.object('NetworkingConfig')?.map('EndpointsConfig');
   const names = endpoints?.names ?? [];
   const HostConfig = hostConfigFromApi(json.object('HostConfig'));
@@ -45,12 +45,12 @@ function withMacAddress(
 ): Record<string, EndpointSettings> {
   if (MacAddress === '') return endpoints;
   if (mode === 'host' || mode === 'none') {
-    throw badRequest(`conflicting options: MAC address and the network mode ${mode}`);
+    throw invalid(`conflicting options: MAC address and the network mode ${mode}`);
   }
   const first = firstNetwork(Object.keys(endpoints), mode);
   const settings = endpoints[first];
   if (settings?.MacAddress && settings.MacAddress !== MacAddress) {
-    throw badRequest(
+    throw invalid(
       `the container's MAC address ${MacAddress} differs from ${settings.MacAddress} on network ${first}`,
     );
   }
@@ -63,7 +63,7 @@ function firstNetwork(listed: readonly string[], mode: string): string {
   const names = defaults.includes(mode) ? defaults : [mode];
   const found = listed.find((name) => names.includes(name));
   if (found || listed.length <= 1) return found ?? listed[0] ?? mode;
-  throw badRequest(
+  throw invalid(
     `cannot tell which network the container's MAC address is for: EndpointsConfig does not list the network mode ${mode}; set MacAddress on the endpoint`,
   );
 }

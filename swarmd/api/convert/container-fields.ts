@@ -1,5 +1,5 @@
+import { invalid } from '../../../common/errors.ts';
 import type { ContainerConfig, EndpointSettings, HostConfig } from '../../../worker/index.ts';
-import { badRequest } from '../http/errors.ts';
 import {
   type Field,
   type Fields,
@@ -62,14 +62,14 @@ export const containerFields: Fields<ContainerConfig> = {
 const mountType: Field<Mount['Type']> = (json, name) => {
   const type = json.string(name);
   if (type === 'bind' || type === 'volume' || type === 'tmpfs' || type === 'image') return type;
-  throw badRequest(`invalid mount config for type "${type}": mount type unknown`);
+  throw invalid(`invalid mount config for type "${type}": mount type unknown`);
 };
 
 const mountTarget: Field<string> = (json, name) => {
   const target = json.string(name);
   if (target !== '') return target;
   const type = json.string('Type');
-  throw badRequest(`invalid mount config for type "${type}": field Target must not be empty`);
+  throw invalid(`invalid mount config for type "${type}": field Target must not be empty`);
 };
 
 const mountFields: Fields<Mount> = {
@@ -108,13 +108,13 @@ const portBinding: Fields<SentBinding> = {
     // Some clients send the number itself, and the engine refuses that too.
     const port = json.string(name);
     if (/^(\d{1,5}(-\d{1,5})?)?$/.test(port)) return port;
-    throw badRequest(`invalid port specification: "${port}"`);
+    throw invalid(`invalid port specification: "${port}"`);
   },
 };
 
 const portBindings: Field<SentBinding[]> = (json, port) => {
   if (/^\d{1,5}(\/(tcp|udp|sctp))?$/.test(port)) return objects(portBinding)(json, port);
-  throw badRequest(`invalid port specification: "${port}"`);
+  throw invalid(`invalid port specification: "${port}"`);
 };
 
 const weights = objects({ Path: text, Weight: unsigned(16) });

@@ -1,5 +1,6 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { optionsIn } from '../../../common/docker/service-option-labels.ts';
+import { invalid } from '../../../common/errors.ts';
 import {
   AppArmorOpts_AppArmorMode as AppArmor,
   type ConfigReference,
@@ -11,7 +12,6 @@ import {
   type Privileges,
   SeccompOpts_SeccompMode as Seccomp,
 } from '../../../proto/gen/swarm/specs.ts';
-import { badRequest } from '../http/errors.ts';
 import { type Complete, durationFromApi, nonZeroDurationFromApi, uint32FromApi } from './common.ts';
 import { appArmorModes, isolations, seccompModes } from './container-words.ts';
 import { mountFromApi } from './mount.ts';
@@ -93,7 +93,7 @@ function credentialsFromApi(json: JsonReader): CredentialSpec {
   const [file, registry, config] = ['File', 'Registry', 'Config'].map((key) => json.string(key));
   const given = [file, registry, config].filter(Boolean).length;
   if (given !== 1) {
-    throw badRequest(
+    throw invalid(
       'invalid CredentialSpec: exactly one of File, Registry and Config must be set, ' +
         `found ${given}`,
     );
@@ -137,7 +137,7 @@ function configReferenceFromApi(json: JsonReader): ConfigReference {
   const file = json.object('File');
   const named = { configId: json.string('ConfigID'), configName: json.string('ConfigName') };
   if (file && json.has('Runtime')) {
-    throw badRequest('invalid Config: cannot specify both File and Runtime');
+    throw invalid('invalid Config: cannot specify both File and Runtime');
   }
   if (file) return { ...named, target: { $case: 'file', file: fileFromApi(file) } };
   if (json.has('Runtime')) return { ...named, target: { $case: 'runtime', runtime: {} } };

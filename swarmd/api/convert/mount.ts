@@ -1,6 +1,7 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
+import { invalid } from '../../../common/errors.ts';
 import {
   type BindOptions,
   Mount_MountConsistency as Consistency,
@@ -10,7 +11,6 @@ import {
   type TmpfsOptions,
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
-import { badRequest } from '../http/errors.ts';
 import {
   type Complete,
   driverFromApi,
@@ -46,7 +46,7 @@ export function mountToApi(mount: Mount): Api.Mount {
 
 export function mountFromApi(json: JsonReader): Complete<Mount> {
   if (json.string('Type').toLowerCase() === 'image' || json.has('ImageOptions')) {
-    throw badRequest(
+    throw invalid(
       'services cannot have mounts of type image: nodes pull and pin only the image of the service. Copy the files into that image, or use a volume',
     );
   }

@@ -1,10 +1,10 @@
 import { booleanOf } from '../../../common/boolean.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { type IPAMConfig, type IPAMOptions, IPFamily } from '../../../proto/gen/swarm/types.ts';
-import { badRequest } from '../http/errors.ts';
 import { rfc3339 } from '../http/time.ts';
 import {
   annotationsFromApi,
@@ -70,7 +70,7 @@ export function familiesFromApi(json: JsonReader): { ipv4: boolean; ipv6: boolea
     const text = options[option] ?? '';
     const value = text === '' ? otherwise : booleanOf(text);
     if (value === undefined) {
-      throw badRequest(`invalid option ${option}=${text}: must be true or false`);
+      throw invalid(`invalid option ${option}=${text}: must be true or false`);
     }
     return json.optionalBoolean(field) ?? value;
   };

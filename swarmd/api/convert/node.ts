@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import { levelOf } from '../../../common/feature-level.ts';
 import { isConntrackFull, type MemberStatus } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
@@ -16,7 +17,6 @@ import {
   type NodeTLSInfo,
   Reachability,
 } from '../../../proto/gen/swarm/types.ts';
-import { badRequest } from '../http/errors.ts';
 import { rfc3339 } from '../http/time.ts';
 import {
   annotationsFromApi,
@@ -86,7 +86,7 @@ export function nodeToApi(node: Node, member?: MemberStatus): Api.NodeObject {
 /** Throws SWM_INVALID_ARGUMENT unless role and availability are given, as they always must be. */
 export function nodeSpecFromApi(json: JsonReader): Complete<NodeSpec> {
   for (const key of ['Role', 'Availability']) {
-    if (json.string(key) === '') throw badRequest(`invalid ${key}: ""`);
+    if (json.string(key) === '') throw invalid(`invalid ${key}: ""`);
   }
   return {
     annotations: annotationsFromApi(json),

@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {
@@ -13,7 +14,6 @@ import {
   UpdateConfig_UpdateOrder as Order,
   type UpdateConfig,
 } from '../../../proto/gen/swarm/types.ts';
-import { badRequest } from '../http/errors.ts';
 import {
   annotationsFromApi,
   annotationsToApi,
@@ -121,7 +121,7 @@ function modeFromApi(json: JsonReader | undefined): ServiceSpec['mode'] {
     json?.has(key),
   );
   if (given.length > 1) {
-    throw badRequest(`must specify only one service mode, found ${given.join(' and ')}`);
+    throw invalid(`must specify only one service mode, found ${given.join(' and ')}`);
   }
   const job = json?.object('ReplicatedJob');
   if (job) {

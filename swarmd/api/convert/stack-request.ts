@@ -1,5 +1,6 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { decodeAuthHeader } from '../../../common/docker/registry-auth.ts';
+import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -14,7 +15,6 @@ import {
   StackDependency_Condition as Condition,
   type StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { badRequest } from '../http/errors.ts';
 import { checkIpam } from '../networks/check-ipam.ts';
 import { words } from './common.ts';
 import { containerSpecFromApi } from './container-spec-from-api.ts';
@@ -34,7 +34,7 @@ export function* deployRequestFromApi(
   json: JsonReader,
 ): Generator<void, DeployStackRequest, void> {
   const spec = json.object('Spec');
-  if (!spec) throw badRequest('a deploy requires a Spec');
+  if (!spec) throw invalid('a deploy requires a Spec');
   function* each<T>(
     items: readonly JsonReader[],
     convert: (item: JsonReader) => T,
@@ -84,7 +84,7 @@ function optionsFromApi(json: JsonReader): StackOptions {
 function serviceFromApi(json: JsonReader): StackService {
   const key = json.string('Key');
   const spec = json.object('Spec');
-  if (!spec) throw badRequest(`service ${key} has no Spec`);
+  if (!spec) throw invalid(`service ${key} has no Spec`);
   checkPortCount(spec);
   const converted = withCredentials(serviceSpecFromApi(spec), json.string('RegistryAuth'));
   const hasReplicas =
@@ -107,7 +107,7 @@ function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
   if (registryAuth === '' || !containerOf(spec)) return spec;
   checkLimit(REQUEST_LIMITS.registryAuth, 'RegistryAuth', registryAuth.length);
   if (!decodeAuthHeader(registryAuth, 'RegistryAuth')) {
-    throw badRequest('invalid RegistryAuth: expected a base64-encoded JSON object');
+    throw invalid('invalid RegistryAuth: expected a base64-encoded JSON object');
   }
   return withContainer(spec, { pullOptions: { registryAuth } });
 }
@@ -116,9 +116,7 @@ function networkFromApi(json: JsonReader): NetworkSpec {
   const spec = networkSpecFromApi(json);
   const ipamDriver = spec.ipam?.driver?.name || 'default';
   if (ipamDriver !== 'default') {
-    throw badRequest(
-      `network ${json.string('Name')}: IPAM driver "${ipamDriver}" is not supported`,
-    );
+    throw invalid(`network ${json.string('Name')}: IPAM driver "${ipamDriver}" is not supported`);
   }
   checkIpam(spec.ipam?.configs ?? [], familiesFromApi(json));
   const { name, options = {} } = spec.driverConfig ?? {};

@@ -1,4 +1,5 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import {
   RestartPolicy_RestartCondition as Condition,
   type NetworkAttachmentConfig,
@@ -7,7 +8,7 @@ import {
   type TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements, type Resources } from '../../../proto/gen/swarm/types.ts';
-import { badRequest, notImplemented } from '../http/errors.ts';
+import { notImplemented } from '../http/errors.ts';
 import {
   type Complete,
   driverFromApi,
@@ -63,10 +64,10 @@ function checkRuntime(json: JsonReader): void {
     throw notImplemented('plugin services are not supported: the only runtime is "container"');
   }
   if (json.has('NetworkAttachmentSpec')) {
-    throw badRequest('invalid task spec: NetworkAttachmentSpec is not allowed in a service');
+    throw invalid('invalid task spec: NetworkAttachmentSpec is not allowed in a service');
   }
   if (runtime !== '' && runtime !== 'container') {
-    throw badRequest(`unsupported runtime: wanted "container", found "${runtime}"`);
+    throw invalid(`unsupported runtime: wanted "container", found "${runtime}"`);
   }
 }
 

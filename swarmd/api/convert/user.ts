@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-users.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import { Annotations } from '../../../proto/gen/swarm/types.ts';
 import {
   UserCredential_Kind as Kind,
@@ -7,7 +8,6 @@ import {
   type UserCredential,
   type UserSpec,
 } from '../../../proto/gen/swarm/users.ts';
-import { badRequest } from '../http/errors.ts';
 import { rfc3339 } from '../http/time.ts';
 import { metaToApi, nonEmptyList } from './common.ts';
 
@@ -58,7 +58,7 @@ export function expiryFromApi(json: JsonReader): Date | undefined {
 export function refuseOtherFields(json: JsonReader, fields: readonly string[]): void {
   const known = fields.map((field) => field.toLowerCase());
   const other = json.names.find((name) => !known.includes(name.toLowerCase()));
-  if (other !== undefined) throw badRequest(`unknown field "${other}": use ${fields.join(', ')}`);
+  if (other !== undefined) throw invalid(`unknown field "${other}": use ${fields.join(', ')}`);
 }
 
 function expiryToApi(expiresAt: Date | undefined): { ExpiresAt?: string } {

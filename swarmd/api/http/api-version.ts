@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/errors.ts';
 import { API_VERSION, MAX_API_VERSION, MIN_API_VERSION } from '../versions.ts';
-import { badRequest } from './errors.ts';
 
 const PREFIX = /^\/v(\d+)\.(\d+)(?=\/|\?|$)/;
 
@@ -15,12 +15,12 @@ export function checkVersion(request: FastifyRequest): void {
   const asked = askedVersion(request);
   if (asked === API_VERSION) return;
   if (compare(asked, MIN_API_VERSION) < 0) {
-    throw badRequest(
+    throw invalid(
       `client version ${asked} is too old. Minimum supported API version is ${MIN_API_VERSION}, please upgrade your client to a newer version`,
     );
   }
   if (compare(asked, MAX_API_VERSION) > 0) {
-    throw badRequest(
+    throw invalid(
       `client version ${asked} is too new. Maximum supported API version is ${MAX_API_VERSION}`,
     );
   }

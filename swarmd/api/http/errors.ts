@@ -91,10 +91,6 @@ function withHint(message: string, { hint }: SwarmError): string {
   return hint ? `${message}\n${hint}` : message;
 }
 
-export function badRequest(message: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
-}
-
 export function notFound(message: string): SwarmError {
   return new SwarmError('SWM_NOT_FOUND', message);
 }

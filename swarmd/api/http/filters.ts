@@ -2,10 +2,10 @@ import type { FastifyRequest } from 'fastify';
 import { booleanOf } from '../../../common/boolean.ts';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { splitOnce } from '../../../common/text.ts';
-import { badRequest } from './errors.ts';
 import { Query } from './query.ts';
 
 /**
@@ -29,7 +29,7 @@ export class Filters {
   ) {
     const values = parse(new Query(request).string('filters'));
     for (const key of values.keys()) {
-      if (!known.includes(key)) throw badRequest(`invalid filter '${key}'`);
+      if (!known.includes(key)) throw invalid(`invalid filter '${key}'`);
     }
     checkLimit(REQUEST_LIMITS.filterValues, 'filters', [...values.values()].flat().length);
     for (const [key, all] of Object.entries(words)) {
@@ -93,7 +93,7 @@ export class Filters {
     const words = this.values(key).map(booleanOf);
     const yes = words.includes(true);
     const no = words.includes(false);
-    if (yes === no) throw badRequest(`invalid filter '${key}=${this.values(key).join(',')}'`);
+    if (yes === no) throw invalid(`invalid filter '${key}=${this.values(key).join(',')}'`);
     return yes;
   }
 
@@ -110,7 +110,7 @@ function knownWords(
   const given = values.filter((value) => value !== '');
   const unknown = given.find((value) => !all.includes(value.toLowerCase()));
   if (unknown === undefined) return given.map((value) => value.toLowerCase());
-  throw badRequest(`Invalid ${key} filter: '${unknown}': must be one of ${all.join(', ')}`);
+  throw invalid(`Invalid ${key} filter: '${unknown}': must be one of ${all.join(', ')}`);
 }
 
 /** `name` or `name=value`. */
@@ -137,10 +137,10 @@ function parse(text: string): Map<string, readonly string[]> {
   try {
     json = JSON.parse(text) ?? {};
   } catch {
-    throw badRequest(`invalid filter: "${text}" is not JSON`);
+    throw invalid(`invalid filter: "${text}" is not JSON`);
   }
   if (typeof json !== 'object' || Array.isArray(json)) {
-    throw badRequest(`invalid filter: "${text}" is not an object`);
+    throw invalid(`invalid filter: "${text}" is not an object`);
   }
   return new Map(Object.entries(json as object).map(([key, value]) => [key, valuesOf(key, value)]));
 }
@@ -151,7 +151,7 @@ function valuesOf(key: string, value: unknown): readonly string[] {
   const isMap = typeof value === 'object' && !Array.isArray(value);
   // That a value is there counts, and not whether it is true.
   if (isMap && Object.values(value ?? {}).every(isFlag)) return Object.keys(value ?? {});
-  throw badRequest(`invalid filter '${key}'`);
+  throw invalid(`invalid filter '${key}'`);
 }
 
 const isFlag = (value: unknown): boolean => typeof value === 'boolean' || value === null;

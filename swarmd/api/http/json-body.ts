@@ -4,9 +4,9 @@ import { nextTurn } from '../../../common/async/yield-turn.ts';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { findJsonFault } from '../../../common/docker/json-syntax.ts';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
-import { badRequest } from './errors.ts';
 import { upgradeBody } from './upgrade.ts';
 
 const { bodyBytes } = REQUEST_LIMITS;
@@ -31,7 +31,7 @@ export function bufferedJson({ raw }: FastifyRequest): JsonReader | undefined {
 /** The request's JSON object. Throws SWM_INVALID_ARGUMENT with the reason. */
 export async function readJson(request: FastifyRequest): Promise<JsonReader> {
   const body = await readOptionalJson(request);
-  if (!body) throw badRequest('invalid JSON: got EOF while reading request body');
+  if (!body) throw invalid('invalid JSON: got EOF while reading request body');
   return body;
 }
 
@@ -52,7 +52,7 @@ export async function readOptionalJson(request: FastifyRequest): Promise<JsonRea
 function checkContentType(header: string): void {
   const mediaType = header.split(';')[0]?.trim().toLowerCase();
   if (mediaType === 'application/json') return;
-  throw badRequest(`unsupported Content-Type header (${header}): must be 'application/json'`);
+  throw invalid(`unsupported Content-Type header (${header}): must be 'application/json'`);
 }
 
 function parseObject(text: string): Record<string, unknown> {
@@ -61,16 +61,16 @@ function parseObject(text: string): Record<string, unknown> {
     value = JSON.parse(text);
   } catch (error) {
     const fault = findJsonFault(text);
-    if (fault.kind === 'trailing') throw badRequest('unexpected content after JSON');
-    throw badRequest(
+    if (fault.kind === 'trailing') throw invalid('unexpected content after JSON');
+    throw invalid(
       `invalid JSON: ${fault.kind === 'syntax' ? fault.reason : (error as Error).message}`,
     );
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw badRequest('invalid JSON: the request body must be an object');
+    throw invalid('invalid JSON: the request body must be an object');
   }
   if (text.includes('\\u0000') && hasZeroByte(value)) {
-    throw badRequest('invalid JSON: a string contains a NUL byte');
+    throw invalid('invalid JSON: a string contains a NUL byte');
   }
   return value as Record<string, unknown>;
 }
@@ -92,7 +92,7 @@ async function readText({ raw }: FastifyRequest): Promise<string> {
 function readBody(raw: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     // A destroyed stream emits no more events.
-    if (raw.destroyed) return reject(badRequest('the request was aborted'));
+    if (raw.destroyed) return reject(invalid('the request was aborted'));
     const chunks: Buffer[] = [];
     let size = 0;
     const onData = (chunk: Buffer) => {

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { badRequest } from './errors.ts';
+import { invalid } from '../../../common/errors.ts';
 import { Query } from './query.ts';
 import { parseTime } from './time.ts';
 
@@ -20,7 +20,7 @@ export function readLogQuery(request: FastifyRequest, now: number): LogQuery {
   const stdout = query.flag('stdout');
   const stderr = query.flag('stderr');
   if (!stdout && !stderr) {
-    throw badRequest('Bad parameters: you must choose at least one stream');
+    throw invalid('Bad parameters: you must choose at least one stream');
   }
   const tail = query.string('tail');
   return {

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { Platform } from '../../../worker/index.ts';
-import { badRequest } from './errors.ts';
 import { Query } from './query.ts';
 
 /** The OCI platforms in a query parameter, which has one JSON object each time it is given. */
@@ -10,7 +10,7 @@ export function platformsOf(request: FastifyRequest, key: 'platform' | 'platform
     const json = new JsonReader({ [key]: value }).object(key);
     if (!json) return [];
     const [os, architecture] = [json.string('os'), json.string('architecture')];
-    if (!os || !architecture) throw badRequest(`${key}: both os and architecture must be given`);
+    if (!os || !architecture) throw invalid(`${key}: both os and architecture must be given`);
     const variant = json.string('variant');
     return [{ os, architecture, ...(variant ? { variant } : {}) }];
   });

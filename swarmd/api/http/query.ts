@@ -1,8 +1,8 @@
 import type { FastifyRequest } from 'fastify';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { badRequest } from './errors.ts';
 
 /** The query string of a request, value by value. A key given twice counts once, the first. */
 export class Query {
@@ -36,7 +36,7 @@ export class Query {
     const text = this.string(key);
     if (text === '') return undefined;
     if (!/^-?\d{1,15}$/.test(text)) {
-      throw badRequest(
+      throw invalid(
         `invalid value for ${key}: expected an integer of at most 15 digits, found "${text}"`,
       );
     }
@@ -57,7 +57,7 @@ export class Query {
         try {
           return JSON.parse(text);
         } catch {
-          throw badRequest(`invalid value for ${key}: expected JSON, found "${text}"`);
+          throw invalid(`invalid value for ${key}: expected JSON, found "${text}"`);
         }
       });
   }
@@ -65,7 +65,7 @@ export class Query {
   /** The version of the object that an update starts from. */
   version(kind: string): number {
     const text = this.string('version');
-    if (!/^\d{1,15}$/.test(text)) throw badRequest(`invalid ${kind} version '${text}'`);
+    if (!/^\d{1,15}$/.test(text)) throw invalid(`invalid ${kind} version '${text}'`);
     return Number(text);
   }
 }

@@ -5,10 +5,10 @@ import {
   type RegistryAuth,
   readAuthConfig,
 } from '../../../common/docker/registry-auth.ts';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { registryDomain } from '../../../worker/index.ts';
-import { badRequest } from './errors.ts';
 
 const AUTH = 'X-Registry-Auth';
 const CONFIG = 'X-Registry-Config';
@@ -20,7 +20,7 @@ const CONFIG = 'X-Registry-Config';
 export function registryAuthHeader(request: FastifyRequest): string {
   const text = headerOf(request, AUTH, REQUEST_LIMITS.registryAuth);
   const json = text === '' ? {} : decodeAuthHeader(text, AUTH);
-  if (!json) throw badRequest(`invalid ${AUTH} header: expected a base64-encoded JSON object`);
+  if (!json) throw invalid(`invalid ${AUTH} header: expected a base64-encoded JSON object`);
   return Object.keys(json).length === 0 ? '' : text;
 }
 

@@ -1,7 +1,7 @@
 import { parseDurationNs } from '../../../common/docker/duration.ts';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { badRequest } from './errors.ts';
 
 /**
  * A point in time as clients write it: Unix seconds with or without a fraction, RFC 3339, or a
@@ -15,7 +15,7 @@ export function parseTime(text: string, now: number): number | undefined {
   const duration = parseDurationNs(text);
   if (duration !== undefined) return clamped(now - duration / 1e6);
   const date = /^\d{4}-\d{2}-\d{2}/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(date)) throw badRequest(`failed to parse value as time or duration: "${text}"`);
+  if (Number.isNaN(date)) throw invalid(`failed to parse value as time or duration: "${text}"`);
   return date;
 }
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { refuseConnection } from './early-response.ts';
-import { badRequest } from './errors.ts';
 import { detachResponse, markAsUpgrade, responseOn } from './node-internals.ts';
 
 /** A request to turn its connection into a stream. Node leaves its body to whoever takes it. */
@@ -144,7 +144,7 @@ function nextChunk(socket: Duplex): Promise<Buffer> {
     };
     const onEnd = () => {
       settle();
-      reject(badRequest('the connection closed before the request was complete'));
+      reject(invalid('the connection closed before the request was complete'));
     };
     socket.on('data', onData).on('close', onEnd).on('end', onEnd).resume();
   });

@@ -1,8 +1,8 @@
+import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { type Cidr, contains, formatSubnet, parseCidr, parseIp } from '../../../common/net/cidr.ts';
 import type { IPAMConfig } from '../../../proto/gen/swarm/types.ts';
-import { badRequest } from '../http/errors.ts';
 
 /** Those that a network is to have. */
 interface Families {
@@ -17,7 +17,7 @@ export function checkIpam(configs: readonly IPAMConfig[], families: Families): v
   const reserved = configs.reduce((sum, config) => sum + Object.keys(config.reserved).length, 0);
   checkLimit(CLUSTER_LIMITS.auxAddresses, 'IPAM.Config.AuxiliaryAddresses', reserved);
   const faults = configs.flatMap((config) => faultsOf(config, families));
-  if (faults.length > 0) throw badRequest(`invalid network config:\n${faults.join('\n')}`);
+  if (faults.length > 0) throw invalid(`invalid network config:\n${faults.join('\n')}`);
 }
 
 function faultsOf(config: IPAMConfig, families: Families): string[] {

@@ -1,6 +1,6 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
-import { conflict, forbidden } from '../../../common/errors.ts';
+import { conflict, forbidden, invalid } from '../../../common/errors.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import {
   configured,
@@ -15,7 +15,7 @@ import type { ApiComponents } from '../components.ts';
 import { nonEmpty, nonEmptyMap, onlyTrue } from '../convert/common.ts';
 import { familiesFromApi, ipamConfigFromApi, networkSpecFromApi } from '../convert/network.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest, fromManager, notFound } from '../http/errors.ts';
+import { fromManager, notFound } from '../http/errors.ts';
 import { ignoredFieldWarnings } from '../ignored-fields.ts';
 import { checkIpam } from './check-ipam.ts';
 import { listNetworks } from './directory.ts';
@@ -53,7 +53,7 @@ export async function createNetwork(
 }
 
 function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {
-  if (name === '') throw badRequest('invalid network name: it must not be empty');
+  if (name === '') throw invalid('invalid network name: it must not be empty');
   const scope = json.string('Scope');
   const hasOperatorFields = ['Attachable', 'Ingress', 'Internal'].some((key) => json.boolean(key));
   if (json.boolean('ConfigOnly') && (hasOperatorFields || scope)) {
@@ -63,11 +63,11 @@ function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {
     );
   }
   const families = familiesFromApi(json);
-  if (!families.ipv4 && !families.ipv6) throw badRequest('IPv4 or IPv6 must be enabled');
+  if (!families.ipv4 && !families.ipv6) throw invalid('IPv4 or IPv6 must be enabled');
   const ipamDriver = json.object('IPAM')?.string('Driver') || 'default';
   if (ipamDriver !== 'default') {
     const message = `plugin "${ipamDriver}" not found`;
-    throw isSwarm ? badRequest(message) : notFound(message);
+    throw isSwarm ? invalid(message) : notFound(message);
   }
   checkIpam(ipamConfigs(json), families);
 }

@@ -1,6 +1,5 @@
-import { isSwarmError } from '../../../common/errors.ts';
+import { invalid, isSwarmError } from '../../../common/errors.ts';
 import type { ApiComponents } from '../components.ts';
-import { badRequest } from '../http/errors.ts';
 import { type Filters, hasLabel } from '../http/filters.ts';
 import { parseTime } from '../http/time.ts';
 import { type ListedNetwork, listNetworks } from './directory.ts';
@@ -29,7 +28,7 @@ export async function pruneNetworks(components: ApiComponents, filters: Filters)
 /** The filter `until` as milliseconds since the epoch. */
 export function untilOf(filters: Filters, now: number): number | undefined {
   const values = filters.values('until');
-  if (values.length > 1) throw badRequest('more than one until filter specified');
+  if (values.length > 1) throw invalid('more than one until filter specified');
   return values[0] === undefined ? undefined : parseTime(values[0], now);
 }
 

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/errors.ts';
 import type { RouteGroup } from '../components.ts';
-import { badRequest } from '../http/errors.ts';
 import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, streamReply, TAR } from '../http/stream-reply.ts';
@@ -52,6 +52,6 @@ async function addStat(
 
 function pathOf(request: FastifyRequest): string {
   const path = new Query(request).string('path');
-  if (path === '') throw badRequest('path cannot be empty');
+  if (path === '') throw invalid('path cannot be empty');
   return path;
 }

@@ -1,12 +1,13 @@
 import type { FastifyRequest } from 'fastify';
 import { sleep } from '../../../common/async/clock.ts';
 import { AUDIT_FILTERS, AUDIT_OUTCOMES } from '../../../common/audit.ts';
+import { invalid } from '../../../common/errors.ts';
 import { AUDIT_LIMITS } from '../../../common/limits/audit.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { ClusterReader, type NodeAudit } from '../../audit/cluster-reader.ts';
 import type { AuditQuery } from '../../audit/query.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
-import { badRequest, notImplemented } from '../http/errors.ts';
+import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, streamReply } from '../http/stream-reply.ts';
@@ -40,7 +41,7 @@ function auditQueryOf(request: FastifyRequest, now: number): AuditQuery {
   const query = new Query(request);
   const filters = new Filters(request, AUDIT_FILTERS, { outcome: AUDIT_OUTCOMES });
   const limit = query.integer('limit') ?? DEFAULT_LIMIT;
-  if (limit < 0) throw badRequest(`invalid value for limit: ${limit} is negative`);
+  if (limit < 0) throw invalid(`invalid value for limit: ${limit} is negative`);
   checkLimit(AUDIT_LIMITS.records, 'limit', limit);
   return {
     since: parseTime(query.string('since'), now),

@@ -1,7 +1,8 @@
 import type { FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/errors.ts';
 import type { RouteGroup } from '../components.ts';
 import { buildOptionsFromApi } from '../convert/build-options.ts';
-import { badRequest, notImplemented } from '../http/errors.ts';
+import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { Query } from '../http/query.ts';
 import { registryConfig } from '../http/registry-auth.ts';
@@ -74,5 +75,5 @@ function checkUpgrade({ headers, raw }: FastifyRequest): void {
   if (headers.upgrade === 'h2c' && upgradeBody(raw)) return;
   const { upgrade = 'h2c' } = headers;
   const fault = upgrade === 'h2c' ? 'no upgrade in request' : `protocol ${upgrade} not supported`;
-  throw badRequest(`${fault}: send the headers "Connection: Upgrade" and "Upgrade: h2c"`);
+  throw invalid(`${fault}: send the headers "Connection: Upgrade" and "Upgrade: h2c"`);
 }

@@ -1,11 +1,10 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { sleep } from '../../../common/async/clock.ts';
 import { frame } from '../../../common/docker/multiplex.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage, invalid } from '../../../common/errors.ts';
 import type { AttachOptions, LogLine, LogOptions } from '../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { isOlderThan } from '../http/api-version.ts';
-import { badRequest } from '../http/errors.ts';
 import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
@@ -98,7 +97,7 @@ async function wait(
 ): Promise<void> {
   const condition = new Query(request).string('condition') || 'not-running';
   const known = WAIT_CONDITIONS.find((name) => name === condition);
-  if (!known) throw badRequest(`invalid condition: "${condition}"`);
+  if (!known) throw invalid(`invalid condition: "${condition}"`);
   const { id } = node.engine.get(request.params.name);
   const signal = clientSignal(reply);
   const ended = node.engine.wait(id, known, signal).then(

@@ -1,4 +1,4 @@
-import { isSwarmError } from '../../../common/errors.ts';
+import { invalid, isSwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { linkNames } from '../../../worker/index.ts';
@@ -7,7 +7,7 @@ import { CONTAINER_FILTERS, CONTAINER_WORDS, selectContainers } from '../contain
 import { containerCreateFromApi, hostConfigFromApi } from '../convert/container-create.ts';
 import { containerSummary } from '../convert/container-summary.ts';
 import { isOlderThan } from '../http/api-version.ts';
-import { badRequest, notFound, notImplemented } from '../http/errors.ts';
+import { notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ByName } from '../http/params.ts';
@@ -150,7 +150,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.delete<ByName>('/containers/:name', async (request, reply) => {
     const query = new Query(request);
-    if (query.flag('link')) throw badRequest('specify the link to remove as CONTAINER/ALIAS');
+    if (query.flag('link')) throw invalid('specify the link to remove as CONTAINER/ALIAS');
     const options = { force: query.flag('force'), volumes: query.flag('v') };
     await engine.remove(request.params.name, options);
     return reply.code(204).send();
@@ -203,5 +203,5 @@ function sideOf(name: string, text: string): number {
   const isNumber = /^-?\d+$/.test(text);
   if (isNumber && Number(text) >= 0 && Number(text) < 2 ** 32) return Number(text);
   const reason = isNumber ? 'value out of range' : 'invalid syntax';
-  throw badRequest(`invalid resize ${name} "${text}": ${reason}`);
+  throw invalid(`invalid resize ${name} "${text}": ${reason}`);
 }

@@ -1,11 +1,11 @@
 import type { FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/errors.ts';
 import type { BuildCache, EngineApi } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { containerSummary } from '../convert/container-summary.ts';
 import { imageSummary, legacyImageSize } from '../convert/image.ts';
 import { usageByType } from '../convert/usage-by-type.ts';
 import { isOlderThan } from '../http/api-version.ts';
-import { badRequest } from '../http/errors.ts';
 import { Query } from '../http/query.ts';
 import { rfc3339 } from '../http/time.ts';
 import { volumeToApi } from './volumes.ts';
@@ -20,7 +20,7 @@ export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
     const query = new Query(request);
     const types = query.strings('type');
     const unknown = types.find((type) => !TYPES.includes(type));
-    if (unknown !== undefined) throw badRequest(`unknown object type: ${unknown}`);
+    if (unknown !== undefined) throw invalid(`unknown object type: ${unknown}`);
     const wants = (type: string) => types.length === 0 || types.includes(type);
     const [images, containers, volumes] = await Promise.all([
       wants('image') ? imageUsage(engine, request) : {},

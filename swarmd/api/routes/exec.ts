@@ -1,8 +1,8 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import type { ExecConfig } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { integers, readFields } from '../convert/json-fields.ts';
-import { badRequest } from '../http/errors.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import type { ById, ByName } from '../http/params.ts';
 import { MULTIPLEXED_STREAM, RAW_STREAM } from '../http/stream-reply.ts';
@@ -40,7 +40,7 @@ export const execRoutes: RouteGroup = (app, { node }) => {
 
 function execFromApi(json: JsonReader): ExecConfig {
   const command = json.words('Cmd');
-  if (command.length === 0) throw badRequest('No exec command specified');
+  if (command.length === 0) throw invalid('No exec command specified');
   const optional = {
     User: json.string('User'),
     WorkingDir: json.string('WorkingDir'),

@@ -1,13 +1,13 @@
 // `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { nextVersion, versionOf } from '../../../common/docker/file-versions.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { namedFile, type ReadTx, storedVersions } from '../../../manager/index.ts';
 import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import { type ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest, fromManager } from '../http/errors.ts';
+import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ById } from '../http/params.ts';
 import { lookUp } from '../lookup.ts';
@@ -19,7 +19,7 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
     app.post<ById>(`/${kind}s/:id/rotate`, async (request, reply) => {
       const manager = requireManager(node);
       const data = (await readJson(request)).bytes('Data');
-      if (data.length === 0) throw badRequest(`the new data of the ${kind} is empty`);
+      if (data.length === 0) throw invalid(`the new data of the ${kind} is empty`);
       const { latest, next } = await manager.read((tx) => {
         const latest = latestVersion(tx, kind, request.params.id);
         return {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { invalid, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { type Diagnosis, OBJECT_TYPES, type ObjectType } from '../../../common/findings.ts';
 import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -14,7 +14,6 @@ import {
 import type { RouteGroup } from '../components.ts';
 import { withLogs } from '../finding-logs.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest } from '../http/errors.ts';
 import { Query } from '../http/query.ts';
 
 /** Longer than an election, and shorter than other reads wait for a leader. */
@@ -60,14 +59,14 @@ function readType(query: Query): ObjectType | undefined {
   const text = query.string('type');
   if (text === '') return undefined;
   const type = OBJECT_TYPES.find((known) => known === text);
-  if (!type) throw badRequest(`invalid type "${text}": expected ${OBJECT_TYPES.join(', ')}`);
-  if (!query.string('object')) throw badRequest(`a type needs the name or ID of a ${type}`);
+  if (!type) throw invalid(`invalid type "${text}": expected ${OBJECT_TYPES.join(', ')}`);
+  if (!query.string('object')) throw invalid(`a type needs the name or ID of a ${type}`);
   return type;
 }
 
 function readLogLines(query: Query): number {
   const lines = query.integer('tail') ?? 0;
-  if (lines < 0) throw badRequest(`invalid value for tail: ${lines} is negative`);
+  if (lines < 0) throw invalid(`invalid value for tail: ${lines} is negative`);
   checkLimit(FINDING_LIMITS.logLines, 'tail', lines);
   return lines;
 }

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { splitReference } from '../../../common/docker/image-reference.ts';
+import { invalid } from '../../../common/errors.ts';
 import {
   type ImageDetail,
   type ImageSummary,
@@ -18,7 +19,7 @@ import {
 } from '../convert/image.ts';
 import { readFields } from '../convert/json-fields.ts';
 import { isOlderThan } from '../http/api-version.ts';
-import { badRequest, notFound, notImplemented } from '../http/errors.ts';
+import { notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readOptionalJson } from '../http/json-body.ts';
 import { type ByWildcard, splitPath } from '../http/params.ts';
@@ -77,7 +78,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
     const query = new Query(request);
     const body = await readOptionalJson(request);
     const container = query.string('container');
-    if (container === '') throw badRequest('container must name a container, found ""');
+    if (container === '') throw invalid('container must name a container, found ""');
     warnOfIgnoredFields(reply, 'POST /commit', body);
     const id = await images.commit(container, {
       ...givenStrings(query, ['repo', 'tag', 'comment', 'author']),
@@ -128,7 +129,7 @@ export const imageRoutes: RouteGroup = (app, components) => {
     if (action !== 'tag') return notFoundHandler(request, reply);
     const query = new Query(request);
     const repo = query.string('repo');
-    if (repo === '') throw badRequest('repository name must have at least one component');
+    if (repo === '') throw invalid('repository name must have at least one component');
     await images.tag(name, repo, query.string('tag') || 'latest');
     return reply.code(201).send();
   });
@@ -157,7 +158,7 @@ function inspect({ node }: ApiComponents, request: FastifyRequest, image: ImageD
 function pull({ node }: ApiComponents, request: FastifyRequest, reply: FastifyReply) {
   const query = new Query(request);
   const image = query.string('fromImage');
-  if (image === '') throw badRequest('fromImage or fromSrc must be given');
+  if (image === '') throw invalid('fromImage or fromSrc must be given');
   const platform = query.string('platform');
   const auth = registryAuth(request);
   const signal = clientSignal(reply);
@@ -262,7 +263,7 @@ async function save(
   names: readonly string[],
   request: FastifyRequest,
 ): Promise<AsyncIterable<Buffer>> {
-  if (names.length === 0) throw badRequest('no image specified');
+  if (names.length === 0) throw invalid('no image specified');
   for (const name of names) await checkTags(components, name, request);
   return components.node.engine.images.save(names);
 }

@@ -1,5 +1,6 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { DrainStatus, RebalancePlan } from '../../../common/docker/api-maintenance.ts';
+import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {
@@ -12,7 +13,7 @@ import {
 import type { RebalanceResponse } from '../../../proto/gen/swarm/control.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest, fromManager } from '../http/errors.ts';
+import { fromManager } from '../http/errors.ts';
 import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { lookUp } from '../lookup.ts';
@@ -45,7 +46,7 @@ export const maintenanceRoutes: RouteGroup = (app, components) => {
     const query = new Query(request);
     const [names, dryRun] = [query.strings('service'), query.flag('dryRun')];
     const maxMoves = query.integer('maxMoves');
-    if (maxMoves !== undefined && maxMoves < 0) throw badRequest('maxMoves must not be negative');
+    if (maxMoves !== undefined && maxMoves < 0) throw invalid('maxMoves must not be negative');
     checkLimit(CLUSTER_LIMITS.rebalanceMoves, 'maxMoves', maxMoves ?? 0);
     const serviceIds = await manager.read((tx) =>
       names.map((name) => lookUp(tx, 'service', name).id),

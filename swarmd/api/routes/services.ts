@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
 import { isIngressPort } from '../../../common/net/published-ports.ts';
 import {
   containerOf,
@@ -23,7 +24,7 @@ import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/se
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { generatedName } from '../generated-name.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest, fromManager } from '../http/errors.ts';
+import { fromManager } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
@@ -212,16 +213,16 @@ function answered(
 function rollbackOf(option: string): boolean {
   if (option === 'previous') return true;
   if (option === '' || option === 'none') return false;
-  throw badRequest(`unrecognized rollback option ${option}`);
+  throw invalid(`unrecognized rollback option ${option}`);
 }
 
 /** Credentials are never shown, so an update without any keeps those of the spec it says. */
 function credentialsSource(service: Service, from: string): ServiceSpec {
   if (from !== '' && from !== 'spec' && from !== 'previous-spec') {
-    throw badRequest(`unsupported registryAuthFrom value: "${from}"`);
+    throw invalid(`unsupported registryAuthFrom value: "${from}"`);
   }
   const spec = from === 'previous-spec' ? service.previousSpec : service.spec;
-  if (!spec) throw badRequest('service does not have a previous spec');
+  if (!spec) throw invalid('service does not have a previous spec');
   return spec;
 }
 

@@ -14,7 +14,7 @@ import {
   type StackChange,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { restrictedAccess } from '../access/access.ts';
-import { admitStackDeploy, admitStackRollback } from '../access/stack-writes.ts';
+import { authorizeStackDeploy, authorizeStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
@@ -82,7 +82,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const slices = new TimeSlices(components, 'api: stacks');
     const decoded = await slices.run(steps);
     const access = restrictedAccess(request);
-    if (access) await admitStackDeploy(access, decoded, slices);
+    if (access) await authorizeStackDeploy(access, decoded, slices);
     const plan = await control.deployStack(decoded);
     const shown = decoded.options?.dryRun ? (decoded.model?.services ?? []) : [];
     return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
@@ -93,7 +93,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
     const access = restrictedAccess(request);
     const slices = new TimeSlices(components, 'api: stacks');
-    const admitted = access ? await admitStackRollback(access, decoded, slices) : decoded;
+    const admitted = access ? await authorizeStackRollback(access, decoded, slices) : decoded;
     return planToApi(components, await control.rollbackStack(admitted));
   });
 

@@ -1,5 +1,5 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { conflict, SwarmError } from '../../../common/errors.ts';
+import { conflict, invalid, SwarmError } from '../../../common/errors.ts';
 import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,
@@ -9,7 +9,7 @@ import type { RouteGroup } from '../components.ts';
 import { clusterSpecFromApi, defaultClusterSpec, swarmToApi } from '../convert/cluster.ts';
 import { availabilities } from '../convert/node.ts';
 import { alreadyInSwarm, noSwarm, requireManager } from '../guards.ts';
-import { badRequest, fromManager } from '../http/errors.ts';
+import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
@@ -33,7 +33,7 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
     const join = joinFromApi(await readJson(request));
     if (node.state().localNodeState !== 'inactive') throw alreadyInSwarm();
     if (join.remoteAddrs.length === 0) {
-      throw badRequest('at least 1 RemoteAddr is required to join');
+      throw invalid('at least 1 RemoteAddr is required to join');
     }
     await node.join(join);
     return reply.send();
@@ -62,7 +62,7 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
     warnOfIgnoredFields(reply, 'POST /swarm/update', json);
     const spec = clusterSpecFromApi(json, { isUpdate: true });
     if (spec.annotations?.name !== 'default') {
-      throw badRequest('swarm spec must be named "default"');
+      throw invalid('swarm spec must be named "default"');
     }
     const rotation = {
       workerJoinToken: query.flag('rotateWorkerToken'),

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import type * as Api from '../../../common/docker/api-users.ts';
+import { invalid } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { USER_LIMITS } from '../../../common/limits/users.ts';
@@ -19,7 +20,6 @@ import {
   userToApi,
 } from '../convert/user.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { sendList } from '../http/json-list.ts';
 import type { ById } from '../http/params.ts';
@@ -94,7 +94,7 @@ export const userRoutes: RouteGroup = (app, components) => {
     const now = clock.now();
     const wantedEnd = expiryFromApi(json)?.getTime();
     const validityMs = wantedEnd === undefined ? DEFAULT_CERTIFICATE_VALIDITY_MS : wantedEnd - now;
-    if (validityMs <= 0) throw badRequest(`ExpiresAt: ${json.string('ExpiresAt')} is in the past`);
+    if (validityMs <= 0) throw invalid(`ExpiresAt: ${json.string('ExpiresAt')} is in the past`);
     checkLimit(USER_LIMITS.lifetime, 'ExpiresAt', Math.ceil(validityMs / 1000));
     const { id: userId } = await userOf(request);
     const subject = { kind: 'user', userId, validityMs } as const;

@@ -1,8 +1,8 @@
 import type { AdoptedVolume } from '../../../common/docker/api-cluster-volumes.ts';
+import { invalid } from '../../../common/errors.ts';
 import { claimName, ownerName, resolveClaim } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 
 /** The claims of service slots on local volumes. */
@@ -10,7 +10,7 @@ export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
   app.post('/volume-claims/release', async (request) => {
     const manager = requireManager(node);
     const reference = (await readJson(request)).string('Volume');
-    if (!reference) throw badRequest('a release requires a Volume, as NAME or NODE/NAME');
+    if (!reference) throw invalid('a release requires a Volume, as NAME or NODE/NAME');
     const claim = await manager.read((tx) => resolveClaim(tx, reference));
     const Volume = manager.readLocal((tx) => claimName(tx, claim));
     await manager.control.releaseVolume({ volume: claim.volume, nodeId: claim.nodeId });
@@ -22,7 +22,7 @@ export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
     const reference = (await readJson(request)).string('Volume');
     // A bare name would leave the choice among the copies to the manager.
     if (reference.indexOf('/') < 1) {
-      throw badRequest(
+      throw invalid(
         'specify the copy to adopt as NODE/NAME: "swarmctl volume ls --cluster" lists the copies',
       );
     }

@@ -1,5 +1,5 @@
 import { Trigger } from '../../../common/async/trigger.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import {
   byLastWrite,
   type ManagerApi,
@@ -10,7 +10,6 @@ import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/s
 import type { RouteGroup } from '../components.ts';
 import { volumeMoveToApi } from '../convert/volume-move.ts';
 import { requireManager } from '../guards.ts';
-import { badRequest } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ById } from '../http/params.ts';
 import { clientSignal } from '../http/stream-reply.ts';
@@ -32,7 +31,7 @@ export const volumeMoveRoutes: RouteGroup = (app, { node }) => {
     const manager = requireManager(node);
     const json = await readJson(request);
     const [reference, to] = [json.string('Volume'), json.string('To')];
-    if (!reference || !to) throw badRequest('a move requires a Volume and a target node in To');
+    if (!reference || !to) throw invalid('a move requires a Volume and a target node in To');
     const wanted = await manager.read((tx) => {
       const toNodeId = resolveLiveNode(tx, to).id;
       const { volume, nodeId } = resolveMoveSource(tx, reference, toNodeId);

@@ -1,7 +1,7 @@
+import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { splitConstraint } from '../../../manager/index.ts';
-import { badRequest } from '../../api/http/errors.ts';
 
 /** A constraint or affinity in classic Swarm's syntax: `storage!=disk`, `node==~worker-*`. */
 export interface Rule {
@@ -40,7 +40,7 @@ export function parseRule(text: string): Rule {
   );
   const [, soft, value] = /^(~?)\s*(.+)$/.exec(parts?.value ?? '') ?? [];
   if (!parts || !value) {
-    throw badRequest(
+    throw invalid(
       `invalid placement rule "${text}": expected KEY==VALUE or KEY!=VALUE (==~ or !=~ for a soft rule)`,
     );
   }
@@ -62,9 +62,7 @@ function patternOf(value: string, text: string): RegExp {
   try {
     return new RegExp(expression ?? `^${escaped}$`, anyCase ? 'i' : '');
   } catch {
-    throw badRequest(
-      `invalid placement rule "${text}": ${value} is not a valid regular expression`,
-    );
+    throw invalid(`invalid placement rule "${text}": ${value} is not a valid regular expression`);
   }
 }
 
@@ -108,7 +106,7 @@ function listOf(labels: Readonly<Record<string, string>>, name: string): string[
   } catch {
     // Reported below, like any other value that is not an array.
   }
-  throw badRequest(`label ${name} must be a JSON array, such as ["node==worker-1"], not ${text}`);
+  throw invalid(`label ${name} must be a JSON array, such as ["node==worker-1"], not ${text}`);
 }
 
 /**
@@ -125,7 +123,7 @@ export function refuseRescheduling(
   ];
   const policy = policies.find((one) => one !== 'off');
   if (policy === undefined) return;
-  throw badRequest(
+  throw invalid(
     `reschedule:${policy} is not supported: a container stays on its node. ` +
       'Use "service create" for workloads that must move when a node fails',
   );

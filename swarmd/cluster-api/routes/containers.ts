@@ -2,12 +2,11 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { conflict } from '../../../common/errors.ts';
+import { conflict, invalid } from '../../../common/errors.ts';
 import { taskName } from '../../../manager/index.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { annotate } from '../../api/audit/annotations.ts';
 import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/container-filters.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
@@ -94,9 +93,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
 
   app.delete<ByWildcard>('/containers/*', async (request, reply) => {
     if (new Query(request).flag('link')) {
-      throw badRequest(
-        'links cannot be removed through the cluster API: use the API of their node',
-      );
+      throw invalid('links cannot be removed through the cluster API: use the API of their node');
     }
     const call = new ClusterCall(components, request);
     const { id, node } = await locate(call, request, request.params['*']);
@@ -265,6 +262,6 @@ function refuseTaken(name: string, candidates: readonly Candidate[]): void {
 async function checkNewName(call: ClusterCall, request: FastifyRequest): Promise<void> {
   const name = new Query(request).string('name').replace(/^\//, '');
   if (name.includes('/'))
-    throw badRequest(`invalid name "${name}": a rename cannot move a container to another node`);
+    throw invalid(`invalid name "${name}": a rename cannot move a container to another node`);
   refuseTaken(name, await candidatesOf(call));
 }

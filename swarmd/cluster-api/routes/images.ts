@@ -1,8 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { conflict } from '../../../common/errors.ts';
+import { conflict, invalid } from '../../../common/errors.ts';
 import { idIn } from '../../../worker/index.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import {
@@ -123,7 +122,7 @@ function nodesMeeting(rules: readonly Rule[], candidates: readonly Candidate[]) 
     .filter(({ node, facts }) => !facts && mayMeet(node))
     .map(({ node, error = 'unreachable' }) => ({ node, reason: error }));
   if (nodes.length > 0) return { nodes, unreachable };
-  throw badRequest(`no reachable node matches ${rules.map(({ text }) => text).join(', ')}`);
+  throw invalid(`no reachable node matches ${rules.map(({ text }) => text).join(', ')}`);
 }
 
 /** A node that has all of the images. Throws SWM_NOT_FOUND, or SWM_CONFLICT if no single node does. */

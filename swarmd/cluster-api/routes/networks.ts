@@ -1,6 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { conflict } from '../../../common/errors.ts';
-import { badRequest } from '../../api/http/errors.ts';
+import { conflict, invalid } from '../../../common/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
@@ -76,7 +75,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     // Clients send `bridge` when their user named no driver.
     const driver = json.string('Driver') || 'overlay';
     if (!['bridge', 'overlay'].includes(driver)) {
-      throw badRequest(`a ${driver} network is node-local: name it NODE/${name}`);
+      throw invalid(`a ${driver} network is node-local: name it NODE/${name}`);
     }
     const body = withFields(json, { Driver: 'overlay', Scope: 'swarm', Attachable: true });
     return proxyRequest(call, request, reply, { node: call.own, path, body });
@@ -91,7 +90,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const container = json.string('Container');
     const { id, node } = await components.locator.container(call, container);
     if (!nodes.includes(node)) {
-      throw badRequest(`container ${container} is on ${node.name}, but network ${ref} is not`);
+      throw invalid(`container ${container} is on ${node.name}, but network ${ref} is not`);
     }
     const path = `/networks/${encodeURIComponent(name)}/${action}`;
     return proxyRequest(call, request, reply, {

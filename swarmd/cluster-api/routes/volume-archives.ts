@@ -3,7 +3,13 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { onAbort } from '../../../common/async/abort.ts';
 import { deadline } from '../../../common/async/deadline.ts';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
-import { conflict, errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import {
+  conflict,
+  errorMessage,
+  invalid,
+  isSwarmError,
+  SwarmError,
+} from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
 import {
@@ -16,7 +22,6 @@ import {
   resolveClaim,
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
@@ -186,7 +191,7 @@ class ArchiveCall {
 
 /** A bare name means the current copy by the records, or else the only one that a node lists. */
 async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): Promise<Target> {
-  if (reference === '') throw badRequest('volume is required: NAME, or NODE/NAME');
+  if (reference === '') throw invalid('volume is required: NAME, or NODE/NAME');
   if (reference.includes('/')) {
     const { name, nodes } = readReference(reference, call.nodes);
     // A replacement machine may have the host name of a dead one.

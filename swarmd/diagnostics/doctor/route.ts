@@ -1,9 +1,8 @@
 import type { FastifyInstance } from 'fastify';
 import { within } from '../../../common/async/deadline.ts';
 import type { Problem } from '../../../common/docker/api-diagnostics.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage, invalid } from '../../../common/errors.ts';
 import { clusterVersionWarnings } from '../../api/convert/version-warnings.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
@@ -121,7 +120,5 @@ async function findOverlayNetwork(call: ClusterCall, name: string) {
     answer,
   );
   if (Driver === 'overlay') return { Id, Ingress };
-  throw badRequest(
-    `network ${name} uses the ${Driver} driver: only overlay networks can be checked`,
-  );
+  throw invalid(`network ${name} uses the ${Driver} driver: only overlay networks can be checked`);
 }

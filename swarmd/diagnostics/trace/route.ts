@@ -1,8 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
-import { badRequest } from '../../api/http/errors.ts';
 import { Query } from '../../api/http/query.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
@@ -23,7 +22,7 @@ export function networkTraceRoutes(app: FastifyInstance, components: ClusterRout
     const query = new Query(request);
     const protocol = query.string('protocol') || 'tcp';
     if (protocol !== 'tcp' && protocol !== 'udp') {
-      throw badRequest(`cannot trace protocol "${protocol}": use tcp or udp`);
+      throw invalid(`cannot trace protocol "${protocol}": use tcp or udp`);
     }
     const family = query.string('family') === '6' ? 6 : 4;
     const target = parseTarget(query.string('to'), protocol satisfies TracedProtocol, family);

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
+import { invalid } from '../../../common/errors.ts';
 import { canonicalIpv6 } from '../../../common/net/dual-stack.ts';
 import type { TracedFamily, TracedProtocol } from '../../../netdriver/index.ts';
-import { badRequest } from '../../api/http/errors.ts';
 
 /** The destination of a trace, as the user wrote it. */
 export interface Target {
@@ -32,15 +32,15 @@ export function parseTarget(
   const name = isIP(ipv6) === 6 ? canonicalIpv6(ipv6) : found;
   const family = isIP(name) === 6 ? 6 : wanted;
   if (name.includes(':') && isIP(name) === 0) {
-    throw badRequest(
+    throw invalid(
       `invalid destination "${text}": expected NAME:PORT, or [fd00::1]:80 for an IPv6 address`,
     );
   }
-  if (wanted === 6 && isIP(name) === 4) throw badRequest(`${name} is not an IPv6 address`);
+  if (wanted === 6 && isIP(name) === 4) throw invalid(`${name} is not an IPv6 address`);
   if (digits !== undefined && (port === 0 || port > PORT_MAX)) {
-    throw badRequest(`invalid port ${digits}: must be between 1 and ${PORT_MAX}`);
+    throw invalid(`invalid port ${digits}: must be between 1 and ${PORT_MAX}`);
   }
-  if (!name && !port) throw badRequest('a destination is required: NAME, NAME:PORT or :PORT');
+  if (!name && !port) throw invalid('a destination is required: NAME, NAME:PORT or :PORT');
   return { name, port, protocol: (named as TracedProtocol | undefined) ?? protocol, family };
 }
 
