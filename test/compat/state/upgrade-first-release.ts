@@ -55,8 +55,10 @@ describe(`an upgrade of all nodes together from ${commit}`, { skip }, () => {
     await assertAcceptsChanges(lab, 8083);
   });
 
-  test(`leaves state that ${LAST_RELEASE.commit} can still read`, async () => {
-    for (const host of lab.hosts) await installOn(lab, host, checkoutOf(LAST_RELEASE.commit));
+  // Not the manager: the workload's volume has raised the required feature level.
+  test(`leaves a worker's state that ${LAST_RELEASE.commit} can still read`, async () => {
+    for (const host of lab.hosts.filter((each) => each !== lab.manager))
+      await installOn(lab, host, checkoutOf(LAST_RELEASE.commit));
     await assertWorkloadRuns(lab);
     await assertAcceptsChanges(lab, 8084);
   });
