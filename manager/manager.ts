@@ -91,7 +91,12 @@ export class Manager implements ManagerApi {
       logger,
       createRole: () => this.#createRole(),
     });
-    this.#leaderLink = new LeaderLink({ consensus: this, security, clientOptions });
+    this.#leaderLink = new LeaderLink({
+      consensus: this,
+      security,
+      clientOptions,
+      yieldTurn: components.yieldTurn,
+    });
     this.#leaderCalls = new LeaderCalls({
       clock,
       leader: () => this.#leaderLink.client(),

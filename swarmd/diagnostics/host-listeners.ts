@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { append } from '../../common/group-by.ts';
 import { bindTargetsOf } from '../../common/net/published-ports.ts';
 import type { Listener } from '../../netdriver/index.ts';
@@ -15,9 +15,8 @@ const NODES_MAX = 50;
 const PORTS_PER_NODE_MAX = 4;
 const WILDCARDS = ['0.0.0.0', '::'];
 
-interface Components {
+interface Components extends Pacing {
   readonly call: ClusterCall;
-  readonly clock: Clock;
 }
 
 /** Asks the nodes which of the ports, about to be published, a host process listens on. */
@@ -28,15 +27,25 @@ export async function findHostListeners(
   const wanted = new Map(ports.map((port) => [portKey(port), port]));
   const nodes = components.call.nodes.filter(({ isUp }) => isUp).slice(0, NODES_MAX);
   const found = new Map<string, string[]>();
-  const queries = nodes.map(async (node) => {
-    const limit = { ms: TIMEOUT_MS, late: () => new NodeUnreachableError(node) };
+  const query = async (node: ClusterNode, ms: number) => {
+    const limit = { ms, late: () => new NodeUnreachableError(node) };
     for (const key of await within(components.clock, limit, () =>
       heldOn(components, node, wanted),
     )) {
       append(found, key, node.name);
     }
-  });
-  await Promise.allSettled(queries);
+  };
+  const deadline = components.clock.monotonic() + TIMEOUT_MS;
+  // Each query may dial its node, and those of concurrent requests would add up to one stall.
+  const slices = new TimeSlices(components, 'api: find host listeners');
+  const queries: Promise<void>[] = [];
+  for (const node of nodes) {
+    if (slices.isUsedUp) await slices.next();
+    const remainingMs = deadline - components.clock.monotonic();
+    if (remainingMs <= 0) break;
+    queries.push(query(node, remainingMs).catch(() => undefined));
+  }
+  await Promise.all(queries);
   return found;
 }
 

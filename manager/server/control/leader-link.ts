@@ -1,4 +1,5 @@
 import { Client, type ClientOptions } from '@grpc/grpc-js';
+import { nextTurn, type YieldTurn } from '../../../common/async/yield-turn.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { SecurityConfigApi } from '../../ca/types.ts';
@@ -8,7 +9,11 @@ export interface LeaderLinkComponents {
   readonly consensus: Pick<ConsensusApi, 'leader' | 'members'>;
   readonly security: Pick<SecurityConfigApi, 'clientCredentials' | 'onChange'>;
   readonly clientOptions?: ClientOptions | undefined;
+  readonly yieldTurn?: YieldTurn | undefined;
 }
+
+/** Each listener ends a forwarded stream, and there are three for each node. */
+const NOTIFICATIONS_PER_TURN = 64;
 
 /** Requests that write objects, and answers that list them, may be large. */
 const CONNECTION_OPTIONS: ClientOptions = {
@@ -64,12 +69,20 @@ export class LeaderLink {
     this.#leaderId = leaderId;
     const listeners = [...this.#onReplaced];
     this.#onReplaced.clear();
-    for (const listener of listeners) listener();
+    void this.#notify(listeners);
   }
 
   close(): void {
     this.#unsubscribe();
     this.#drop();
+  }
+
+  async #notify(listeners: (() => void)[]): Promise<void> {
+    const { yieldTurn = nextTurn } = this.#components;
+    while (listeners.length > 0) {
+      for (const listener of listeners.splice(0, NOTIFICATIONS_PER_TURN)) listener();
+      if (listeners.length > 0) await yieldTurn('leader link: end streams');
+    }
   }
 
   #drop(): void {
