@@ -27,6 +27,8 @@ const world = { store, membership, clock: systemClock, random: systemRandom, log
 const dispatcher = new Dispatcher(world, { nodeId: 'manager' });
 await dispatcher.start();
 
+// The system clock's timers do not keep the process alive while statuses wait for their batch.
+const keepAlive = setInterval(() => undefined, 1_000);
 const stop = new AbortController();
 const sessionIds: string[] = [];
 let sessions = 0;
@@ -108,3 +110,4 @@ await measure(`${taskCount} assignments`, async () => {
 await measure(`${taskCount} statuses`, () => Promise.all(numbers(nodeCount).map(report)));
 stop.abort(new Error('done'));
 await dispatcher.stop();
+clearInterval(keepAlive);
