@@ -19,7 +19,7 @@ const { values } = parseArgs({ options: { all: { type: 'boolean', default: false
 
 const profile = process.env['DOCKER_SECCOMP'];
 const options = profile ? [`seccomp=${readFileSync(profile, 'utf8')}`] : [];
-const theirs = await examineAndLeave(await upPeer(1), options);
+const theirs = await examineAndLeave(await upPeer(1, 0), options);
 const ours = await examineAndLeave(await upOurs(OURS, 1, 0), []);
 
 const machine = await hostFeatures();

@@ -150,9 +150,6 @@ export const reasons: Readonly<Record<string, Reason>> = {
     where: '`POST /containers/create`',
     reason: 'An empty `EndpointsConfig` entry gets the defaults. A static IP is checked at start.',
   },
-  hostNames: {
-    reason: 'The two labs have different host names.',
-  },
   productLicense: {
     where: '`GET /info`',
     reason: '`ProductLicense` is an empty string where Docker omits it.',

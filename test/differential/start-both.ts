@@ -11,7 +11,7 @@ export interface Both {
 
 /** A swarm with one manager of each, and the APIs of the managers. */
 export async function startBoth(): Promise<Both> {
-  const theirs = await upPeer(1);
+  const theirs = await upPeer(1, 1);
   const started = await upOurs(OURS, 1, 1).catch(async (error: unknown) => {
     await theirs.down();
     throw error;

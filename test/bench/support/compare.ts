@@ -58,5 +58,5 @@ function swarmsOf({ managers, peerCannot }: Comparison): (() => Promise<SwarmUnd
   );
   if (peerCannot) console.log(peerCannot);
   const withoutPeer = !WITH_PEERS || peerCannot;
-  return [ours!, ...(withoutPeer ? [] : [() => upPeer(managers)]), ...baseline];
+  return [ours!, ...(withoutPeer ? [] : [() => upPeer(managers, HOSTS - managers)]), ...baseline];
 }

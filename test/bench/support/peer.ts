@@ -5,16 +5,15 @@ import { inUrl, LAB_NAME, Lab } from './lab.ts';
 import { swarmIn } from './lab-swarm.ts';
 import type { SwarmUnderTest } from './swarm.ts';
 
-const HOSTS = 3;
 const IMAGE = 'bench:latest';
 
-/** A Docker Swarm of three hosts, in a lab of `cluster.sh` like ours. */
-export async function upPeer(managers: number): Promise<SwarmUnderTest> {
+/** A Docker Swarm in a lab of `cluster.sh` like ours. */
+export async function upPeer(managers: number, workers: number): Promise<SwarmUnderTest> {
   const { cli, daemon } = await fetchDocker();
   const lab = await Lab.up({
     name: `${LAB_NAME}-docker`,
     managers,
-    workers: HOSTS - managers,
+    workers,
     daemon,
     swarm: false,
     registry: false,
