@@ -9,7 +9,7 @@ test('a machine is not taken for off because one packet is lost', { skip: noRoot
   const run = (...command: string[]) => inside(lab.client, '', ...command);
   const everyOther = 'tcp dport 7946 numgen inc mod 2 0 drop';
   run('nft', `table ip lossy { chain in { type filter hook input priority 0; ${everyOther}; }; }`);
-  const ask = `import('./manager/leader/host-probe.ts')
+  const ask = `import('./manager/dispatcher/host-probe.ts')
     .then(({ isHostUp }) => isHostUp('127.0.0.1:7946'))
     .then((isUp) => console.log(isUp ? 'up' : 'off'))`;
   assert.equal(run(process.execPath, '--import', 'tsx', '--eval', ask).trim(), 'up');
