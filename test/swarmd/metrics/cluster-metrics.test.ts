@@ -9,6 +9,7 @@ import { type World, webWorld } from '../../manager/findings/world.ts';
 function scraper({ store, clock }: World) {
   const manager = {
     isLeader: true,
+    stats: () => undefined,
     readLocal: store.view.bind(store),
     subscribe: store.subscribe.bind(store),
   };
