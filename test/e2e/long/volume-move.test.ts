@@ -9,11 +9,11 @@ import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /**
  * One volume moves back and forth between two workers, and each move is interrupted in another way.
- * SWARM_MOVE_MIB and SWARM_MOVE_FILES set its size.
+ * SWARM_MOVE_MIB and SWARM_MOVE_FILES set its size; 1 GiB in 20,000 files exceeds the runner's timeout.
  */
 const skip = noLab;
-const MIB = Number(process.env['SWARM_MOVE_MIB'] ?? 1_024);
-const FILES = Number(process.env['SWARM_MOVE_FILES'] ?? 20_000);
+const MIB = Number(process.env['SWARM_MOVE_MIB'] ?? 64);
+const FILES = Number(process.env['SWARM_MOVE_FILES'] ?? 2_000);
 const PHASES = ['checking', 'copying', 'stopping', 'syncing', 'installing'] as const;
 const VICTIMS = ['source', 'target', 'leader', 'client'] as const;
 const WRITER = `trap 'while [ -e /data/gate ]; do sleep 0.1; done; echo stopped >>/data/log; exit' TERM
