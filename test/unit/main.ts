@@ -36,12 +36,13 @@ function startsGuest(file: string): boolean {
 function writeGroup(folder: string, name: string, files: readonly string[]): string {
   const suites = files.map((file) => {
     const compiled = JSON.stringify(`../${file.replace(/ts$/, 'js')}`);
-    return `suite('${SOURCES}/${file}', { timeout: ${FILE_TIMEOUT_MS} }, () => import(${compiled}));`;
+    return `await loadSuite('${SOURCES}/${file}', ${FILE_TIMEOUT_MS}, import.meta.resolve(${compiled}));`;
   });
   const path = join(folder, `${name}.js`);
   const lines = [
     "import { before, suite } from 'node:test';",
     "import { expectExit } from '../support/expect-exit.js';",
+    "import { loadSuite } from '../unit/load-suite.js';",
     ...suites,
     `suite('the end of ${name}', () => before(expectExit));`,
   ];
