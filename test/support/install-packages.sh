@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install-packages.sh lab|clocks|tests|long|bench: installs the Debian packages that a lab, a lab with --clocks,
-# `npm test`, `test:long` or the benches need. It starts no service and replaces no installed program. Without
+# install-packages.sh lab|clocks|tests|long|host|bench: installs the Debian packages that a lab, a lab with --clocks,
+# `npm test`, `test:long`, `test:host` or the benches need. It starts no service and replaces no installed program. Without
 # root or apt-get it only lists what is missing.
 set -euo pipefail
 
@@ -26,8 +26,9 @@ case ${1:-} in
   lab) wanted=("${LAB[@]}") ;;
   clocks) wanted=("${LAB[@]}" "${CLOCKS[@]}") ;;
   tests | long) wanted=("${LAB[@]}" "${CLOCKS[@]}" "${TESTS[@]}") ;;
+  host) wanted=(debootstrap:debootstrap mke2fs:e2fsprogs qemu-system-x86_64:qemu-system-x86 /bin/busybox:busybox-static) ;;
   bench) wanted=("${LAB[@]}" "${BENCH[@]}") ;;
-  *) echo "usage: $0 lab|clocks|tests|long|bench" >&2; exit 2 ;;
+  *) echo "usage: $0 lab|clocks|tests|long|host|bench" >&2; exit 2 ;;
 esac
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
