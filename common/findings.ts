@@ -46,6 +46,7 @@ export type FindingKind =
   | 'node-paused'
   | 'node-full'
   | 'conntrack-full'
+  | 'overlay-unreachable'
   | 'ingress-full'
   // Managers.
   | 'manager-unreachable'

@@ -11,7 +11,7 @@ import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
-import { checkPaths, hasDataPath, tryEncryption } from './diagnostics/path-checks.ts';
+import { checkPaths, hasDataPath, livePeers, tryEncryption } from './diagnostics/path-checks.ts';
 import { Tracer } from './diagnostics/tracer.ts';
 import { deviceWatch } from './drift/device-watch.ts';
 import { FirewallWatch } from './drift/firewall-watch.ts';
@@ -39,6 +39,7 @@ import type { Sandbox } from './sandbox/sandbox.ts';
 import { Wiring } from './sandbox/wiring.ts';
 import { PathRoutes, pathRoutesFile } from './underlay/path-routes.ts';
 import { PathWatch } from './underlay/path-watch.ts';
+import { PeerWatch } from './underlay/peer-watch.ts';
 import { sharedOverlays } from './underlay/shared-overlays.ts';
 
 export interface NetDriverComponents {
@@ -92,6 +93,7 @@ export interface Parts {
   readonly routeReport: RouteReport;
   readonly pathRoutes: PathRoutes;
   readonly pathWatch: PathWatch;
+  readonly peerWatch: PeerWatch;
   readonly encryptionWatch: EncryptionWatch;
   readonly tracer: Tracer;
   readonly hostResolvConf: HostResolvConf;
@@ -178,6 +180,11 @@ export function compose(
       routes: pathRoutes,
       shared: () => (init.measuresPaths === false ? [] : sharedOverlays(wired)),
       check: (networkId, only) => checkPaths({ ...wired, wireguard }, networkId, only),
+    }),
+    peerWatch: new PeerWatch({
+      ...components,
+      peers: () => (init.measuresPaths === false ? [] : livePeers(wired)),
+      probe: (nodeId) => hasDataPath(wired, nodeId),
     }),
     encryptionWatch: new EncryptionWatch({ ...components, tryAll: () => tryEncryption(wired) }),
     tracer: new Tracer({ ...watched, forwarder, hostResolvConf, repairs }),

@@ -69,6 +69,7 @@ export class NetDriver implements NetDriverApi {
     this.#parts.routeReport.follow();
     await this.#parts.pathRoutes.start();
     await this.#parts.pathWatch.start();
+    await this.#parts.peerWatch.start();
     await this.#parts.encryptionWatch.start();
     await this.#parts.deviceWatch.start();
   }
@@ -79,6 +80,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.deviceWatch.stop();
     this.#parts.routeReport.stop();
     await this.#parts.pathWatch.stop();
+    await this.#parts.peerWatch.stop();
     await this.#parts.encryptionWatch.stop();
     await this.#parts.overlays.stop();
     await this.#parts.esp.stop();
@@ -319,6 +321,10 @@ export class NetDriver implements NetDriverApi {
 
   isConntrackFull(): boolean {
     return isHostConntrackFull(this.#components.kernel);
+  }
+
+  unreachablePeers(): string[] {
+    return this.#parts.peerWatch.unreachable();
   }
 
   checkPaths(networkId?: string): Promise<NetworkPaths | undefined> {

@@ -332,6 +332,8 @@ export interface NetDriverApi {
   warnings(): readonly string[];
   /** Whether the host's conntrack table is full. */
   isConntrackFull(): boolean;
+  /** IDs of live nodes that do not answer over the ingress network. */
+  unreachablePeers(): string[];
   /**
    * Probes the paths to other nodes. Undefined if the network (by default the ingress network) is not on this
    * node.

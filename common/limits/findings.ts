@@ -3,6 +3,10 @@ import type { LimitTable } from './limit.ts';
 /** `swarmctl why` and `GET /findings`. */
 export const FINDING_LIMITS = {
   findings: { subject: 'findings in one response; the least severe are omitted', max: 200 },
+  unreachablePeers: {
+    subject: 'nodes that a node probes at a time, and reports as unreachable',
+    max: 4,
+  },
   logTasks: { subject: 'tasks whose logs one response quotes', max: 10 },
   logLines: {
     subject: 'log lines quoted per task',

@@ -5,6 +5,7 @@ import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { noteDiskUsage } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
+import { noteUnreachablePeers } from './overlay-condition.ts';
 import type { Session } from './session.ts';
 
 /** Between two writes for one session: a node may beat as often as it likes. */
@@ -31,9 +32,10 @@ interface Components {
 export function noteCondition(
   components: Components,
   session: Session,
-  { conntrackFull = false, shutdown, diskUsedPercent }: Condition,
+  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers }: Condition,
 ): void {
   if (diskUsedPercent !== undefined) noteDiskUsage(components, session, diskUsedPercent);
+  noteUnreachablePeers(components, session, unreachablePeers?.ids ?? []);
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
   else noteConntrack(components, session, conntrackFull);

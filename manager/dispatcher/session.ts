@@ -19,6 +19,8 @@ export class Session {
   notedAt = Number.NEGATIVE_INFINITY;
   /** The same for its disk usage. */
   diskNotedAt = Number.NEGATIVE_INFINITY;
+  /** The same for its unreachable peers. */
+  peersNotedAt = Number.NEGATIVE_INFINITY;
   readonly #end = new AbortController();
   #assignments: AbortController | undefined;
 

@@ -14,6 +14,7 @@ import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, timestamp } from './describe.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
+import { overlayFinding } from './overlay-findings.ts';
 
 /** The share of a node's CPUs or memory that is reserved when the node counts as full. */
 const FULL_RATIO = 0.95;
@@ -27,6 +28,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
   const info = context.nodes.get(node.id);
   const findings = [
     stateFinding(node) ?? [],
+    overlayFinding(context.tx, node) ?? [],
     unreachableManagerFinding(context, node) ?? [],
     availabilityFinding(context, node) ?? [],
     (info && fullFinding(info)) ?? [],

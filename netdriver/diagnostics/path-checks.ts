@@ -78,6 +78,18 @@ export async function checkPaths(
   return { ...traced, balancer, ways: await Promise.all(checking) };
 }
 
+/** The IDs of the other nodes that are alive in gossip; none without an ingress network to probe. */
+export function livePeers({
+  gossip,
+  overlays,
+}: Pick<PathCheckComponents, 'gossip' | 'overlays'>): string[] {
+  if (!overlays.ingress) return [];
+  const self = overlays.identity?.nodeId;
+  return gossip
+    .members()
+    .flatMap(({ alive, nodeId }) => (alive && nodeId !== self ? [nodeId] : []));
+}
+
 /** Probes a node over the ingress network. True also if its load balancer is unknown. */
 export async function hasDataPath(components: LinesComponents, nodeId: string): Promise<boolean> {
   const { ingress } = components.overlays;

@@ -292,6 +292,7 @@ export class Membership {
         peers: this.#record.managers.map((addr) => ({ nodeId: '', addr })),
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
         isConntrackFull: () => netdriver.isConntrackFull(),
+        unreachablePeers: () => netdriver.unreachablePeers(),
         diskUsedPercent: diskUsageSampler(this.#init.stateDir),
         onRefused: (reason) => this.#onRefused(reason),
         onSessionFailed: () => this.securityConfig.renewIfInvalid(),

@@ -27,6 +27,7 @@ export function startable(
     hostRoutes: [],
     portsInUse: [],
     isConntrackFull: () => false,
+    unreachablePeers: () => [],
     ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {

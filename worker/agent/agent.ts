@@ -59,6 +59,8 @@ export interface AgentInit {
   readonly localManager?: () => string | undefined;
   /** Whether the host takes no new connections: the managers hear it with each heartbeat. */
   readonly isConntrackFull?: () => boolean;
+  /** IDs of nodes that do not answer over the overlay; sent with each heartbeat. */
+  readonly unreachablePeers?: () => string[];
   /** Of the state directory's file system; sent with each heartbeat. */
   readonly diskUsedPercent?: () => number | undefined;
   /** Why the managers will not hear of this node; undefined once they do again. */
@@ -350,10 +352,12 @@ export class Agent implements AgentApi {
 
   #condition(): ReturnType<SessionHandlers['condition']> {
     const diskUsedPercent = this.#init.diskUsedPercent?.();
+    const ids = this.#init.unreachablePeers?.() ?? [];
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,
       ...(diskUsedPercent !== undefined && { diskUsedPercent }),
+      ...(ids.length > 0 && { unreachablePeers: { ids } }),
     };
   }
 

@@ -141,6 +141,18 @@ test('what heartbeats say of a node is in its status, which does not change with
   assert.deepEqual(messages, [full, full, '']);
 });
 
+test('the unreachable peers of a heartbeat are stored if they exist, and cleared', async () => {
+  const world = await harness([node('n1'), node('n2')]);
+  await world.dispatcher.start();
+  const { sessionId } = (await register(world)).last;
+  world.dispatcher.heartbeat(caller, sessionId, { unreachablePeers: { ids: ['gone', 'n2'] } });
+  await world.clock.advance(5_000);
+  assert.deepEqual(world.node('n1').unreachablePeers, { ids: ['n2'] });
+  world.dispatcher.heartbeat(caller, sessionId, {});
+  await world.clock.advance(1_000);
+  assert.equal(world.node('n1').unreachablePeers, undefined);
+});
+
 test('gossip shortens the grace of a silent node, and of that alone', async () => {
   const world = await harness([node('n1')]);
   await world.dispatcher.start();
