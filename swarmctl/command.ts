@@ -1,5 +1,5 @@
-import { Command, Help, type Option } from 'commander';
-import { booleanOf } from '../common/boolean.ts';
+import { type Command, Help, type Option } from 'commander';
+import { PflagCommand } from '../common/cli/pflag-command.ts';
 
 class CliHelp extends Help {
   /** Repeatable options default to an empty list, which commander would print as `default: []`. */
@@ -9,10 +9,7 @@ class CliHelp extends Help {
   }
 }
 
-/** Commander's command, with Docker's `--flag=true` and `--flag=false` for boolean options. */
-export class CliCommand extends Command {
-  #endsAtOperand = false;
-
+export class CliCommand extends PflagCommand {
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name);
   }
@@ -21,57 +18,19 @@ export class CliCommand extends Command {
     return Object.assign(new CliHelp(), this.configureHelp());
   }
 
-  override passThroughOptions(passThrough = true): this {
-    this.#endsAtOperand = passThrough;
-    return super.passThroughOptions(passThrough);
+  /** Refuses a global option after the command, as `docker` does, and says where it belongs. */
+  protected override findFlag(name: string): Option | undefined {
+    const option = super.findFlag(name);
+    if (option) return option;
+    let root: Command = this;
+    while (root.parent) root = root.parent;
+    // Other short names, such as -l and -v, more likely mean a flag of another command.
+    if (name !== '-H' && !root.options.some(({ long }) => long === name)) return undefined;
+    return this.error(
+      `error: unknown option '${name}'\n(It is a global option: put it directly after '${root.name()}'.)`,
+      { code: 'commander.unknownOption' },
+    );
   }
-
-  override parseOptions(argv: string[]): ReturnType<Command['parseOptions']> {
-    const plain: string[] = [];
-    const switchedOff = new Set<Option>();
-    let i = 0;
-    for (; i < argv.length && !this.#endsOptions(argv[i] as string); i += 1) {
-      const arg = argv[i] as string;
-      const [, flag = arg, word] = /^(-[^=]+)=(.*)$/s.exec(arg) ?? [];
-      const option = find(this.options, flag);
-      if (!option || option.required || option.optional) {
-        plain.push(arg, ...(takesNext(this.options, arg) ? argv.slice(++i, i + 1) : []));
-      } else if (word === undefined || this.#booleanOf(option, word)) {
-        switchedOff.delete(option);
-        plain.push(flag);
-      } else switchedOff.add(option);
-    }
-    const parsed = super.parseOptions([...plain, ...argv.slice(i)]);
-    for (const option of switchedOff) {
-      this.setOptionValueWithSource(option.attributeName(), option.negate, 'cli');
-    }
-    return parsed;
-  }
-
-  /** What follows belongs to a sub-command, or to a container's command. */
-  #endsOptions(arg: string): boolean {
-    const isOperand = !arg.startsWith('-') || arg === '-';
-    return arg === '--' || (isOperand && (this.#endsAtOperand || this.commands.length > 0));
-  }
-
-  #booleanOf({ flags }: Option, word: string): boolean {
-    const message = `error: option '${flags}' argument '${word}' is invalid. Use true or false.`;
-    return booleanOf(word) ?? this.error(message, { code: 'commander.invalidArgument' });
-  }
-}
-
-/** `--name x`, `-n x`, and the last of a group of short options: `-itn x`. */
-function takesNext(options: readonly Option[], arg: string): boolean {
-  if (arg.startsWith('--')) return find(options, arg)?.required ?? false;
-  for (let i = 1; i < arg.length; i += 1) {
-    const option = find(options, `-${arg[i]}`);
-    if (option?.required) return i === arg.length - 1;
-  }
-  return false;
-}
-
-function find(options: readonly Option[], flag: string): Option | undefined {
-  return options.find(({ short, long }) => short === flag || long === flag);
 }
 
 /** How a command is used, for the end of its error messages. */
