@@ -10,11 +10,11 @@ import {
 import { canPairAll, isOrdinal, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import { type IPAMConfig, IPFamily } from '../../proto/gen/swarm/types.ts';
-import { driverOf, isOverlay } from '../model/networks.ts';
+import { driverOf, isIngress, isOverlay } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { hosts, rangeOf } from './addresses.ts';
 import { invalidRequest, poolOverlap } from './errors.ts';
-import { nextSubnet, refuseOverlap } from './subnets.ts';
+import { defaultIngressSubnet, nextSubnet, refuseOverlap } from './subnets.ts';
 import { takeVxlanIds, VXLAN_IDS_OPTION } from './vni.ts';
 
 /**
@@ -53,7 +53,11 @@ function allocateConfigs(tx: ReadTx, network: Network): IPAMConfig[] {
     configs.push(complete(config, subnet));
   }
   const has = (family: 4 | 6) => taken.some((subnet) => subnet.family === family);
-  if (!has(4)) configs.unshift(complete(undefined, nextSubnet(tx, 4)));
+  if (!has(4)) {
+    // A subnet that the user chose for IPv6 may be too small to pair with a /16.
+    const preferred = isIngress(network) && !has(6) ? defaultIngressSubnet(tx) : undefined;
+    configs.unshift(complete(undefined, preferred ?? nextSubnet(tx, 4)));
+  }
   if (network.spec?.ipv6Enabled && !has(6)) {
     for (const _ of [...configs]) {
       const subnet = nextSubnet(tx, 6, taken);

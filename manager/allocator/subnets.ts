@@ -8,6 +8,7 @@ import {
   subnetSize,
 } from '../../common/net/cidr.ts';
 import type { Cluster, Network } from '../../proto/gen/swarm/objects.ts';
+import { isIngress } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nodeRoutes } from './conflicts.ts';
 import { noFreeSubnet, poolOverlap } from './errors.ts';
@@ -15,6 +16,9 @@ import { noFreeSubnet, poolOverlap } from './errors.ts';
 const DEFAULT_POOL = '10.0.0.0/8';
 const DEFAULT_SIZE = 24;
 const IPV6_SIZE = 64;
+const DEFAULT_INGRESS = parseSubnet('10.255.0.0/16') as Subnet;
+/** Common in VPNs and clouds. Skipping it also gives the first application network 10.0.1.0/24, as in Docker. */
+const DOCKER_INGRESS = parseSubnet('10.0.0.0/24') as Subnet;
 
 /** A subnet that a network has, by whom it is named in a refusal. */
 interface Taken {
@@ -29,7 +33,9 @@ interface Taken {
  */
 export function nextSubnet(tx: ReadTx, family: 4 | 6, others: readonly Subnet[] = []): Subnet {
   const { pools, size } = poolsOf([...tx.all('cluster')][0], family);
-  const taken = [...subnetsInUse(tx).map(({ subnet }) => subnet), ...others];
+  const inUse = subnetsInUse(tx);
+  const taken = [...inUse.map(({ subnet }) => subnet), ...others];
+  if (hasDefaultPool(tx) && inUse.some(isDefaultIngress)) taken.push(DOCKER_INGRESS);
   const routes = [...nodeRoutes(tx).values()].map(({ subnet }) => subnet);
   const lengths = [...new Set(routes.map(({ prefix }) => prefix))].sort((a, b) => a - b);
   for (const shortest of [...lengths, Number.POSITIVE_INFINITY]) {
@@ -40,6 +46,25 @@ export function nextSubnet(tx: ReadTx, family: 4 | 6, others: readonly Subnet[] 
     }
   }
   throw noFreeSubnet(family, size, pools.map(formatSubnet));
+}
+
+/** 10.255.0.0/16, unless the user chose the pools, or a network or a node's route overlaps it. */
+export function defaultIngressSubnet(tx: ReadTx): Subnet | undefined {
+  const isFree = !occupied(tx).some((subnet) => overlaps(subnet, DEFAULT_INGRESS));
+  return isFree && hasDefaultPool(tx) ? DEFAULT_INGRESS : undefined;
+}
+
+function occupied(tx: ReadTx): Subnet[] {
+  return [...subnetsInUse(tx), ...nodeRoutes(tx).values()].map(({ subnet }) => subnet);
+}
+
+function hasDefaultPool(tx: ReadTx): boolean {
+  const { pools } = poolsOf([...tx.all('cluster')][0], 4);
+  return pools.every((pool) => formatSubnet(pool) === DEFAULT_POOL);
+}
+
+function isDefaultIngress({ network, subnet }: Taken): boolean {
+  return isIngress(network) && overlaps(subnet, DEFAULT_INGRESS);
 }
 
 /** Throws unless `subnet` is free of every network in the store. */

@@ -50,7 +50,7 @@ export interface ClusterSetup {
 
 /**
  * What a leader makes sure of before it does anything else: on a fresh cluster the cluster object and
- * the ingress network (the first, so that it gets the first subnet and VXLAN id), and always its own
+ * the ingress network (the first, so that it gets the first VXLAN id), and always its own
  * node, the predefined networks and the required feature level. Changes nothing when all is there.
  */
 export function setUpCluster(tx: WriteTx, setup: ClusterSetup): void {

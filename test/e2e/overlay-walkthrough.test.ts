@@ -216,7 +216,7 @@ test('a task has interfaces on ingress, on its network and on the gateway bridge
     const [id = ''] = lines(ids);
     const script = `ip addr; ip route; wget -qO- http://my-${name}/`;
     const inside = await lab.swarmctl('worker-1', 'exec', id, 'sh', '-c', script);
-    assert.match(inside, /inet 10\.0\.0\.\d+\/24/);
+    assert.match(inside, /inet 10\.255\.0\.\d+\/16/);
     assert.match(inside, /inet 172\.\d+\.\d+\.\d+\/16/);
     assert.match(inside, /^default via 172\./m);
     assert.match(inside, /Welcome/);

@@ -28,7 +28,7 @@ test('a new cluster has its cluster, node and networks, the ingress first', asyn
     assert.equal(tx.get('node', nodeId)?.role, NodeRole.MANAGER);
     const network = (name: string) => tx.find('network', { name })[0];
     const ingress = network('ingress');
-    assert.equal(ingress?.ipam?.configs[0]?.subnet, '10.0.0.0/24');
+    assert.equal(ingress?.ipam?.configs[0]?.subnet, '10.255.0.0/16');
     assert.deepEqual(Object.values(ingress?.driverState?.options ?? {}), ['4096']);
     for (const name of ['bridge', 'host']) {
       const labels = network(name)?.spec?.annotations?.labels;

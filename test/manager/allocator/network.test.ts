@@ -21,7 +21,7 @@ test('overlays get /24s of 10/8, gateway .1 and VXLAN ids from 4096', async () =
   const ingress = await w.ingress();
   const net = await w.network('net');
   assert.deepEqual(ingress.ipam?.configs, [
-    { family: 4, subnet: '10.0.0.0/24', range: '', gateway: '10.0.0.1', reserved: {} },
+    { family: 4, subnet: '10.255.0.0/16', range: '', gateway: '10.255.0.1', reserved: {} },
   ]);
   assert.equal(ingress.ipam?.driver?.name, 'default');
   assert.deepEqual(ingress.driverState, {

@@ -30,7 +30,7 @@ test('a service has a virtual IP on each network, the first is .2', async () => 
   assert.deepEqual(plain.endpoint?.virtualIps, [{ networkId: 'net', addr: '10.0.1.2/24' }]);
   const open = await w.service('b', ['net'], published(8080));
   assert.deepEqual(open.endpoint?.virtualIps, [
-    { networkId: 'ingress', addr: '10.0.0.2/24' },
+    { networkId: 'ingress', addr: '10.255.0.2/16' },
     { networkId: 'net', addr: '10.0.1.3/24' },
   ]);
   const rr = await w.service('c', ['net'], { mode: Mode.DNSRR });

@@ -18,7 +18,7 @@ const pool = (subnet: string) => ({ ipam: { configs: [{ subnet }] } });
 test('the ingress comes first and networks follow in the default pool', async () => {
   const { control, store } = await controlBench();
   const [ingress] = store.view((tx) => tx.find('network', { name: 'ingress' }));
-  assert.equal(ingress?.ipam?.configs[0]?.subnet, '10.0.0.0/24');
+  assert.equal(ingress?.ipam?.configs[0]?.subnet, '10.255.0.0/16');
   const { network: net } = await control.createNetwork({ spec: networkSpec('net') });
   assert.equal(net.ipam?.configs[0]?.subnet, '10.0.1.0/24');
   assert.equal(net.ipam?.configs[0]?.gateway, '10.0.1.1');
