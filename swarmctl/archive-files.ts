@@ -5,14 +5,17 @@ import { basename, dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { CliError } from './cli-error.ts';
-import { describeError } from './context.ts';
+import { type Context, describeError } from './context.ts';
 
 /** Checked before a backup is taken, so that a bad path does not waste it. */
 export async function checkFree(path: string, force: boolean): Promise<void> {
   const there = await stat(path).catch(() => undefined);
   if (!there) return;
   if (there.isDirectory()) throw new CliError(`${path} is a directory: specify a file name`);
-  if (!there.isFile()) throw new CliError(`${path} is not a file`);
+  // The final rename would replace a device, or the link /dev/stdout even if it leads to a file.
+  if (!there.isFile() || dirname(path) === '/dev') {
+    throw new CliError(`${path} is not a file`);
+  }
   if (!force) throw new CliError(`${path} already exists: use --force to overwrite it`);
 }
 
@@ -39,7 +42,26 @@ export async function writeWhole(
   }
 }
 
+/** Writes an archive to the file `output`, or else to stdout. */
+export async function saveArchive(
+  context: Context,
+  output: string | undefined,
+  open: () => Promise<Readable>,
+): Promise<void> {
+  if (output) {
+    await checkFree(output, true);
+    return writeWhole(open, output);
+  }
+  if (context.isTerminal) {
+    throw new CliError('cowardly refusing to save to a terminal: use -o FILE, or redirect it');
+  }
+  await pipeline(await open(), context.out.raw, { end: false });
+}
+
 export async function readable(path: string): Promise<Readable> {
+  // A directory can be opened, and would fail only once the request is under way.
+  const stats = await stat(path).catch(() => undefined);
+  if (stats?.isDirectory()) throw new CliError(`cannot read ${path}: it is a directory`);
   const stream = createReadStream(path);
   await once(stream, 'open').catch((error: Error) => {
     throw new CliError(`cannot read ${path}: ${error.message}`);

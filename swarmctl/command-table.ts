@@ -33,6 +33,8 @@ const CONTAINERS: Table = {
   top: () => import('./commands/container/top.ts'),
   stats: () => import('./commands/container/stats.ts'),
   cp: () => import('./commands/container/copy.ts'),
+  'commit diff export': () => import('./commands/container/filesystem.ts'),
+  update: () => import('./commands/container/update.ts'),
 };
 
 const IMAGES: Table = {

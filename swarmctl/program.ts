@@ -99,7 +99,7 @@ const HELP_GROUPS: Readonly<Record<string, string>> = {
     'init join join-token leave ca swarm node stack service job network secret config user whoami top',
   'Container commands:':
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
-    'pause unpause rename wait volume',
+    'pause unpause rename update wait commit diff export volume',
   'Image commands:': 'image images build pull push rmi tag history load save import login logout',
   'System commands:': 'why alert webhook dashboard info version events audit system',
 };

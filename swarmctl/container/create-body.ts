@@ -9,6 +9,7 @@ import { environment, readEntries } from '../options/environment.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
 import type { CreateFlags } from './flags.ts';
+import { resources } from './resources.ts';
 
 const SYSTEM_PATHS = 'systempaths=unconfined';
 
@@ -71,12 +72,22 @@ function hostConfig(flags: CreateFlags): object {
     Binds: some(binds),
     Mounts: some(flags.mount),
     Tmpfs: flags.tmpfs.length > 0 ? tmpfs(flags.tmpfs) : undefined,
+    VolumeDriver: flags.volumeDriver,
+    VolumesFrom: some(flags.volumesFrom),
+    ShmSize: flags.shmSize,
+    Links: some(flags.link),
     Dns: some(flags.dns),
     DnsOptions: some(flags.dnsOption),
     DnsSearch: some(flags.dnsSearch),
     ExtraHosts: some(flags.addHost),
     LogConfig: logConfig(flags),
     Init: flags.init,
+    Annotations: flags.annotation.length > 0 ? toMap(flags.annotation) : undefined,
+    CgroupnsMode: flags.cgroupns,
+    IpcMode: flags.ipc,
+    PidMode: flags.pid,
+    UsernsMode: flags.userns,
+    UTSMode: flags.uts,
     ...securityConfig(flags),
     ...resources(flags),
   });
@@ -98,31 +109,8 @@ function securityConfig(flags: CreateFlags): object {
     ...(open ? { MaskedPaths: [], ReadonlyPaths: [] } : {}),
     Sysctls: flags.sysctl.length > 0 ? toMap(flags.sysctl) : undefined,
     Devices,
-    DeviceRequests: some([...DeviceRequests, ...(flags.gpus ? [flags.gpus] : [])]),
-  };
-}
-
-function resources(flags: CreateFlags): object {
-  if (flags.cpus !== undefined && (flags.cpuQuota ?? flags.cpuPeriod) !== undefined) {
-    throw new CliError('conflicting options: --cpus and --cpu-quota or --cpu-period', 125);
-  }
-  return {
-    Memory: flags.memory,
-    MemoryReservation: flags.memoryReservation,
-    MemorySwap: flags.memorySwap,
-    MemorySwappiness: flags.memorySwappiness,
-    NanoCpus: flags.cpus,
-    CpuPeriod: flags.cpuPeriod,
-    CpuQuota: flags.cpuQuota,
-    CpuShares: flags.cpuShares,
-    CpusetCpus: flags.cpusetCpus,
-    CpusetMems: flags.cpusetMems,
-    OomKillDisable: flags.oomKillDisable,
-    OomScoreAdj: flags.oomScoreAdj,
-    PidsLimit: flags.pidsLimit,
-    CgroupParent: flags.cgroupParent,
-    ShmSize: flags.shmSize,
-    Ulimits: some(flags.ulimit),
+    DeviceCgroupRules: some(flags.deviceCgroupRule),
+    DeviceRequests: some([...DeviceRequests, ...flags.gpus]),
   };
 }
 

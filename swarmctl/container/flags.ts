@@ -1,5 +1,4 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { Ulimit } from '../../common/docker/api-types.ts';
 import type { DeviceRequest } from '../../common/docker/devices.ts';
 import { type NetworkOption, parseContainerNetwork } from '../options/container-networks.ts';
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
@@ -12,6 +11,7 @@ import {
   type VolumeOption,
 } from '../options/container-values.ts';
 import { DEVICE_SYNTAX, parseDevice, parseGpus } from '../options/devices.ts';
+import { aliasFlag, refuseContentTrust, refuseFlag } from '../options/docker-flags.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import { parseMount } from '../options/mount.ts';
 import {
@@ -19,30 +19,25 @@ import {
   collectParsed,
   parseBoolean,
   parseBytes,
-  parseCount,
-  parseCpus,
   parseInteger,
 } from '../options/parse.ts';
-import { parseUlimit } from '../service/values.ts';
 import { parseDetachKeys } from './detach-keys.ts';
+import { addResourceFlags, type ResourceFlags } from './resources.ts';
 
 const PULL_POLICIES = ['always', 'missing', 'never'] as const;
 
 /** Options of `run` and `create`. */
-export interface CreateFlags extends HealthFlags {
+export interface CreateFlags extends HealthFlags, ResourceFlags {
   addHost: string[];
+  annotation: string[];
   attach: string[];
   capAdd: string[];
   capDrop: string[];
+  cgroupns?: string;
   cidfile?: string;
-  cpuPeriod?: number;
-  cpuQuota?: number;
-  cpuShares?: number;
-  cpus?: number;
-  cpusetCpus?: string;
-  cpusetMems?: string;
   device: string[];
-  gpus?: DeviceRequest;
+  deviceCgroupRule: string[];
+  gpus: DeviceRequest[];
   dns: string[];
   dnsOption: string[];
   dnsSearch: string[];
@@ -57,24 +52,19 @@ export interface CreateFlags extends HealthFlags {
   interactive?: boolean;
   ip?: string;
   ip6?: string;
+  ipc?: string;
+  link: string[];
   linkLocalIp?: string[];
   label: string[];
   labelFile: string[];
   logDriver?: string;
   logOpt: string[];
   macAddress?: string;
-  memory?: number;
-  memoryReservation?: number;
-  memorySwap?: number;
-  memorySwappiness?: number;
   mount: Record<string, unknown>[];
   name?: string;
   network: NetworkOption[];
   networkAlias: string[];
-  oomKillDisable?: boolean;
-  oomScoreAdj?: number;
-  pidsLimit?: number;
-  cgroupParent?: string;
+  pid?: string;
   platform?: string;
   privileged?: boolean;
   publish: PortMapping[];
@@ -92,9 +82,12 @@ export interface CreateFlags extends HealthFlags {
   sysctl: string[];
   tmpfs: string[];
   tty?: boolean;
-  ulimit: Ulimit[];
   user?: string;
+  userns?: string;
+  uts?: string;
   volume: VolumeOption[];
+  volumeDriver?: string;
+  volumesFrom: string[];
   workdir?: string;
 }
 
@@ -139,7 +132,9 @@ export function addCreateFlags(command: Command): Command {
   addNetworkFlags(command);
   addStorageFlags(command);
   addResourceFlags(command);
+  addNamespaceFlags(command);
   addSecurityFlags(command);
+  addRefusedFlags(command);
   return addHealthFlags(command).helpOption('--help', 'display help for command');
 }
 
@@ -151,6 +146,7 @@ function addProcessFlags(command: Command): void {
       collectParsed(parseStream),
       [],
     )
+    .option('--annotation <key=value>', 'pass an annotation to the OCI runtime', collect, [])
     .option('--cidfile <file>', 'write the container ID to a file')
     .option('--entrypoint <command>', "override the image's ENTRYPOINT")
     .option(
@@ -208,6 +204,7 @@ function addNetworkFlags(command: Command): void {
     .option('-h, --hostname <name>', 'container hostname')
     .option('--ip <address>', 'static IPv4 address')
     .option('--ip6 <address>', 'static IPv6 address')
+    .option('--link <container[:alias]>', 'reach another container under an alias', collect, [])
     .option(
       '--link-local-ip <address>',
       'add a link-local address, on a local bridge network',
@@ -229,12 +226,26 @@ function addNetworkFlags(command: Command): void {
       [],
     )
     .option('-P, --publish-all', 'publish all exposed ports on ephemeral host ports');
+  aliasFlag(command, '--dns-opt', '--dns-option');
+  aliasFlag(command, '--net', '--network');
+  aliasFlag(command, '--net-alias', '--network-alias');
 }
 
 function addStorageFlags(command: Command): void {
   command
     .option('--device <device>', `add a device: ${DEVICE_SYNTAX}`, collectParsed(parseDevice), [])
-    .option('--gpus <gpus>', 'add GPUs through CDI: all, a count, or device=ID[,ID…]', parseGpus)
+    .option(
+      '--device-cgroup-rule <rule>',
+      'allow access to devices, e.g. "c 189:* rw"',
+      collect,
+      [],
+    )
+    .option(
+      '--gpus <gpus>',
+      'add GPUs through CDI: all, a count, or device=ID[,ID…]',
+      collectParsed(parseGpus),
+      [],
+    )
     .option(
       '--mount <mount>',
       'add a mount: type=…,source=…,target=…',
@@ -249,38 +260,44 @@ function addStorageFlags(command: Command): void {
       'mount a volume or host path: [SOURCE:]TARGET[:OPTIONS]',
       collectParsed(parseVolume),
       [],
-    );
-}
-
-function addResourceFlags(command: Command): void {
-  command
-    .option('--cpu-period <µs>', 'CFS period in microseconds', parseCount)
-    .option('--cpu-quota <µs>', 'CPU time allowed per CFS period, in microseconds', parseInteger)
-    .option('-c, --cpu-shares <n>', 'relative CPU weight', parseCount)
-    .option('--cpus <decimal>', 'CPU limit in cores, e.g. 1.5', parseCpus)
-    .option('--cpuset-cpus <list>', 'CPUs the container may run on, e.g. 0-3 or 0,1')
-    .option('--cpuset-mems <list>', 'NUMA memory nodes the container may use, e.g. 0-3 or 0,1')
-    .option('-m, --memory <bytes>', 'memory limit, e.g. 512m or 2g', parseBytes)
-    .option('--memory-reservation <bytes>', 'soft memory limit, e.g. 256m', parseBytes)
-    .option(
-      '--memory-swap <bytes>',
-      'limit on memory plus swap, e.g. 1g; -1 for unlimited swap',
-      parseSwap,
     )
-    .option('--memory-swappiness <percent>', 'memory swappiness (0 to 100)', parseInteger)
-    .option('--oom-kill-disable', 'exempt the container from the OOM killer')
-    .option('--oom-score-adj <n>', 'OOM score adjustment (-1000 to 1000)', parseInteger)
-    .option('--pids-limit <n>', 'maximum number of processes; -1 for no limit', parseInteger)
-    .option('--cgroup-parent <path>', 'parent cgroup of the container, or a systemd slice')
+    .option('--volume-driver <name>', 'driver of new volumes: only local')
     .option(
-      '--ulimit <name=soft[:hard]>',
-      'set a resource limit, e.g. nofile=1024:2048',
-      collectParsed(parseUlimit),
+      '--volumes-from <container[:ro]>',
+      "mount another container's volumes and binds",
+      collect,
       [],
     );
 }
 
-const parseSwap = (text: string): number => (text === '-1' ? -1 : parseBytes(text));
+function addNamespaceFlags(command: Command): void {
+  command
+    .option('--cgroupns <mode>', 'cgroup namespace: host or private (default on cgroup v2)')
+    .option('--ipc <mode>', 'IPC namespace: private, shareable, none, host or container:NAME')
+    .option('--pid <mode>', 'PID namespace to join: host or container:NAME')
+    .option('--userns <mode>', 'user namespace: only host, which is the default')
+    .option('--uts <mode>', 'UTS namespace to join: host');
+}
+
+function addRefusedFlags(command: Command): void {
+  refuseContentTrust(command);
+  refuseFlag(
+    command,
+    '--isolation <mode>',
+    'it is for Windows containers; for a sandbox, use --runtime',
+    ['default'],
+  );
+  refuseFlag(
+    command,
+    '--storage-opt <key=value>',
+    'the root file system has no quota; use --read-only and --tmpfs PATH:size=SIZE',
+  );
+  refuseFlag(
+    command,
+    '--use-api-socket',
+    'it gives the container root on the node and your registry credentials; use "service create --api-socket ROLE", or mount the socket with --volume',
+  );
+}
 
 function addSecurityFlags(command: Command): void {
   command

@@ -66,7 +66,7 @@ describe('options of the container', () => {
     [['-t'], { Tty: true }],
     [
       ['-a', 'STDERR', '-i'],
-      { AttachStdin: false, AttachStdout: false, AttachStderr: true, StdinOnce: false },
+      { AttachStdin: true, AttachStdout: false, AttachStderr: true, StdinOnce: true },
     ],
     [['-e', 'A=b', '-e', 'A=c', '--env', 'EMPTY='], { Env: ['A=c', 'EMPTY='] }],
     [['-e', 'OWN', '-e', 'GONE'], { Env: ['OWN=mine'] }],

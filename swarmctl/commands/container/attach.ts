@@ -8,6 +8,7 @@ import { containerPath } from '../../container/paths.ts';
 import { requireTerminal } from '../../container/session.ts';
 import { startWaiting } from '../../container/wait.ts';
 import { type Context, forEachName, print } from '../../context.ts';
+import { refuseFlag } from '../../options/docker-flags.ts';
 
 interface AttachFlags {
   detachKeys?: string;
@@ -32,7 +33,7 @@ export function register(parent: Command, context: Context): void {
   addSigProxy(attachCommand).action((name: string, flags: AttachFlags) =>
     attach(context, name, flags),
   );
-  parent
+  const startCommand = parent
     .command('start')
     .description('Start stopped containers')
     .argument('<container...>')
@@ -40,6 +41,9 @@ export function register(parent: Command, context: Context): void {
     .option(...DETACH_KEYS)
     .option('-i, --interactive', 'attach to stdin')
     .action((names: string[], flags: StartFlags) => start(context, names, flags));
+  for (const flag of ['--checkpoint <name>', '--checkpoint-dir <path>']) {
+    refuseFlag(startCommand, flag, 'the engine cannot checkpoint or restore processes (CRIU)');
+  }
 }
 
 async function attach(context: Context, name: string, flags: AttachFlags): Promise<void> {

@@ -86,8 +86,8 @@ async function runContainer(
   });
 }
 
-/** Defaults to stdout and stderr, plus stdin with --interactive. */
+/** Defaults to stdout and stderr. --interactive always adds stdin. */
 function attachedStreams({ attach, interactive }: CreateFlags): ReadonlySet<string> {
-  if (attach.length > 0) return new Set(attach);
-  return new Set(['stdout', 'stderr', ...(interactive ? ['stdin'] : [])]);
+  const streams = attach.length > 0 ? attach : ['stdout', 'stderr'];
+  return new Set([...streams, ...(interactive ? ['stdin'] : [])]);
 }

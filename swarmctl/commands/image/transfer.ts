@@ -1,7 +1,6 @@
-import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
-import { readable, writeWhole } from '../../archive-files.ts';
+import { readable, saveArchive } from '../../archive-files.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { platformQuery } from '../../images/platform.ts';
@@ -82,14 +81,8 @@ async function save(
   images: readonly string[],
   { output, platform }: SaveFlags,
 ): Promise<void> {
-  if (!output && context.isTerminal) {
-    throw new CliError('cowardly refusing to save to a terminal: use -o FILE, or redirect it');
-  }
-  const answer = await context.api.stream('GET', '/images/get', {
-    query: { names: images, platform: platformQuery(platform) },
-  });
-  if (output) await writeWhole(async () => answer, output);
-  else await pipeline(answer, context.out.raw, { end: false });
+  const query = { names: images, platform: platformQuery(platform) };
+  await saveArchive(context, output, () => context.api.stream('GET', '/images/get', { query }));
 }
 
 async function importImage(
