@@ -54,13 +54,11 @@ export function resolveSubject(node: SwarmNodeApi, action: string, ref: string):
 
 /** The object of a request whose path names none. */
 export function createdSubject({ action, body, query, response }: Exchange): Annotation {
-  const tag = query.get('tag');
-  const repository = query.get('fromImage') || query.get('repo');
   const names = [
     at(body, 'Name'),
     at(body, 'Volume'),
     ...['name', 'volume', 'container', 't', 'names'].map((key) => query.get(key)),
-    repository && tag ? `${repository}${tag.includes(':') ? '@' : ':'}${tag}` : repository,
+    imageIn(query),
     ...(action.endsWith('.create') ? [response.Name, response.ID, response.Id] : []),
   ];
   return {
@@ -79,6 +77,12 @@ export function requestDetails(exchange: Exchange): string[] {
     ...actionDetails(exchange),
     ...flags.map(([, text]) => text),
   ].filter((text) => typeof text === 'string' && text !== '') as string[];
+}
+
+function imageIn(query: URLSearchParams): string | null {
+  const tag = query.get('tag');
+  const repository = query.get('fromImage') || query.get('repo');
+  return repository && tag ? `${repository}${tag.includes(':') ? '@' : ':'}${tag}` : repository;
 }
 
 function actionDetails({ action, body, query, response }: Exchange): unknown[] {
@@ -101,6 +105,8 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
         privileged(at(body, 'Privileged')),
       ];
     }
+    case 'container.commit':
+      return [labelled('image', imageIn(query))];
     case 'container.rename':
       return [labelled('to', query.get('name'))];
     case 'container.kill':

@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { conflict, invalid } from '../../../common/errors.ts';
 import { idIn } from '../../../worker/index.ts';
+import { annotate } from '../../api/audit/annotations.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import {
@@ -67,7 +68,11 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
 
   app.post('/commit', async (request, reply) => {
     const call = new ClusterCall(components, request);
-    const { id, node } = await locator.container(call, new Query(request).string('container'));
+    const { id, name, node } = await locator.container(
+      call,
+      new Query(request).string('container'),
+    );
+    annotate(request, { Object: `${node.name}/${name}` });
     const query = new URLSearchParams(withQuery(request, '').slice(1));
     query.set('container', id);
     return proxyRequest(call, request, reply, { node, path: `/commit?${query}` });
