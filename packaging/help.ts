@@ -22,11 +22,12 @@ export const ENVIRONMENT: readonly Term[] = [
     "A user's token, sent instead of a client certificate. Only ca.pem is needed.",
   ],
   [
-    'DOCKER_HOST, DOCKER_TLS_VERIFY, DOCKER_CERT_PATH',
+    'DOCKER_HOST, DOCKER_TLS, DOCKER_TLS_VERIFY, DOCKER_CERT_PATH',
     'Used as by docker, if the variables above are not set.',
   ],
   ['DOCKER_CONTEXT', 'Docker context to use if no host is set. Default: the current context.'],
   ['DOCKER_CONFIG', 'Directory with registry logins and contexts. Default: ~/.docker.'],
+  ['DOCKER_DEFAULT_PLATFORM', 'Default for --platform of run, create, pull, build and import.'],
 ];
 
 export const SIGNALS: readonly Term[] = [

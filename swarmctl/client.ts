@@ -23,6 +23,8 @@ interface ApiOptions extends Credentials {
   readonly isCluster?: boolean;
   /** Gets the text of each `Warning` header of a successful response. */
   readonly onWarning?: (text: string) => void;
+  /** Gets the method, path and host of each request. The query is omitted: it may hold secrets. */
+  readonly onRequest?: (text: string) => void;
 }
 
 /** The error body of the API, with its status. */
@@ -178,6 +180,7 @@ export class ApiClient {
     upload?: Readable,
   ): Promise<ClientRequest> {
     const { options, request: send } = await this.#connect();
+    this.#options.onRequest?.(`${method} ${path} at ${this.host}`);
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const search = stringify(Object.fromEntries(given) as Record<string, string>);
     const json = body === undefined ? undefined : Buffer.from(JSON.stringify(body));

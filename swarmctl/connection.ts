@@ -11,6 +11,8 @@ const FORMS = 'use unix:///path, tcp://host:port or ssh://user@host';
 export interface Credentials extends TlsFlags {
   /** A user's bearer token; it replaces the client certificate. */
   readonly token?: string | undefined;
+  /** TLS was asked for by name, which makes the client certificate optional. */
+  readonly requiresTls?: boolean;
 }
 
 /** How to reach the API of a node: what `request` of Node's http or https is given for it. */
@@ -32,10 +34,10 @@ export async function connectionTo(host: string, tls: Credentials): Promise<Conn
     const { SshAgent } = await import('./ssh.ts');
     return { options: { agent: new SshAgent(host) }, request };
   }
-  const [, scheme, v6, name = v6, port] = HOST.exec(host) ?? [];
+  const [, scheme, v6, name = v6, port] = HOST.exec(host.toLowerCase()) ?? [];
   if (!scheme || !name) throw new CliError(`invalid host ${host}: ${FORMS}`);
   const hasFiles = Boolean(tls.tlscacert || tls.tlscert || tls.tlskey);
-  if (scheme === 'https' || (scheme === 'tcp' && (hasFiles || tls.token))) {
+  if (scheme === 'https' || (scheme === 'tcp' && (hasFiles || tls.token || tls.requiresTls))) {
     return secure({ host: name, port: Number(port ?? TLS_PORT) }, host, tls);
   }
   const { isLoopback } = await import('../common/net/loopback.ts');
@@ -71,11 +73,12 @@ async function secure(target: RequestOptions, host: string, tls: Credentials): P
     import('../common/net/tls-files.ts'),
   ]);
   try {
-    const identity = tls.token
-      ? { ...readCaFile(tls), headers: { Authorization: `Bearer ${tls.token}` } }
-      : readTlsFiles(tls, `swarmctl -H ${host}`);
+    const isAnonymous = tls.requiresTls && !tls.tlscert && !tls.tlskey;
+    const identity =
+      tls.token || isAnonymous ? readCaFile(tls) : readTlsFiles(tls, `swarmctl -H ${host}`);
+    const headers = tls.token ? { Authorization: `Bearer ${tls.token}` } : {};
     const agent = new https.Agent({ keepAlive: false });
-    return { options: { ...target, ...identity, agent }, request: https.request };
+    return { options: { ...target, ...identity, headers, agent }, request: https.request };
   } catch (error) {
     throw new CliError((error as Error).message);
   }

@@ -1,10 +1,12 @@
 import { type Command, CommanderError } from 'commander';
-import { VERSION } from '../common/version.ts';
 import { CliError } from './cli-error.ts';
-import { ApiClient, DEFAULT_HOST } from './client.ts';
-import { CliCommand, usageOf } from './command.ts';
+import { ApiClient } from './client.ts';
+import { usageOf } from './command.ts';
 import { addCommands } from './command-table.ts';
-import { type Context, describeError } from './context.ts';
+import { type Caller, type Context, describeError } from './context.ts';
+import { createRootCommand, type GlobalOptions, parseGlobalOptions } from './global-options.ts';
+import { ignoreFlag } from './options/docker-flags.ts';
+import { applyImageEnvironment } from './options/image-environment.ts';
 import { type Output, TextOutput } from './output/text-output.ts';
 import { findTarget } from './target.ts';
 
@@ -17,8 +19,6 @@ const BAD_FLAG = new Set([
   'commander.conflictingOption',
 ]);
 
-const VERSION_FLAGS = ['-v', '--version'];
-
 export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
   readonly out: Output;
   readonly err: Output;
@@ -26,18 +26,15 @@ export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
 
 /** Runs one command line and resolves with its exit code. */
 export async function runCommandLine(argv: readonly string[], init: ProgramInit): Promise<number> {
-  const out = new TextOutput(() => init.out, formatOf(argv));
+  const out = new TextOutput(() => init.out);
   const err = new TextOutput(() => init.err);
   try {
-    const { target, rest } = await findTarget(argv, { env: init.env, err });
-    const node = new ApiClient(target.host, {
-      ...target,
-      token: init.env['SWARM_USER_TOKEN']?.trim(),
-      onWarning: (text) => err.write(`WARNING: ${text}\n`),
-    });
+    const { options, rest } = parseGlobalOptions(argv, { out, err });
+    const env = options.config ? { ...init.env, DOCKER_CONFIG: options.config } : init.env;
     const own = {
-      api: target.ofCluster ? await node.ofCluster() : node,
+      api: await createClient(options, { env, err }),
       exit: { code: 0 },
+      env,
       out,
       err,
     };
@@ -55,11 +52,17 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
   }
 }
 
-/** The value of `--format`, before the command's options are parsed. */
-function formatOf(argv: readonly string[]): string | undefined {
-  return argv.find(
-    (word, at) => word.startsWith('--format=') || ['--format', '-f'].includes(argv[at - 1] ?? ''),
-  );
+async function createClient(options: GlobalOptions, caller: Caller): Promise<ApiClient> {
+  const target = await findTarget(options, caller);
+  const level = options.debug ? 'debug' : options.logLevel;
+  const log = (prefix: string) => (text: string) => caller.err.write(`${prefix}: ${text}\n`);
+  const node = new ApiClient(target.host, {
+    ...target,
+    token: caller.env['SWARM_USER_TOKEN']?.trim(),
+    ...(level === 'error' || level === 'fatal' ? {} : { onWarning: log('WARNING') }),
+    ...(level === 'debug' ? { onRequest: log('DEBUG') } : {}),
+  });
+  return options.cluster ? node.ofCluster() : node;
 }
 
 /** With the commands that `words` need, the beginning of a command line; without them, with all. */
@@ -67,27 +70,15 @@ export async function createProgram(
   context: Context,
   words: readonly string[] = [],
 ): Promise<Command> {
-  const program = new CliCommand('swarmctl')
-    .description('Manage a swarm through the API of one of its nodes.')
-    .option(
-      '-H, --host <address>',
-      `daemon address (default: $SWARM_HOST, $DOCKER_HOST, the current Docker context, or ${DEFAULT_HOST})`,
-    )
-    .option('--cluster', 'act on the containers, images, volumes and networks of all nodes')
-    .option('--tlscacert <file>', 'CA certificate for verifying TCP hosts')
-    .option(
-      '--tlscert <file>',
-      'TLS client certificate for TCP hosts (default: in $SWARM_CERT_PATH)',
-    )
-    .option('--tlskey <file>', 'TLS client key')
-    .version(`swarmctl version ${VERSION}`, VERSION_FLAGS.join(', '), 'print the version')
-    .enablePositionalOptions()
-    .exitOverride()
-    .configureOutput({
-      writeOut: (text) => context.out.write(text),
-      writeErr: (text) => context.err.write(text),
-    });
-  if (!VERSION_FLAGS.includes(words[0] ?? '')) await addCommands(program, context, words);
+  const program = createRootCommand(context).hook('preAction', (_program, command) => {
+    context.out.allowStylesOf(command.getOptionValue('format') ?? '');
+    applyImageEnvironment(command, context);
+  });
+  await addCommands(program, context, words);
+  const stack = program.commands.find((command) => command.name() === 'stack');
+  for (const command of stack ? [stack, ...stack.commands] : []) {
+    ignoreFlag(command, '--orchestrator <name>', 'stacks always run on the swarm');
+  }
   inherit(program);
   groupHelp(program);
   return program;

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
+import type { Credentials } from './connection.ts';
 import type { Caller } from './context.ts';
 import {
   contextPaths,
@@ -10,62 +11,73 @@ import {
   readDockerConfig,
   readJsonFile,
 } from './docker-config.ts';
+import type { GlobalOptions } from './global-options.ts';
 
 /** The API that commands go to. */
-export interface Target extends TlsFlags {
+export interface Target extends Credentials {
   readonly host: string;
-  /** That of all nodes, which is beside the one at `host`. */
-  readonly ofCluster: boolean;
 }
 
-type Endpoint = Omit<Target, 'ofCluster'>;
-
-const FLAGS: Readonly<Record<string, keyof Endpoint>> = {
-  '-H': 'host',
-  '--host': 'host',
-  '--tlscacert': 'tlscacert',
-  '--tlscert': 'tlscert',
-  '--tlskey': 'tlskey',
-};
+const TLS_OPTIONS = ['tls', 'tlsverify', 'tlscacert', 'tlscert', 'tlskey'] as const;
 
 /**
- * The node must be known before the commands are: the flags that name it are taken out first. Without
- * them the environment counts: ours, then what `docker` goes by. Throws CliError for a context that
- * there is not, or that cannot be used.
+ * Options take precedence over our environment variables, and those over what `docker` uses. Throws
+ * CliError for a context that is missing or unusable, and for TLS options that cannot be honoured.
  */
-export async function findTarget(
-  argv: readonly string[],
-  caller: Caller,
-): Promise<{ target: Target; rest: readonly string[] }> {
-  const { env } = caller;
-  const given: { -readonly [K in keyof Endpoint]?: string } = {};
-  let ofCluster = false;
-  let rest = argv;
-  for (;;) {
-    const [first = '', next] = rest;
-    if (first === '--cluster') {
-      ofCluster = true;
-      rest = rest.slice(1);
-      continue;
-    }
-    const [, long, joined] = /^(--\w+)=(.*)$/s.exec(first) ?? [];
-    const name = FLAGS[long ?? first];
-    const value = joined ?? next;
-    if (!name || !value) break;
-    given[name] = value;
-    rest = rest.slice(joined === undefined ? 2 : 1);
+export async function findTarget(options: GlobalOptions, caller: Caller): Promise<Target> {
+  const { env, err } = caller;
+  const address = (options.host?.at(-1) || env['SWARM_HOST'] || env['DOCKER_HOST'])?.trim();
+  if (new Set(options.host).size > 1) {
+    err.write(`WARNING: -H is given more than once; using the last one, ${address}\n`);
   }
-  const host = (given.host || env['SWARM_HOST'] || env['DOCKER_HOST'])?.trim();
-  const target = host ? { ...filesOf(env), host } : await contextOf(caller);
-  return { target: { ...target, ...given, host: target.host, ofCluster }, rest };
+  const context = address ? undefined : await contextOf(caller);
+  const host = context?.host ?? withDefaults(address || DEFAULT_HOST);
+  checkTlsOptions(options, host, caller);
+  const keepsContext = context && (context.tlscacert || !(options.tls || options.tlsverify));
+  const defaults = keepsContext ? context : defaultCredentials(options, env);
+  return {
+    ...defaults,
+    host,
+    tlscacert: options.tlscacert || defaults.tlscacert,
+    tlscert: options.tlscert || defaults.tlscert,
+    tlskey: options.tlskey || defaults.tlskey,
+  };
 }
 
-function filesOf(env: NodeJS.ProcessEnv): TlsFlags {
-  if (env['SWARM_CERT_PATH']) return filesIn(env['SWARM_CERT_PATH']);
-  // As for `docker`, any text is a yes.
-  return env['DOCKER_TLS_VERIFY']
-    ? filesIn(env['DOCKER_CERT_PATH'] || dockerConfigDirectory(env))
-    : {};
+/** Docker's short forms: `host`, `host:port`, `:port`, `tcp://:port` and `unix://` with a relative path. */
+function withDefaults(host: string): string {
+  const [, socket] = /^unix:\/\/([^/].*)$/s.exec(host) ?? [];
+  if (socket) return `unix://${resolve(socket)}`;
+  const url = /^[\w.:[\]-]+$/.test(host) ? `tcp://${host}` : host;
+  return url.replace(/^tcp:\/\/(?=:\d+$)/, 'tcp://localhost');
+}
+
+function checkTlsOptions(options: GlobalOptions, host: string, { err }: Caller): void {
+  const given = TLS_OPTIONS.filter((name) => options[name]).map((name) => `--${name}`);
+  if (/^(tcp|https):/i.test(host)) {
+    if (options.tlsverify !== false) return;
+    throw new CliError(
+      '--tlsverify=false is not supported: swarmctl always verifies the daemon. Name its CA with --tlscacert',
+    );
+  }
+  if (/^http:/i.test(host) && (options.tls || options.tlsverify)) {
+    throw new CliError(`${given[0]} conflicts with ${host}, which is unencrypted: use tcp://`);
+  }
+  if (given.length > 0) err.write(`WARNING: ignoring ${given.join(', ')}: ${host} uses no TLS\n`);
+}
+
+function defaultCredentials(options: GlobalOptions, env: NodeJS.ProcessEnv): Credentials {
+  // As for `docker`, any text in these variables is a yes.
+  const needsCa = options.tlsverify || env['DOCKER_TLS_VERIFY'];
+  const own = env['SWARM_CERT_PATH'];
+  if (!needsCa && !(options.tls ?? env['DOCKER_TLS'])) return own ? filesIn(own) : {};
+  const files = filesIn(own || env['DOCKER_CERT_PATH'] || dockerConfigDirectory(env));
+  const { tlscacert = '', tlscert = '', tlskey = '' } = files;
+  return {
+    requiresTls: true,
+    ...(needsCa || existsSync(tlscacert) ? { tlscacert } : {}),
+    ...(existsSync(tlscert) || existsSync(tlskey) ? { tlscert, tlskey } : {}),
+  };
 }
 
 /** The names that Docker gives them. */
@@ -80,12 +92,12 @@ interface ContextFile {
   };
 }
 
-/** What `docker context use` chose, or $DOCKER_CONTEXT. */
-async function contextOf(caller: Caller): Promise<Endpoint> {
+/** What `docker context use` chose, or $DOCKER_CONTEXT. Undefined for the default context. */
+async function contextOf(caller: Caller): Promise<Target | undefined> {
   const { env } = caller;
   const config = () => readDockerConfig<{ currentContext: string }>(caller);
   const name = env['DOCKER_CONTEXT'] || config().currentContext || 'default';
-  if (name === 'default') return { ...filesOf(env), host: DEFAULT_HOST };
+  if (name === 'default') return undefined;
   const { meta: path, tls: certificates } = await contextPaths(env, name);
   const endpoint = readJsonFile<ContextFile>(path)?.Endpoints?.docker;
   if (!endpoint?.Host) {

@@ -23,12 +23,15 @@ export interface Output extends NodeJS.WritableStream {
  */
 export class TextOutput {
   readonly #open: () => Output;
-  readonly #allowed: ReadonlySet<string>;
+  readonly #allowed = new Set<string>(LAYOUT);
 
-  /** The colours in `template`, which the user wrote, are let through. */
-  constructor(open: () => Output, template = '') {
+  constructor(open: () => Output) {
     this.#open = open;
-    this.#allowed = new Set([...LAYOUT, ...(template.match(STYLE) ?? [])]);
+  }
+
+  /** Lets through the colours in `template`, which the user wrote. */
+  allowStylesOf(template: string): void {
+    for (const style of template.match(STYLE) ?? []) this.#allowed.add(style);
   }
 
   /** Unescaped: only for containers' output, archives, and the CLI's own cursor movements. */

@@ -1,5 +1,6 @@
-import { Argument, Command } from 'commander';
+import { Argument, type Command } from 'commander';
 import ipaddr from 'ipaddr.js';
+import { PflagCommand } from '../../common/cli/pflag-command.ts';
 import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
 import { VERSION } from '../../common/version.ts';
 import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
@@ -231,7 +232,7 @@ export const daemonOptions: readonly DaemonOption[] = [
 ];
 
 export function createDaemonCommand(): Command {
-  const command = new Command('swarmd')
+  const command = new PflagCommand('swarmd')
     .description('Run a swarm node: manage its containers and swarm membership, and serve the API.')
     .addArgument(
       new Argument(

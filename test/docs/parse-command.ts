@@ -2,8 +2,8 @@
 import { type Command, CommanderError } from 'commander';
 import { errorMessage } from '../../common/errors.ts';
 import { offlineContext } from '../../packaging/programs.ts';
+import { parseGlobalOptions } from '../../swarmctl/global-options.ts';
 import { createProgram } from '../../swarmctl/program.ts';
-import { findTarget } from '../../swarmctl/target.ts';
 import { createDaemonCommand } from '../../swarmd/options/options.ts';
 
 /** A code block has complete commands. A mention in a sentence may omit operands and values. */
@@ -39,7 +39,7 @@ async function parse([name, ...args]: readonly string[], form: Form): Promise<vo
     createDaemonCommand().exitOverride().configureOutput(silent).parse(args, { from: 'user' });
     return;
   }
-  const { rest } = await findTarget(args, offlineContext);
+  const { rest } = parseGlobalOptions(args, offlineContext);
   const program = await createProgram(offlineContext, rest);
   if (form === 'mention') allowPlaceholders(program);
   program.hook('preAction', () => {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiClient } from '../../swarmctl/client.ts';
 import { clusterHost } from '../../swarmctl/cluster-host.ts';
-import { findTarget } from '../../swarmctl/target.ts';
 
 test('the cluster is beside the API of the node that is named', async () => {
   const places = {
@@ -15,10 +14,7 @@ test('the cluster is beside the API of the node that is named', async () => {
   };
   for (const [host, cluster] of Object.entries(places)) assert.equal(clusterHost(host), cluster);
   assert.throws(() => clusterHost('http://10.0.0.1:2375'), /does not serve the cluster API/);
-  const line = ['--cluster', '-H', 'tcp://a:2376', 'ps', '--all'];
-  const { rest, target } = await findTarget(line, { env: {}, err: process.stderr });
-  const cluster = await new ApiClient(target.host, target).ofCluster();
-  assert.deepEqual([target.ofCluster, rest], [true, ['ps', '--all']]);
+  const cluster = await new ApiClient('tcp://a:2376').ofCluster();
   assert.equal(cluster.host, 'tcp://a:3376');
   assert.equal((await cluster.ofCluster()).host, 'tcp://a:3376');
 });

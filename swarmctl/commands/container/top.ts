@@ -10,7 +10,6 @@ export function register(parent: Command, context: Context): void {
     .argument('<container>')
     .argument('[ps-options...]', 'options passed to ps(1)')
     .passThroughOptions()
-    .allowUnknownOption()
     .action((name: string, options: string[]) => printProcesses(context, name, options));
 }
 
