@@ -5,7 +5,7 @@ import { COMPOSE_LIMITS } from '../../common/limits/compose.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { decodeText, readTextFile } from '../../common/text-file.ts';
 import type { Context } from '../context.ts';
-import { collect } from '../options/parse.ts';
+import { collect, splitCsv } from '../options/parse.ts';
 import type { LoadOptions } from './load/load-project.ts';
 import type { Host } from './load/session.ts';
 import type { LoadedProject } from './project.ts';
@@ -28,7 +28,7 @@ export function addComposeOptions(command: Command): Command {
     .option('-p, --project-name <name>', "project name (default: the file's, or its directory's)")
     .on('option:compose-file', (paths: string) => {
       // One list keeps the order in which -f and -c were given.
-      command.setOptionValue('file', [...command.getOptionValue('file'), ...paths.split(',')]);
+      command.setOptionValue('file', [...command.getOptionValue('file'), ...splitCsv(paths)]);
     });
 }
 

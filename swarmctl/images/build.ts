@@ -29,16 +29,22 @@ export interface ContextOptions {
 const IGNORE_FILE = '.dockerignore';
 const ADDED_DOCKERFILE = '.dockerfile.swarmctl';
 
-/** Builds on the node. Without `progress`, only errors are reported. */
+/** Builds on the node. Without `progress`, only errors are reported. Resolves with the image ID. */
 export async function sendBuild(
   context: Context,
   { dockerfile, tar }: BuildContext,
   query: Query,
   progress: ProgressTarget | undefined,
-): Promise<void> {
+): Promise<string | undefined> {
   const headers = { 'X-Registry-Config': await registryConfig(context) };
   const answer = await context.api.upload('POST', '/build', tar, { ...query, dockerfile }, headers);
-  await showProgress(answer, progress);
+  let id: string | undefined;
+  await showProgress(answer, progress, ({ aux, stream }) => {
+    if (aux && 'ID' in aux) id = String(aux.ID);
+    // A quiet build sends the ID as its only output.
+    else if (query['q'] && stream) id = stream.trim();
+  });
+  return id;
 }
 
 /** Undefined if `file` is outside `directory`. */

@@ -16,6 +16,17 @@ export const collectParsed =
   (value: string, before: readonly T[] = []): T[] =>
     before.concat(parse(value));
 
+/** Like pflag's slices: repeatable, and each value is a comma-separated list. */
+export const collectCsv = collectParsed(splitCsv);
+
+/** Quotes around a field protect its commas. Empty fields are dropped. */
+export function splitCsv(text: string): string[] {
+  const fields = text.match(/(?:"(?:[^"]|"")*"|[^,])+/g) ?? [];
+  return fields.map((field) =>
+    field.startsWith('"') ? field.slice(1, -1).replace(/""/g, '"') : field,
+  );
+}
+
 export function parseInteger(value: string): number {
   const number = Number(value);
   if (value.trim() !== '' && Number.isInteger(number)) return number;
@@ -86,10 +97,8 @@ export function toMap(pairs: readonly string[] | undefined): Record<string, stri
 
 /** Comma-separated `key=value` as in --mount and the long --publish; quotes protect commas. */
 export function parseFields(text: string): [string, string][] {
-  const fields = text.match(/(?:"(?:[^"]|"")*"|[^,])+/g) ?? [];
-  return fields.map((field) => {
-    const plain = field.startsWith('"') ? field.slice(1, -1).replace(/""/g, '"') : field;
-    const [key, value] = splitPair(plain);
+  return splitCsv(text).map((field) => {
+    const [key, value] = splitPair(field);
     return [key.trim().toLowerCase(), value];
   });
 }

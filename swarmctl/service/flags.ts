@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { refuseFlag } from '../options/docker-flags.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
   collect,
@@ -65,6 +66,8 @@ export interface CommonFlags extends HealthFlags, CronFlags {
 }
 
 export function addCommonFlags(command: Command): Command {
+  refuseFlag(command, '--credential-spec <spec>', 'it is for Windows containers');
+  refuseFlag(command, '--isolation <name>', 'Linux has only the default isolation', ['default']);
   return addCronFlags(addHealthFlags(command))
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option('-q, --quiet', 'do not print progress')

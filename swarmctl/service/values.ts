@@ -24,5 +24,10 @@ export function parseUlimit(text: string): Ulimit {
 export function hostLine(text: string): string {
   const separator = text.search(/[:=]/);
   if (separator < 1) throw new CliError(`invalid --host "${text}": use HOST:IP`);
+  if (/:\/\/|^[^:=]+:\d+$/.test(text)) {
+    throw new CliError(
+      `invalid --host "${text}": use HOST:IP for /etc/hosts. To choose the daemon, put -H directly after 'swarmctl'`,
+    );
+  }
   return `${text.slice(separator + 1)} ${text.slice(0, separator)}`;
 }

@@ -1,18 +1,28 @@
-import { stat } from 'node:fs/promises';
+import { lstat, rm, stat, writeFile } from 'node:fs/promises';
+import { pipeline } from 'node:stream';
+import { createGzip } from 'node:zlib';
 import type { Command } from 'commander';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { type BuildContext, packContext, pathInContext, sendBuild } from '../../images/build.ts';
+import {
+  addBuildLimitFlags,
+  type BuildLimitFlags,
+  buildLimitsQuery,
+} from '../../images/build-limits.ts';
+import { ignoreFlag, refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
-import { collect, toMap } from '../../options/parse.ts';
+import { collect, collectCsv, toMap } from '../../options/parse.ts';
 import { progressTarget } from '../../output/json-progress.ts';
 
-interface BuildFlags {
+interface BuildFlags extends BuildLimitFlags {
   readonly addHost: string[];
   readonly buildArg: string[];
   readonly cache: boolean;
   readonly cacheFrom: string[];
+  readonly compress?: boolean;
   readonly file?: string;
+  readonly iidfile?: string;
   readonly label: string[];
   readonly network?: string;
   readonly platform?: string;
@@ -22,9 +32,19 @@ interface BuildFlags {
   readonly target?: string;
 }
 
+/** Where buildx is installed, `docker build` has these flags too. */
+const BUILDX_FLAGS = [
+  ...'allow annotation attest build-context builder cache-to call metadata-file no-cache-filter secret ssh'
+    .split(' ')
+    .map((name) => `--${name} <value>`),
+  '-o, --output <value>',
+  '--check',
+  '--push',
+];
+
 /** `build`: sends the build context to the node, which builds the image. */
 export function register(parent: Command, context: Context): void {
-  parent
+  const command = parent
     .command('build')
     .description('Build an image from a Dockerfile')
     .argument('<directory|->', 'build context directory, or - to read a tar archive from stdin')
@@ -40,15 +60,42 @@ export function register(parent: Command, context: Context): void {
     .option(
       '--cache-from <image>',
       'use the build cache only if one of these images is present locally',
-      collect,
+      collectCsv,
       [],
     )
     .option('--pull', 'check registries for newer base images')
     .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
     .option('--network <mode>', 'network mode for RUN steps, as for "run --network"')
     .option('--add-host <name:ip>', 'add an /etc/hosts entry for RUN steps', collect, [])
+    .option('--compress', 'compress the context directory with gzip for the upload')
+    .option('--iidfile <file>', 'write the image ID to a file')
     .option('-q, --quiet', 'print only the image ID')
     .action((directory: string, flags: BuildFlags) => build(context, directory, flags));
+  addBuildLimitFlags(command);
+  addUnsupportedFlags(command);
+}
+
+function addUnsupportedFlags(command: Command): void {
+  const removed = 'the containers of build steps are always removed';
+  const buildx = 'it requires BuildKit; run "docker buildx build" against this node';
+  refuseContentTrust(command);
+  refuseFlag(command, '--rm <bool>', removed, ['true']);
+  refuseFlag(command, '--force-rm <bool>', removed, ['true', 'false']);
+  refuseFlag(command, '--isolation <name>', 'Linux has only the default isolation', ['default']);
+  refuseFlag(
+    command,
+    '--security-opt <option>',
+    'build steps take security options only on Windows',
+  );
+  refuseFlag(command, '--squash', 'layers are not squashed; use a multi-stage build');
+  for (const flags of BUILDX_FLAGS) refuseFlag(command, flags, buildx);
+  refuseFlag(command, '--provenance <value>', buildx, ['false']);
+  refuseFlag(command, '--sbom <value>', buildx, ['false']);
+  refuseFlag(command, '--progress <mode>', 'progress is plain text; --quiet hides it', [
+    'auto',
+    'plain',
+  ]);
+  ignoreFlag(command, '--load', 'the image is always stored on the node');
 }
 
 async function build(context: Context, directory: string, flags: BuildFlags): Promise<void> {
@@ -64,9 +111,18 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
     networkmode: flags.network,
     extrahosts: flags.addHost,
     q: flags.quiet ? 1 : undefined,
+    ...buildLimitsQuery(flags),
   };
-  const source = await buildContext(context, directory, flags.file);
-  await sendBuild(context, source, query, progressTarget(context));
+  // A failed build must not leave the ID of an earlier one.
+  if (flags.iidfile && (await lstat(flags.iidfile).catch(() => undefined))?.isFile())
+    await rm(flags.iidfile);
+  const { dockerfile, tar: plain } = await buildContext(context, directory, flags.file);
+  // An archive on stdin may be compressed already. Errors reach the upload through the gzip stream.
+  const tar = flags.compress && directory !== '-' ? pipeline(plain, createGzip(), () => {}) : plain;
+  const id = await sendBuild(context, { dockerfile, tar }, query, progressTarget(context));
+  if (!flags.iidfile) return;
+  if (!id) throw new CliError(`cannot write ${flags.iidfile}: the daemon sent no image ID`);
+  await writeFile(flags.iidfile, id);
 }
 
 async function buildContext(

@@ -2,11 +2,12 @@ import type { Command } from 'commander';
 import { canonicalName, repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
-import { platformQuery } from '../../images/platform.ts';
+import { PLATFORM_CHECK, platformQuery } from '../../images/platform.ts';
 import { CONSTRAINT_HELP, pullImage } from '../../images/pull.ts';
 import { imagePath, parseImage } from '../../images/reference.ts';
 import { registryAuth } from '../../images/registry-auth.ts';
-import { collect } from '../../options/parse.ts';
+import { refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
+import { collect, collectCsv } from '../../options/parse.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 
 export interface Removed {
@@ -29,8 +30,12 @@ interface PullFlags {
 }
 
 function addPull(parent: Command, context: Context): void {
-  parent
-    .command('pull')
+  const pull = refuseContentTrust(parent.command('pull'));
+  refuseFlag(
+    pull,
+    '-a, --all-tags',
+    'a node does not list the tags of a registry; pull each tag by name',
+  )
     .description('Pull an image from a registry')
     .argument('<name[:tag|@digest]>')
     .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
@@ -52,11 +57,10 @@ function addPull(parent: Command, context: Context): void {
 }
 
 function addPush(parent: Command, context: Context): void {
-  parent
-    .command('push')
+  refuseContentTrust(parent.command('push'))
     .description('Push an image to a registry')
     .argument('<name[:tag]>')
-    .option('--platform <os/arch>', 'fail unless the image is for this platform')
+    .option(...PLATFORM_CHECK)
     .option('-a, --all-tags', 'push every tag of the repository')
     .option('-q, --quiet', 'do not print progress')
     .action(
@@ -88,13 +92,13 @@ function addRemove(parent: Command, context: Context): void {
     .description('Remove images')
     .argument('<image...>')
     .option('-f, --force', 'remove the image even if containers use it')
-    .option('--platform <os/arch>', 'fail unless the image is for this platform')
+    .option(...PLATFORM_CHECK, collectCsv, [])
     .option('--no-prune', 'keep untagged parent images')
-    .action((images: string[], flags: { force?: boolean; platform?: string; prune: boolean }) =>
+    .action((images: string[], flags: { force?: boolean; platform: string[]; prune: boolean }) =>
       forEachName(context, images, async (image) => {
         const removed = await context.api.delete<Removed[]>(imagePath(image), {
           force: flags.force ? 1 : undefined,
-          platforms: platformQuery(flags.platform),
+          platforms: flags.platform.flatMap((text) => platformQuery(text) ?? []),
           noprune: flags.prune ? undefined : 1,
         });
         for (const line of removed.map(describeRemoved)) print(context, line);

@@ -1,22 +1,20 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { humanSize } from '../../../common/docker/units.ts';
 import { truncatedList } from '../../../common/text.ts';
 import { filtersQuery } from '../../client.ts';
-import type { Context } from '../../context.ts';
+import { type Context, print } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
 import { ago, plainTime, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
+import { imageTree, type TreeImage } from './tree.ts';
 
 const NONE = '<none>';
 /** Maximum number of names in a table cell. */
 const SHOWN_MAX = 3;
 
-interface ImageSummary {
-  readonly Id: string;
-  readonly RepoTags: readonly string[] | null;
+interface ImageSummary extends TreeImage {
   readonly RepoDigests: readonly string[] | null;
   readonly Created: number;
-  readonly Size: number;
   readonly Containers: number;
   /** With --cluster: the nodes that store the image and the services that use it. */
   readonly Nodes?: readonly string[];
@@ -37,6 +35,7 @@ interface ListFlags {
   filter: string[];
   format?: string;
   quiet?: boolean;
+  tree?: boolean;
   trunc: boolean;
 }
 
@@ -63,6 +62,14 @@ export function register(parent: Command, context: Context): void {
     .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs')
     .option('-q, --quiet', 'print IDs only')
+    .addOption(
+      new Option('--tree', 'list the stored platforms of each image').conflicts([
+        'digests',
+        'format',
+        'quiet',
+        'trunc',
+      ]),
+    )
     .action((reference: string | undefined, flags: ListFlags) => list(context, reference, flags));
 }
 
@@ -75,8 +82,10 @@ async function list(
   const api = flags.cluster ? await context.api.ofCluster() : context.api;
   const images = await api.get<ImageSummary[]>('/images/json', {
     all: flags.all ? 1 : undefined,
+    manifests: flags.tree ? 1 : undefined,
     ...filtersQuery(filters),
   });
+  if (flags.tree) return print(context, imageTree(images));
   const id = ({ image }: ImageRow) => (flags.trunc ? shortId(image.Id) : image.Id);
   const rows = images.flatMap((image) => rowsOf(image, flags.digests ?? false));
   const inCluster = images.some(({ Nodes }) => Nodes);

@@ -6,7 +6,7 @@ import { CliError } from '../../cli-error.ts';
 import { filtersQuery, isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { parsePriority } from '../../options/container-networks.ts';
-import { collect, toMap } from '../../options/parse.ts';
+import { collect, collectCsv, toMap } from '../../options/parse.ts';
 import { labelsText, naturalCompare, shortId } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
@@ -106,13 +106,13 @@ function addCreate(network: Command, context: Context): void {
     .option('--config-from <network>', 'copy the configuration from this config-only network')
     .option('--config-only', 'create a configuration template for --config-from')
     .option('-d, --driver <driver>', 'network driver: bridge or overlay', 'bridge')
-    .option('--gateway <ip>', 'gateway address of a subnet', collect, [])
+    .option('--gateway <ip>', 'gateway address of a subnet', collectCsv, [])
     .option('--ingress', 'create the ingress network of the routing mesh')
     .option('--internal', 'block egress from the network')
     .option(
       '--ip-range <cidr>',
       'allocate addresses only from this part of the subnet',
-      collect,
+      collectCsv,
       [],
     )
     .option('--ipam-driver <driver>', 'IP address management (IPAM) driver', 'default')
@@ -123,7 +123,7 @@ function addCreate(network: Command, context: Context): void {
     .option('--label <key=value>', 'set a label', collect, [])
     .option('-o, --opt <key=value>', 'set a driver option', collect, [])
     .option('--scope <scope>', 'network scope: local or swarm', '')
-    .option('--subnet <cidr>', 'subnet in CIDR notation', collect, [])
+    .option('--subnet <cidr>', 'subnet in CIDR notation', collectCsv, [])
     .action(async (name: string, flags: CreateFlags) => {
       const body = createBody(name, flags);
       const { Id, Warning } = await context.api.post<{ Id: string; Warning?: string }>(
@@ -198,8 +198,8 @@ function addConnect(network: Command, context: Context): void {
     .description('Connect a running or stopped container to a network')
     .argument('<network>')
     .argument('<container>')
-    .option('--alias <name>', 'add a DNS alias for the container on this network', collect, [])
-    .option('--driver-opt <key=value>', 'set a driver option', collect, [])
+    .option('--alias <name>', 'add a DNS alias for the container on this network', collectCsv, [])
+    .option('--driver-opt <key=value>', 'set a driver option', collectCsv, [])
     .option(
       '--gw-priority <number>',
       'gateway priority; the network with the highest provides the default gateway',
@@ -207,10 +207,11 @@ function addConnect(network: Command, context: Context): void {
     )
     .option('--ip <address>', 'static IPv4 address')
     .option('--ip6 <address>', 'static IPv6 address')
+    .option('--link <container[:alias]>', 'resolve another container by an alias', collect, [])
     .option(
       '--link-local-ip <address>',
       'add a link-local address, on a local bridge network',
-      collect,
+      collectCsv,
       [],
     )
     .action((name: string, container: string, flags) =>
@@ -224,6 +225,7 @@ function addConnect(network: Command, context: Context): void {
               ...(flags.linkLocalIp.length > 0 ? { LinkLocalIPs: flags.linkLocalIp } : {}),
             },
             Aliases: flags.alias.length > 0 ? flags.alias : null,
+            ...(flags.link.length > 0 ? { Links: flags.link } : {}),
             DriverOpts: toMap(flags.driverOpt),
             ...(flags.gwPriority ? { GwPriority: flags.gwPriority } : {}),
           },

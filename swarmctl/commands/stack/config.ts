@@ -43,6 +43,7 @@ interface Flags extends ComposeOptions, Partial<Record<List, boolean>> {
   readonly format: 'yaml' | 'json';
   readonly quiet?: boolean;
   readonly allResources?: boolean;
+  readonly skipInterpolation?: boolean;
 }
 
 export function register(stack: Command, context: Context): void {
@@ -55,6 +56,10 @@ export function register(stack: Command, context: Context): void {
       new Option('--format <format>', 'output format').choices(['yaml', 'json']).default('yaml'),
     )
     .option('--all-resources', 'keep networks, volumes, secrets and configs that no service uses')
+    .option(
+      '--skip-interpolation',
+      'merge the files, but leave variables in text values as written',
+    )
     .option('-q, --quiet', 'only validate')
     .action((services: string[], flags: Flags) => config(context, services, flags));
   for (const name of LIST_NAMES) {
@@ -64,8 +69,12 @@ export function register(stack: Command, context: Context): void {
 }
 
 async function config(context: Context, services: string[], flags: Flags): Promise<void> {
-  const { allResources, format } = flags;
-  const loaded = await loadComposeProject(context, flags, { services, allResources });
+  const { allResources, format, skipInterpolation } = flags;
+  const loaded = await loadComposeProject(context, flags, {
+    services,
+    allResources,
+    skipInterpolation,
+  });
   for (const warning of loaded.warnings) context.err.write(`WARNING: ${warning}\n`);
   if (flags.quiet) return;
   const list = LIST_NAMES.find((name) => flags[name]);
@@ -74,5 +83,5 @@ async function config(context: Context, services: string[], flags: Flags): Promi
     return;
   }
   const { renderProject } = await import('../../compose/load/render.ts');
-  context.out.write(renderProject(loaded.project, format));
+  context.out.write(renderProject(loaded.project, format, !skipInterpolation));
 }

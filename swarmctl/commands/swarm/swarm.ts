@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Info, NodeObject, Swarm } from '../../../common/docker/api-types.ts';
 import { capitalize } from '../../../common/text.ts';
 import { type Context, print } from '../../context.ts';
-import { collect, parseAvailability, parseCount } from '../../options/parse.ts';
+import { collectCsv, parseAvailability, parseCount } from '../../options/parse.ts';
 import { printVersionWarnings } from '../../output/version-warnings.ts';
 import {
   addSpecOptions,
@@ -44,7 +44,7 @@ function addInit(parent: Command, context: Context): void {
     .option(
       '--default-addr-pool <cidr>',
       'address pool that network subnets are allocated from',
-      collect,
+      collectCsv,
       [],
     )
     .option(

@@ -2,23 +2,7 @@ import type { Command } from 'commander';
 import { humanSize } from '../../../common/docker/units.ts';
 import type { Context } from '../../context.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
-
-interface DiskUsage {
-  readonly LayersSize: number;
-  readonly Images:
-    | readonly {
-        readonly Size: number;
-        readonly SharedSize?: number;
-        readonly Containers: number;
-      }[]
-    | null;
-  readonly Containers: readonly { readonly State: string; readonly SizeRw?: number }[] | null;
-  readonly Volumes:
-    | readonly {
-        readonly UsageData?: { readonly RefCount: number; readonly Size: number } | null;
-      }[]
-    | null;
-}
+import { type DiskUsage, printDetails } from './disk-usage-details.ts';
 
 interface Row {
   readonly type: string;
@@ -50,9 +34,11 @@ export function register(system: Command, context: Context): void {
     .command('df')
     .description('Show disk usage by object type')
     .option(...LIST_FORMAT)
-    .action(async (flags: { format?: string }) => {
+    .option('-v, --verbose', 'list each image, container, volume and build cache')
+    .action(async (flags: { format?: string; verbose?: boolean }) => {
       const usage = await context.api.get<DiskUsage>('/system/df');
-      printList(context, rows(usage), COLUMNS, flags, ({ type }) => type);
+      if (flags.verbose) printDetails(context, usage, flags.format);
+      else printList(context, rows(usage), COLUMNS, flags, ({ type }) => type);
     });
 }
 

@@ -3,6 +3,7 @@ import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts
 import { CliError } from '../../cli-error.ts';
 import { ApiError, filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
+import { refuseFlag } from '../../options/docker-flags.ts';
 import { collect, toMap } from '../../options/parse.ts';
 import { labelsText, naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
@@ -46,8 +47,13 @@ const STATUS_COLUMNS: readonly Column<VolumeObject>[] = [
   ...statusColumns(({ Status = {} }: VolumeObject) => Status),
 ];
 
+/** Docker's flags for volumes of CSI plugins. */
+const CSI_FLAGS =
+  'availability group limit-bytes required-bytes scope secret sharing topology-preferred topology-required type';
+const NO_CSI = 'it is for CSI plugins. For shared storage, mount NFS or CIFS with --opt';
+
 export function register(volume: Command, context: Context): void {
-  volume
+  const createCommand = volume
     .command('create')
     .description('Create a volume')
     .argument('[volume]', 'volume name (default: generated)')
@@ -56,6 +62,7 @@ export function register(volume: Command, context: Context): void {
     .option('--name <name>', 'volume name; deprecated alternative to the argument')
     .option('-o, --opt <key=value>', 'set a driver option', collect, [])
     .action((name: string | undefined, flags: CreateFlags) => create(context, name, flags));
+  for (const name of CSI_FLAGS.split(' ')) refuseFlag(createCommand, `--${name} <value>`, NO_CSI);
   volume
     .command('ls')
     .alias('list')

@@ -6,6 +6,8 @@ import { errorAt, isList, isMapping, type Position, type Tree } from './tree.ts'
 
 export interface Substitution {
   readonly budget: Budget;
+  /** Leaves Compose documents as written. Env files are still interpolated. */
+  readonly skipsDocuments?: boolean;
   lookup(name: string): string | undefined;
   /** Called for a variable that has neither a value nor a default. */
   unset(name: string, at: Position): void;
@@ -50,7 +52,7 @@ export function interpolate(text: string, at: Position, scope: Substitution, dep
 /** Interpolates values, never keys. */
 export function interpolateTree(tree: Tree, scope: Substitution): Tree {
   const { value } = tree;
-  if (tree.tag === '!reset') return tree;
+  if (tree.tag === '!reset' || scope.skipsDocuments) return tree;
   if (typeof value === 'string') return { ...tree, value: interpolate(value, tree.at, scope) };
   if (isList(value)) return { ...tree, value: value.map((item) => interpolateTree(item, scope)) };
   if (!isMapping(value)) return tree;

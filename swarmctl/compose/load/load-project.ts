@@ -27,11 +27,13 @@ export interface LoadOptions extends DiscoveryOptions {
   readonly services?: readonly string[];
   /** Also keeps the resources that no service uses. */
   readonly allResources?: boolean;
+  /** Keeps variables as written, so references between objects cannot be checked. */
+  readonly skipInterpolation?: boolean;
 }
 
 /** Throws `ComposeError` for the first problem. */
 export function loadProject(options: LoadOptions, host: Host): LoadedProject {
-  const session = new Session(host);
+  const session = new Session(host, options.skipInterpolation);
   const discovery = discover(options, session);
   const { files, directory, environment } = discovery;
   const parsed = files.map((path) => ({ path, documents: session.readYaml(path) }));
@@ -50,14 +52,21 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
     ? options.profiles
     : splitList(environment.get('COMPOSE_PROFILES'));
   const enabled = enabledServices(whole.services, profiles, named);
-  checkConsistency({ ...whole, services: enabled }, otherServices(whole.services, enabled), locate);
+  if (!options.skipInterpolation) {
+    checkConsistency(
+      { ...whole, services: enabled },
+      otherServices(whole.services, enabled),
+      locate,
+    );
+  }
   const project = { ...whole, services: selectedServices(enabled, named) };
   for (const [key, service] of Object.entries(project.services)) {
     applyEnvFiles(service, nearest(tree, ['services', key]), environment, session);
   }
 
   return {
-    project: options.allResources ? project : withoutUnusedResources(project),
+    project:
+      options.allResources || options.skipInterpolation ? project : withoutUnusedResources(project),
     warnings: session.warnings,
     locate,
     environment: Object.fromEntries(environment),

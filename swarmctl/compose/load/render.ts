@@ -4,14 +4,15 @@ import type { Project } from '../project.ts';
 import { entrySchema, type Format, type ObjectSchema, type Schema } from './schema.ts';
 import { PROJECT } from './spec.ts';
 
-/** The YAML loads again to the same project, so `$` is escaped. */
-export function renderProject(project: Project, format: Format): string {
+/** The YAML loads again to the same project, so `$` is escaped once it has been interpolated. */
+export function renderProject(project: Project, format: Format, isInterpolated = true): string {
+  const protect = (text: string): string => (isInterpolated ? text.replaceAll('$', '$$$$') : text);
   const printed = print(PROJECT, project, format);
   if (format === 'json') {
-    return `${JSON.stringify(printed, null, 2).replaceAll('$', '$$$$')}\n`;
+    return `${protect(JSON.stringify(printed, null, 2))}\n`;
   }
   const escaped = (_key: unknown, value: unknown) =>
-    typeof value === 'string' ? value.replaceAll('$', '$$$$') : value;
+    typeof value === 'string' ? protect(value) : value;
   // YAML 1.1 quotes more strings, such as `no` and `0440`, which suits every parser.
   return stringify(printed, escaped, {
     compat: 'yaml-1.1',

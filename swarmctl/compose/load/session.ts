@@ -37,8 +37,10 @@ export class Session {
   readonly #warnings = new Map<string, string>();
   /** A pipe can be read only once, and many services may share an env file. */
   readonly #texts = new Map<string, string>();
+  readonly #skipsInterpolation: boolean;
 
-  constructor(host: Host) {
+  constructor(host: Host, skipsInterpolation = false) {
+    this.#skipsInterpolation = skipsInterpolation;
     this.host = host;
   }
 
@@ -59,7 +61,7 @@ export class Session {
   substitution(lookup: Substitution['lookup']): Substitution {
     const unset = (name: string, at: Position) =>
       this.warn(at, `variable ${name} is not set, and is replaced by an empty string`, name);
-    return { budget: this.budget, lookup, unset };
+    return { budget: this.budget, lookup, unset, skipsDocuments: this.#skipsInterpolation };
   }
 
   /** `from` is the reference to the file, if another file has one. */
