@@ -53,7 +53,7 @@ function serviceOf(tx: ReadTx, task: Task): Service | undefined {
 }
 
 /** By network, since one may be named by its id and by its name. */
-function wantedNetworks(
+export function wantedNetworks(
   tx: ReadTx,
   task: Task,
   service: Service | undefined,

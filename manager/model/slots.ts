@@ -1,5 +1,8 @@
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { ReadTx } from '../store/types.ts';
 import { isGlobal } from './modes.ts';
+import { isRunnable, occupies } from './tasks.ts';
+import { isUpdatePaused, isUpdating } from './update-config.ts';
 
 /** A task that a drain or a rebalance is moving, and its replacement. */
 export interface Move {
@@ -19,4 +22,32 @@ export function moveIn(runnable: readonly Task[]): Move | undefined {
 /** What makes two tasks successors of one another: a slot number, or the node of a global service. */
 export function slotKey(service: Service, task: Pick<Task, 'slot' | 'nodeId'>): string {
   return isGlobal(service) ? task.nodeId : `${task.slot}`;
+}
+
+/** The other tasks of the slot. Those of a global service all have slot 0, and share their node. */
+export function siblingsOf(tx: ReadTx, { id, serviceId, slot, nodeId }: Task): Task[] {
+  return tx
+    .find('task', slot === 0 ? { nodeId } : { slot: { serviceId, slot } })
+    .filter((other) => other.serviceId === serviceId && other.id !== id);
+}
+
+/** A standby and its predecessor never run at the same time, so each may use the other's place. */
+export function maySharePlace(tx: ReadTx, task: Task): boolean {
+  if (task.standby) return true;
+  const service = tx.get('service', task.serviceId);
+  if (!service?.updateStatus || service.specVersion?.index === task.specVersion?.index)
+    return false;
+  return siblingsOf(tx, task).some((other) => other.standby && isRunnable(other));
+}
+
+export function placeSharedWith(tx: ReadTx, task: Task): Task | undefined {
+  if (!maySharePlace(tx, task)) return undefined;
+  return siblingsOf(tx, task).find((other) => occupies(other) && (task.standby || other.standby));
+}
+
+/** The task has an earlier spec, and an update has not reached its slot yet or has failed there. */
+export function awaitsUpdate(service: Service, task: Task, slot: () => readonly Task[]): boolean {
+  const isCurrent = ({ specVersion }: Task) => specVersion?.index === service.specVersion?.index;
+  if (isCurrent(task)) return false;
+  return isUpdating(service) || isUpdatePaused(service) || slot().some(isCurrent);
 }

@@ -22,6 +22,11 @@ export function applyAction(tx: WriteTx, action: Action): void {
       if (task?.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
       break;
     }
+    case 'promote': {
+      const task = tx.get('task', action.taskId);
+      if (task?.standby) tx.update('task', { ...task, standby: undefined });
+      break;
+    }
     case 'remove':
       if (tx.get('task', action.taskId)) tx.remove('task', action.taskId);
       break;

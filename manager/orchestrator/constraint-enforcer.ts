@@ -7,8 +7,9 @@ import {
   keysFor,
 } from '../controller/controller.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
+import { siblingsOf } from '../model/slots.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { misplacedTasks } from './misplaced.ts';
+import { MISPLACED, misplacedTasks } from './misplaced.ts';
 
 /**
  * Takes tasks off nodes that do not suit them any more, because the labels, the role or the size of
@@ -45,7 +46,7 @@ export class ConstraintEnforcer implements Controller {
         timestamp: now,
         appliedAt: now,
         message: 'task rejected by constraint enforcer',
-        err: 'assigned node no longer meets constraints',
+        err: MISPLACED,
       };
       tx.update('task', { ...task, status });
     });
@@ -55,5 +56,10 @@ export class ConstraintEnforcer implements Controller {
 function misplacedOn(tx: ReadTx, nodeId: string): Task[] {
   const node = tx.get('node', nodeId);
   if (!node) return [];
-  return misplacedTasks(node, tx.find('task', { nodeId }), (id) => tx.get('service', id));
+  return misplacedTasks(
+    node,
+    tx.find('task', { nodeId }),
+    (id) => tx.get('service', id),
+    (task) => siblingsOf(tx, task),
+  );
 }

@@ -1,16 +1,26 @@
 import type { Steps } from '../../common/async/time-slices.ts';
+import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { acceptsTasks, keepsTasks } from '../model/nodes.ts';
+import { acceptsTasks, isInvalid, keepsTasks } from '../model/nodes.ts';
 import { isExhausted } from '../model/restart-policy.ts';
+import { satisfies } from '../model/satisfies.ts';
+import { awaitsUpdate } from '../model/slots.ts';
+import { isRunnable, isRunning } from '../model/tasks.ts';
 import type { Placement, Plan } from './plan.ts';
 
 /** One task on every node that takes part, none elsewhere. */
 export function* spreadGlobally(plan: Plan): Steps {
   const { view, service } = plan;
+  let isServed: boolean | undefined;
   for (const key of plan.slots.keys()) {
     yield;
     const node = view.node(key);
     if (node && keepsTasks(service, node)) continue;
+    if (node && plan.runnable(key).some((task) => isExcludedByUpdate(plan, task, node))) {
+      // The new constraints may be a typo, so they take effect once a task runs under them.
+      isServed ??= runsOnEligibleNode(plan);
+      if (!isServed) continue;
+    }
     for (const task of plan.runnable(key)) plan.desire(task, TaskState.SHUTDOWN);
   }
   for (const node of view.nodes()) {
@@ -22,8 +32,22 @@ export function* spreadGlobally(plan: Plan): Steps {
   }
 }
 
+function isExcludedByUpdate({ service, slots }: Plan, task: Task, node: Node): boolean {
+  if (isInvalid(node) || !satisfies(node, task.spec?.placement?.constraints ?? [])) return false;
+  return !service.updateStatus || awaitsUpdate(service, task, () => slots.get(node.id) ?? []);
+}
+
+function runsOnEligibleNode(plan: Plan): boolean {
+  return plan.view.tasks.some((task) => {
+    const node = isRunnable(task) && isRunning(task) && plan.nodeOf(task);
+    return node && keepsTasks(plan.service, node);
+  });
+}
+
 /** A paused node keeps its task, and does not get another when that ends. */
-export function mayRestartOn(plan: Plan, { nodeId }: Placement): boolean {
+export function mayRestartOn(plan: Plan, { nodeId, like }: Placement): boolean {
   const node = plan.view.node(nodeId);
-  return node !== undefined && acceptsTasks(plan.service, node);
+  const { service } = plan;
+  const spec = like && service.spec ? { ...service.spec, task: like.spec } : service.spec;
+  return node !== undefined && acceptsTasks({ ...service, spec }, node);
 }

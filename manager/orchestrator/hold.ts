@@ -3,7 +3,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isJob } from '../model/modes.ts';
 import { mayBeRunning } from '../model/tasks.ts';
 import type { Plan } from './plan.ts';
-import { placementOf } from './restart.ts';
+import { restartPlacement } from './restart.ts';
 import type { StartTimes } from './start-times.ts';
 
 /**
@@ -18,8 +18,8 @@ export function* holdTasks(plan: Plan, starts: StartTimes): Steps {
     for (const task of plan.runnable(key)) {
       if (!mayBeRunning(task) || !isHeld(task)) continue;
       // The successor comes first: a failover between the two writes must not leave the slot empty.
-      if (plan.runnable(key).length === 1) {
-        starts.set(plan.create(placementOf(plan, task), TaskState.READY).id, now);
+      if (plan.runnable(key).every(({ id, standby }) => id === task.id || standby)) {
+        starts.set(plan.create(restartPlacement(plan, task), TaskState.READY).id, now);
       }
       plan.desire(task, TaskState.SHUTDOWN);
     }

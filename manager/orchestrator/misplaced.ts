@@ -2,9 +2,12 @@ import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { satisfies } from '../model/satisfies.ts';
+import { awaitsUpdate } from '../model/slots.ts';
 import { byAge, stateOf } from '../model/tasks.ts';
 import { pinsVolumes } from '../model/volumes/local-volumes.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
+
+export const MISPLACED = 'assigned node no longer meets constraints';
 
 /**
  * The tasks of a node that must leave it: those whose service's constraints it does not meet, and,
@@ -15,6 +18,7 @@ export function misplacedTasks(
   node: Node,
   tasks: readonly Task[],
   serviceOf: (id: string) => Service | undefined,
+  siblingsOf: (task: Task) => readonly Task[],
 ): Task[] {
   // A paused node keeps what it has, a drained one loses everything anyway.
   if ((node.spec?.availability ?? Availability.ACTIVE) !== Availability.ACTIVE) return [];
@@ -26,7 +30,11 @@ export function misplacedTasks(
   return tasks
     .filter(holdsNode)
     .sort((a, b) => isMovable(a) - isMovable(b) || createdAt(a) - createdAt(b) || byAge(a, b))
-    .filter((task) => !meets(node, task, serviceOf) || !reserve(node, task, reserved));
+    .filter(
+      (task) =>
+        !meets(node, task, serviceOf(task.serviceId), () => siblingsOf(task)) ||
+        !reserve(node, task, reserved),
+    );
 }
 
 /** Logical times tell nothing of the tasks of two services. */
@@ -40,15 +48,23 @@ function holdsNode(task: Task): boolean {
   return wanted && stateOf(task) >= TaskState.ASSIGNED && stateOf(task) < TaskState.COMPLETE;
 }
 
-function meets(node: Node, task: Task, serviceOf: (id: string) => Service | undefined): boolean {
-  const spec = serviceOf(task.serviceId)?.spec?.task ?? task.spec;
-  return satisfies(node, spec?.placement?.constraints ?? []);
+function meets(
+  node: Node,
+  task: Task,
+  service: Service | undefined,
+  slot: () => readonly Task[],
+): boolean {
+  const allows = (spec: Task['spec']) => satisfies(node, spec?.placement?.constraints ?? []);
+  if (allows(service?.spec?.task ?? task.spec)) return true;
+  // The update stops this task, once it has a successor.
+  return service !== undefined && allows(task.spec) && awaitsUpdate(service, task, slot);
 }
 
 /** Counts the task's reservations in; false when they do not fit beside those of the others. */
 function reserve(node: Node, task: Task, reserved: Reserved): boolean {
   const wanted = task.spec?.resources?.reservations;
-  if (!wanted) return true;
+  // A standby may share its predecessor's reservation.
+  if (!wanted || task.standby) return true;
   if (findShortage({ ...wanted, generic: [] }, node.description?.resources, reserved)) return false;
   reserved.nanoCpus += wanted.nanoCpus;
   reserved.memoryBytes += wanted.memoryBytes;

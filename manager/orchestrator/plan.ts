@@ -38,6 +38,7 @@ export type Action =
   | { readonly kind: 'create'; readonly task: Task }
   | { readonly kind: 'desire'; readonly taskId: string; readonly state: TaskState }
   | { readonly kind: 'unplan'; readonly taskId: string }
+  | { readonly kind: 'promote'; readonly taskId: string }
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
@@ -54,6 +55,10 @@ export interface Placement {
   readonly nodeId: string;
   /** The id of the task that it replaces in a move. */
   readonly replaces?: string;
+  /** It is prepared while the slot's task keeps running. */
+  readonly standby?: boolean | undefined;
+  /** The task whose spec it gets, instead of the service's. */
+  readonly like?: Task;
 }
 
 /**
@@ -129,6 +134,12 @@ export class Plan {
     if (!task.plannedMove) return;
     this.actions.push({ kind: 'unplan', taskId: task.id });
     this.#change(task, { plannedMove: undefined });
+  }
+
+  /** Makes a standby the slot's task. */
+  promote(task: Task): void {
+    this.actions.push({ kind: 'promote', taskId: task.id });
+    this.#change(task, { standby: undefined });
   }
 
   changeService(change: Partial<Service>): void {
@@ -211,15 +222,16 @@ function newTask(
     endpoint: Endpoint;
   },
 ): Task {
-  const spec = service.spec?.task;
+  const spec = init.like?.spec ?? service.spec?.task;
   const { id, slot, nodeId, desiredState, now, logicalTime } = init;
   return {
     ...Task.fromPartial({ id, slot, nodeId, desiredState, logicalTime, serviceId: service.id }),
     serviceAnnotations: service.spec?.annotations,
     spec,
-    specVersion: service.specVersion,
+    specVersion: (init.like ?? service).specVersion,
     endpoint: init.endpoint,
     replaces: init.replaces,
+    standby: init.standby || undefined,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,
     jobIteration: service.jobStatus?.jobIteration,
     status: {

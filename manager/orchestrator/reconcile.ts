@@ -9,6 +9,7 @@ import { advanceMoves, MoveMemory, startMoves } from './moves.ts';
 import { type MonotonicTimes, Plan, type ServiceView } from './plan.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
+import { advanceStandbys } from './standby.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
 import { UpdateMemory, updateTasks } from './update.ts';
 
@@ -39,12 +40,14 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
       yield* advanceMoves(plan, memory.starts);
       yield* scaleReplicas(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
+      yield* advanceStandbys(plan, memory.starts);
       yield* startMoves(plan, memory.starts, memory.moves);
       break;
     case 'global':
       yield* restartTasks(plan, memory.starts, (place) => mayRestartOn(plan, place));
       yield* spreadGlobally(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
+      yield* advanceStandbys(plan, memory.starts);
       break;
     case 'replicatedJob':
       yield* runReplicatedJob(plan, memory.starts);

@@ -5,9 +5,10 @@ import { isDirty } from '../model/dirty.ts';
 import { isGlobal, isJob, targetStateOf } from '../model/modes.ts';
 import { isDown, isInvalid } from '../model/nodes.ts';
 import { mayRestart, restartOf } from '../model/restart-policy.ts';
-import { hasEnded, stateOf } from '../model/tasks.ts';
+import { hasEnded, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
+import { withKeptSpec } from './kept-spec.ts';
 import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
 
@@ -53,13 +54,17 @@ function restartTask(
 
   const history = plan.slots.get(key) ?? [];
   plan.desire(task, TaskState.SHUTDOWN);
-  const place = placementOf(plan, task);
+  const standby = task.standby && siblings.length > 0;
+  const place = { ...restartPlacement(plan, task), standby };
   if (!mayRestart(task, history) || !mayPlace(place)) return;
-  if (siblings.length > 0 && !replaceBeside(plan, task, siblings)) return;
+  const mayJoin = place.like
+    ? siblings.every((sibling) => isPendingSuccessor(plan, sibling))
+    : siblings.length === 0 || replaceBeside(plan, task, siblings);
+  if (!mayJoin) return;
   // The delay is for tasks that crash, not for those that their node stopped for a host shutdown.
   const isDelayed = hasEnded(task) && stateOf(task) !== TaskState.SHUTDOWN;
   const delayMs = isDelayed ? restartOf(task.spec?.restart).delayMs : 0;
-  const waits = delayMs > 0 || mustWait(plan, task);
+  const waits = standby || delayMs > 0 || mustWait(plan, task);
   const replacement = plan.create(place, waits ? TaskState.READY : targetStateOf(plan.service));
   starts.set(replacement.id, now + delayMs);
   if (waits) plan.wake(now + delayMs);
@@ -83,7 +88,7 @@ function move(
   if (elsewhere.some((sibling) => stateOf(sibling) === TaskState.RUNNING)) {
     plan.desire(task, TaskState.SHUTDOWN);
   } else if (siblings.length === 0 && mayPlace(placementOf(plan, task))) {
-    const replacement = plan.create(placementOf(plan, task), TaskState.RUNNING);
+    const replacement = plan.create(restartPlacement(plan, task), TaskState.RUNNING);
     starts.set(replacement.id, plan.view.now);
   } else if (!mayPlace(placementOf(plan, task))) plan.desire(task, TaskState.SHUTDOWN);
 }
@@ -99,6 +104,13 @@ function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boole
   );
 }
 
+/** An update's new task that may yet fail, so the old one is restarted beside it. */
+function isPendingSuccessor(plan: Plan, task: Task): boolean {
+  if (task.standby) return true;
+  if (task.replaces || isRunning(task) || mustStopFirst(plan.service)) return false;
+  return !isBeingReplaced(plan, task);
+}
+
 /** It is to be replaced: its spec is not the service's any more, or it must leave its node. */
 export function isBeingReplaced(plan: Plan, task: Task): boolean {
   const node = plan.nodeOf(task);
@@ -108,4 +120,9 @@ export function isBeingReplaced(plan: Plan, task: Task): boolean {
 /** Where a successor goes: anywhere with the same number, or for a global service the same node. */
 export function placementOf(plan: Plan, task: Task): Placement {
   return { slot: task.slot, nodeId: isGlobal(plan.service) ? task.nodeId : '' };
+}
+
+/** For a successor that no update asked for. */
+export function restartPlacement(plan: Plan, task: Task): Placement {
+  return withKeptSpec(plan, task, placementOf(plan, task));
 }

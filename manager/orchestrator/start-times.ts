@@ -22,10 +22,11 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
     yield;
     const runnable = plan.runnable(key);
     for (const task of runnable) {
-      if (task.desiredState !== TaskState.READY || moveIn(runnable)?.next === task) continue;
+      if (task.desiredState !== TaskState.READY || task.standby || moveIn(runnable)?.next === task)
+        continue;
       const due = startTime(plan, starts, task);
       if (due > now) plan.wake(due);
-      else if (predecessorsStopped(plan, task)) {
+      else if (predecessorsStopped(plan, task, due)) {
         plan.desire(task, targetStateOf(plan.service));
         starts.delete(task.id);
       }
@@ -49,7 +50,7 @@ export function mustWait(plan: Plan, old: Task): boolean {
   return mayBeRunning(old) && !isDown(plan.nodeOf(old));
 }
 
-function predecessorsStopped(plan: Plan, task: Task): boolean {
+function predecessorsStopped(plan: Plan, task: Task, due: number): boolean {
   const { service, view } = plan;
   // In an update, a pending task may get the node of another slot's task, which still holds the port.
   const needsPort = isUpdating(service) && hasHostPorts(service);
@@ -66,7 +67,7 @@ function predecessorsStopped(plan: Plan, task: Task): boolean {
   const timeoutMs = Math.max(...running.map(stopTimeoutMs));
   // Such a task may have waited long for a node before its predecessor was told to stop.
   const readyAt = needsPort || task.replaces ? plan.stateSince(task) : 0;
-  const until = Math.max(plan.watchedSince(task), readyAt) + timeoutMs;
+  const until = Math.max(plan.watchedSince(task), readyAt, due) + timeoutMs;
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
 }

@@ -1,9 +1,20 @@
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { isSwarmError } from '../../common/errors.ts';
+import type { Network, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { hasFreeAddress } from '../allocator/addresses.ts';
+import { wantedNetworks } from '../allocator/task.ts';
 import { isGlobal } from '../model/modes.ts';
+import { isAllocated, isOverlay } from '../model/networks.ts';
 import { isInvalid } from '../model/nodes.ts';
-import { isOfThisUpdate, isRunnable, isRunning, isUnplaced, stateOf } from '../model/tasks.ts';
+import {
+  isOfThisUpdate,
+  isRunnable,
+  isRunning,
+  isUnplaced,
+  occupies,
+  stateOf,
+} from '../model/tasks.ts';
 import { fitsWithout } from './placement.ts';
 import type { Plan } from './plan.ts';
 
@@ -65,14 +76,47 @@ export function* exemptTasks(
 
 /** True when a start-first task has no place other than that of the task that it replaces. */
 export function* needsOldPlace(plan: Plan, { dirty, created }: Progress): Steps<boolean> {
-  const old = dirty.find(isRunning);
+  const old = dirty.find(occupies);
   const node = old && plan.nodeOf(old);
-  if (!old || !node || !created || !isUnplaced(created)) return false;
+  if (!old || !node || !created || created.standby || !isUnplaced(created)) return false;
   const due = plan.watchedSince(created) + START_FIRST_TIMEOUT_MS;
   if (due <= plan.view.now)
     return yield* fitsWithout(plan.view.read, { task: created, old }, [node]);
   plan.wake(due);
   return false;
+}
+
+/** True when a standby lacks only addresses that its predecessor would free. */
+export function* needsOldAddress(
+  plan: Plan,
+  task: Task,
+  siblings: readonly Task[],
+): Steps<boolean> {
+  if (stateOf(task) !== TaskState.NEW || !isUnplaced(task)) return false;
+  const old = siblings.find(occupies);
+  const node = old && plan.nodeOf(old);
+  if (!old || !node) return false;
+  const full = fullNetworks(plan, task);
+  const isHeld = ({ id }: Network) => old.networks.some(({ network }) => network?.id === id);
+  if (full.length === 0 || !full.every(isHeld)) return false;
+  const nodes = isGlobal(plan.service) ? [node] : [node, ...plan.view.nodes()];
+  // With the old task's networks, the filters refuse a node that would need an address itself.
+  const networks = old.networks.filter(({ network }) => full.some(({ id }) => id === network?.id));
+  return yield* fitsWithout(plan.view.read, { task: { ...task, networks }, old }, nodes);
+}
+
+function fullNetworks({ service, view }: Plan, task: Task): Network[] {
+  try {
+    return view.read((tx) =>
+      [...wantedNetworks(tx, task, service).keys()].filter(
+        (network) => isOverlay(network) && isAllocated(network) && !hasFreeAddress(tx, network),
+      ),
+    );
+  } catch (error) {
+    // A network is missing, which no address cures.
+    if (isSwarmError(error)) return [];
+    throw error;
+  }
 }
 
 function isWaitingForNode(runnable: readonly Task[]): boolean {

@@ -18,6 +18,7 @@ import {
   hasEnded,
   isOfThisUpdate,
   isRunnable,
+  isRunning,
   isUnplaced,
   stateOf,
 } from '../model/tasks.ts';
@@ -32,6 +33,7 @@ import {
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import type { Plan } from './plan.ts';
 import { isBeingReplaced, placementOf } from './restart.ts';
+import { supportsStandbys } from './standby.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
 
@@ -89,8 +91,9 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     if (!exempt.has(slot.created?.id ?? '') && isBusy(plan, slot, memory)) busy++;
     yield;
   }
+  const method = startsFirst ? 'start-first' : stopFirstMethod(plan);
   for (const slot of waiting.slice(0, budgetLeft(plan.service, busy))) {
-    replace(plan, starts, slot, startsFirst);
+    replace(plan, starts, slot, method);
     yield;
   }
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan);
@@ -102,7 +105,7 @@ function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
   for (const slot of yield* progressOf(plan)) {
     if (!slot.created || !(yield* needsOldPlace(plan, slot))) continue;
     plan.desire(slot.created, TaskState.SHUTDOWN);
-    replace(plan, starts, slot, false);
+    replace(plan, starts, slot, stopFirstMethod(plan));
   }
 }
 
@@ -211,9 +214,10 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
 
 function causeOf(slots: readonly Progress[], taskId: string | undefined): string {
   const task = slots.find(({ created }) => created?.id === taskId)?.created;
-  return task && isUnplaced(task)
-    ? `because task ${taskId} could not be scheduled: ${task.status?.err}`
-    : `due to failure or early termination of task ${taskId}`;
+  if (task && isUnplaced(task))
+    return `because task ${taskId} could not be scheduled: ${task.status?.err}`;
+  const error = task?.status?.state === TaskState.REJECTED && task.status.err;
+  return `due to failure or early termination of task ${taskId}${error ? `: ${error}` : ''}`;
 }
 
 /** Why no task of the previous spec could run. */
@@ -261,19 +265,35 @@ function dirtySlot({ dirty }: Progress): number {
   return dirty[0]?.slot ?? 0;
 }
 
-function replace(plan: Plan, starts: StartTimes, { dirty }: Progress, startFirst: boolean): void {
+type Method = 'start-first' | 'standby' | 'stop-at-once';
+
+function stopFirstMethod(plan: Plan): Method {
+  return supportsStandbys(plan) ? 'standby' : 'stop-at-once';
+}
+
+/** The old task that serves, or is about to. */
+function taskToKeep(dirty: readonly Task[]): Task | undefined {
+  const viable = dirty.filter((task) => !task.standby && !hasEnded(task) && !isUnplaced(task));
+  return viable.find(isRunning) ?? viable[0];
+}
+
+function replace(plan: Plan, starts: StartTimes, { dirty }: Progress, method: Method): void {
   const [first] = dirty;
   if (!first) return;
-  for (const task of dirty) {
-    if (!startFirst || stateOf(task) !== TaskState.RUNNING) plan.desire(task, TaskState.SHUTDOWN);
-  }
+  const kept = method === 'stop-at-once' ? undefined : taskToKeep(dirty);
+  for (const task of dirty) if (task !== kept) plan.desire(task, TaskState.SHUTDOWN);
+  const standby = method === 'standby' && kept !== undefined;
   const waits =
-    hasHostPorts(plan.service) || (!startFirst && dirty.some((task) => mustWait(plan, task)));
+    standby ||
+    hasHostPorts(plan.service) ||
+    (method !== 'start-first' && dirty.some((task) => mustWait(plan, task)));
   const created = plan.create(
-    placementOf(plan, first),
+    { ...placementOf(plan, first), standby },
     waits ? TaskState.READY : TaskState.RUNNING,
   );
   starts.set(created.id, plan.view.now);
+  // The next pass starts the task's progress deadline, and a creation alone triggers none.
+  plan.wake(plan.view.now);
 }
 
 /** True when all new tasks have been watched for as long as they are to be. */

@@ -1,6 +1,6 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isRunnable, stateOf } from '../model/tasks.ts';
+import { isRunnable, occupies, stateOf } from '../model/tasks.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { faultKey, NodeInfo } from './node-info.ts';
@@ -30,10 +30,12 @@ export class ClusterState {
   #fresh = new Set<string>();
   #freshPinned = new Set<string>();
   #retryAll = false;
-  readonly #mountsData: (task: Task) => boolean;
+  /** By the id of a placed standby. */
+  readonly #predecessors = new Map<string, Task>();
+  readonly #dependsOnSlot: (task: Task) => boolean;
 
-  constructor(components: { readonly mountsData: (task: Task) => boolean }) {
-    this.#mountsData = components.mountsData;
+  constructor(components: { readonly dependsOnSlot: (task: Task) => boolean }) {
+    this.#dependsOnSlot = components.dependsOnSlot;
   }
 
   /**
@@ -46,6 +48,7 @@ export class ClusterState {
     this.#groupOf.clear();
     this.#pinned.clear();
     this.#inFlight.clear();
+    this.#predecessors.clear();
     const ids = view((tx) => {
       for (const node of tx.all('node')) this.nodes.set(node.id, new NodeInfo(node));
       return Array.from(tx.all('task'), ({ id }) => id);
@@ -98,9 +101,26 @@ export class ClusterState {
     this.#inFlight.set(taskId, info);
   }
 
+  /** A standby was placed, so its predecessor no longer counts for the spread. */
+  succeeds(standbyId: string, old: Task): void {
+    this.#predecessors.set(standbyId, old);
+    this.nodes.get(old.nodeId)?.setLeaving(old, true);
+  }
+
+  #endSuccession(standbyId: string): void {
+    const old = this.#predecessors.get(standbyId);
+    if (old) this.nodes.get(old.nodeId)?.setLeaving(old, false);
+    this.#predecessors.delete(standbyId);
+  }
+
   /** The decision is committed. */
   committed(taskId: string): void {
     this.#inFlight.delete(taskId);
+  }
+
+  /** Tries the waiting tasks again. */
+  retry(): void {
+    this.#retryAll = true;
   }
 
   /** The decision came to nothing; `current` is the task as it is, to be tried again if it waits. */
@@ -108,6 +128,7 @@ export class ClusterState {
     // Other tasks may have been waiting for the reservation. Not after a failure, which would repeat.
     if (this.#inFlight.get(taskId)?.remove(taskId) && tryAtOnce) this.#retryAll = true;
     this.#inFlight.delete(taskId);
+    this.#endSuccession(taskId);
     if (current) this.#noteTask(current, tryAtOnce ? undefined : current);
   }
 
@@ -157,6 +178,7 @@ export class ClusterState {
     }
     this.#drop(task.id);
     this.#obsolete.delete(task.id);
+    if (!task.standby || !occupies(task)) this.#endSuccession(task.id);
     if (!task.nodeId) return;
     if (this.nodes.get(task.nodeId)?.put(task)) this.#retryAll = true;
     if (old && hasFailed(task) && !hasFailed(old)) this.#noteFault(task);
@@ -176,8 +198,8 @@ export class ClusterState {
       if (isNew) this.#freshPinned.add(task.id);
       return;
     }
-    // A task is placed by itself if it has no version to compare, or data, which differs by slot.
-    const key = task.specVersion && !this.#mountsData(task) ? faultKey(task) : `/${task.id}`;
+    // A task is placed by itself if it has no version to compare, or if its slot matters.
+    const key = task.specVersion && !this.#dependsOnSlot(task) ? faultKey(task) : `/${task.id}`;
     const isRegrouped = this.#groupOf.has(task.id) && this.#groupOf.get(task.id) !== key;
     if (isRegrouped) this.#drop(task.id);
     const group = this.#groups.get(key) ?? new Map<string, Task>();
@@ -187,6 +209,7 @@ export class ClusterState {
   }
 
   #removeTask(task: Task): void {
+    this.#endSuccession(task.id);
     this.#drop(task.id);
     this.#obsolete.delete(task.id);
     if (this.nodes.get(task.nodeId)?.remove(task.id)) this.#retryAll = true;

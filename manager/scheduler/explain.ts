@@ -1,4 +1,5 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
+import { placeSharedWith } from '../model/slots.ts';
 import type { ReadTx } from '../store/types.ts';
 import { filterContext } from './context.ts';
 import { NodeInfo } from './node-info.ts';
@@ -10,7 +11,11 @@ import { type Explanation, explainTask } from './schedule.ts';
  */
 export function explainPlacement(tx: ReadTx, task: Task): Explanation {
   const nodes = Array.from(tx.all('node'), (node) => nodeInfoOf(tx, node));
-  for (const info of nodes) info.remove(task.id);
+  const shared = placeSharedWith(tx, task);
+  for (const info of nodes) {
+    info.remove(task.id);
+    if (shared) info.remove(shared.id);
+  }
   return explainTask(
     nodes,
     task,

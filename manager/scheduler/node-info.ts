@@ -33,6 +33,8 @@ export class NodeInfo {
   taskBytes = 0;
   readonly #tasks = new Map<string, Occupant>();
   readonly #perService = new Map<string, number>();
+  /** By service: the ids of tasks whose standby has a node. */
+  readonly #leaving = new Map<string, Set<string>>();
   /** Several hold one port on different addresses. */
   readonly #ports = new Map<string, { port: PortConfig; task: Task }[]>();
   readonly #faults = new Map<string, number[]>();
@@ -48,6 +50,28 @@ export class NodeInfo {
 
   countOf(serviceId: string): number {
     return this.#perService.get(serviceId) ?? 0;
+  }
+
+  /** For the spread, a slot counts only where its standby is. */
+  spreadCountOf(serviceId: string): number {
+    return this.countOf(serviceId) - (this.#leaving.get(serviceId)?.size ?? 0);
+  }
+
+  setLeaving({ id, serviceId }: Task, isLeaving: boolean): void {
+    const ids = this.#leaving.get(serviceId);
+    if (isLeaving && this.has(id)) this.#leaving.set(serviceId, (ids ?? new Set<string>()).add(id));
+    else if (ids?.delete(id) && ids.size === 0) this.#leaving.delete(serviceId);
+  }
+
+  /** Calls `decide` as if the task were not on the node. */
+  without<T>(taskId: string, decide: () => T): T {
+    const occupant = this.#tasks.get(taskId);
+    this.remove(taskId);
+    try {
+      return decide();
+    } finally {
+      if (occupant) this.place(occupant.task, occupant.generic);
+    }
   }
 
   has(taskId: string): boolean {
@@ -83,6 +107,7 @@ export class NodeInfo {
     const occupant = this.#tasks.get(taskId);
     if (!occupant) return false;
     this.#tasks.delete(taskId);
+    this.setLeaving(occupant.task, false);
     this.#account(occupant, -1);
     for (const port of hostPorts(occupant.task)) {
       const others = this.#ports.get(portKey(port))?.filter(({ task }) => task.id !== taskId) ?? [];

@@ -116,7 +116,7 @@ function placeAll(
   // Without branches to choose between, only the nodes that are picked need to be filtered.
   const isLazy = tree.isFlat;
   const isCandidate = (info: NodeInfo) => isLazy || pipeline.passes(info);
-  for (const info of nodes) tree.add(info, info.countOf(serviceId), isCandidate(info));
+  for (const info of nodes) tree.add(info, info.spreadCountOf(serviceId), isCandidate(info));
   const assigned: Assignment[] = [];
   for (const task of tasks) {
     let info = tree.pick();
@@ -158,7 +158,7 @@ function orderFor(task: Task, now: number): Order {
   const { serviceId } = task;
   return (a, b) =>
     a.faultsOf(key, now) - b.faultsOf(key, now) ||
-    a.countOf(serviceId) - b.countOf(serviceId) ||
+    a.spreadCountOf(serviceId) - b.spreadCountOf(serviceId) ||
     a.taskCount - b.taskCount;
 }
 

@@ -9,7 +9,9 @@ import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
 import { satisfies } from '../model/satisfies.ts';
+import { maySharePlace, placeSharedWith, siblingsOf } from '../model/slots.ts';
 import { taskName } from '../model/task-name.ts';
+import { isUnplaced } from '../model/tasks.ts';
 import { adoptFromPredecessor, claimTentatively } from '../model/volumes/claim-lifecycle.ts';
 import { holdAgainst, mountsData } from '../model/volumes/holds.ts';
 import type { Commit, ReadTx, Store, WriteTx } from '../store/types.ts';
@@ -50,7 +52,8 @@ export class Scheduler implements Startable {
   readonly #logger: Logger;
   readonly #pacing: Pacing;
   readonly #state = new ClusterState({
-    mountsData: (task) => this.#store.view((tx) => mountsData(tx, task)),
+    dependsOnSlot: (task) =>
+      this.#store.view((tx) => mountsData(tx, task) || maySharePlace(tx, task)),
   });
   readonly #loop: TriggerLoop;
   #mustLoad = true;
@@ -113,7 +116,9 @@ export class Scheduler implements Startable {
     const groups = this.#state.takeGroups();
     const pinned = this.#state.takePinned();
     for (const task of pinned) {
-      const result = confirm(this.#state.nodes.get(task.nodeId), task, context);
+      const result = this.#sharingPlace(task, () =>
+        confirm(this.#state.nodes.get(task.nodeId), task, context),
+      );
       if ('summary' in result) round.explain([task], result);
       else this.#decide(round, [result]);
       if (round.isFull) await this.#write(round);
@@ -135,12 +140,25 @@ export class Scheduler implements Startable {
     for (const task of group.values()) {
       if (tasks.push(task) === SLICE_TASKS) break;
     }
-    return schedule([...this.#state.nodes.values()], tasks, context, this.#clock.now());
+    const nodes = [...this.#state.nodes.values()];
+    const decide = () => schedule(nodes, tasks, context, this.#clock.now());
+    const [only, other] = tasks;
+    return only && !other ? this.#sharingPlace(only, decide) : decide();
+  }
+
+  /** Decides without the task whose place `task` may share. */
+  #sharingPlace<T>(task: Task, decide: () => T): T {
+    const shared = this.#store.view((tx) => placeSharedWith(tx, task));
+    const info = shared && this.#state.nodes.get(shared.nodeId);
+    return shared && info ? info.without(shared.id, decide) : decide();
   }
 
   #decide(round: Round, assignments: readonly Assignment[]): void {
     for (const assignment of assignments) {
-      this.#state.decided(assignment.task.id, assignment.info);
+      const { task, info } = assignment;
+      this.#state.decided(task.id, info);
+      const old = task.standby && this.#store.view((tx) => placeSharedWith(tx, task));
+      if (old) this.#state.succeeds(task.id, old);
       round.assignments.push(assignment);
     }
   }
@@ -169,6 +187,13 @@ export class Scheduler implements Startable {
   #committed(taskId: string): void {
     this.#state.committed(taskId);
     const task = this.#store.view((tx) => tx.get('task', taskId));
+    // A sibling that was tried in the same round could not see the place that it may share.
+    if (
+      task &&
+      this.#store.view((tx) => maySharePlace(tx, task) && siblingsOf(tx, task).some(isUnplaced))
+    ) {
+      this.#state.retry();
+    }
     for (const warning of task?.volumePlacement?.warnings ?? []) {
       this.#logger.warn({ taskId }, `task ${task && taskName(task)} ${warning}`);
     }

@@ -24,7 +24,7 @@ import { runnerOf } from '../support/run-controller.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 import { SimNode } from './sim-node.ts';
-import { assertLegal } from './task-invariants.ts';
+import { assertHandover, assertLegal } from './task-invariants.ts';
 
 /**
  * A leader with all its parts and a number of real agents over engines in memory, on virtual time:
@@ -144,6 +144,7 @@ export class ControlPlane {
   #check(change: StoreChange & { kind: 'task' }): void {
     try {
       assertLegal(change);
+      this.store.view((tx) => assertHandover(tx, change));
     } catch (error) {
       this.#violation ??= error;
     }

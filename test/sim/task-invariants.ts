@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import type { StoreChange } from '../../manager/store/types.ts';
+import { siblingsOf } from '../../manager/model/slots.ts';
+import type { ReadTx, StoreChange } from '../../manager/store/types.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 
@@ -43,6 +44,17 @@ export function assertLegal(change: StoreChange & { kind: 'task' }): void {
   const from = stateOf(old);
   const move = `${TaskState[from]} to ${TaskState[state]}`;
   if (from !== state) assert.ok(isLegal(from, state), `${name} went from ${move}`);
+}
+
+/** A standby never starts, and gets its slot only when the other tasks were told to stop. */
+export function assertHandover(tx: ReadTx, change: StoreChange & { kind: 'task' }): void {
+  const task = change.object;
+  if (task.desiredState > COMPLETE) return;
+  if (task.standby) assert.equal(task.desiredState, READY, `standby ${task.id} was told to start`);
+  else if (change.type === 'update' && change.old.standby) {
+    const rival = siblingsOf(tx, task).find(({ desiredState }) => desiredState <= COMPLETE);
+    assert.ok(!rival, `standby ${task.id} was promoted beside task ${rival?.id}`);
+  }
 }
 
 function stateOf(task: Task): TaskState {

@@ -73,7 +73,8 @@ export function describeWritten({ spec, preStart }: StackService, data: string):
 
 /** A node that is down cannot confirm a stop. When it returns, its agent orders the writers itself. */
 function mayWrite(tx: ReadTx, task: Task): boolean {
-  if (isRunnable(task)) return !hasEnded(task);
+  // A service's task that has just ended may be restarted with its own spec.
+  if (isRunnable(task)) return !hasEnded(task) || task.jobIteration === undefined;
   return mayBeRunning(task) && !isDown(tx.get('node', task.nodeId));
 }
 

@@ -86,7 +86,12 @@ test('when a node shrinks, the youngest tasks go until the rest fits', () => {
     task('middle', 2, 700),
     task('free', 0, 0),
   ];
-  const misplaced = misplacedTasks(node, tasks, () => undefined);
+  const misplaced = misplacedTasks(
+    node,
+    tasks,
+    () => undefined,
+    () => [],
+  );
   assert.deepEqual(
     misplaced.map(({ id }) => id),
     ['middle'],

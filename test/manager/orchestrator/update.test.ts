@@ -364,6 +364,6 @@ test('a global service is updated node by node, and a node that fails holds up n
   await sim.setNode('n2', NodeState.UNKNOWN);
   await sim.updateService('s', withImage('new'));
   await watch(sim, UpdateState.COMPLETED, 20 * 60_000);
-  assert.deepEqual(images(sim), { new: 2 });
+  assert.deepEqual(images(sim), { good: 1, new: 2 });
   await sim.stop();
 });

@@ -4,7 +4,7 @@ import type { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { Commit, Kind, ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import { StoreObject } from '../../../proto/gen/swarm/store.ts';
 import type { ManagerLife } from '../cluster/manager-life.ts';
-import { assertLegal } from '../task-invariants.ts';
+import { assertHandover, assertLegal } from '../task-invariants.ts';
 import { Violation, type World } from '../world/world.ts';
 import { assertCron } from './cron-oracle.ts';
 
@@ -78,7 +78,11 @@ export class StoreOracle {
   #judge(store: MemoryStore, { index, changes }: Commit): void {
     this.#newest = index;
     for (const change of changes) store.view((tx) => assertCron(tx, change));
-    for (const change of changes) if (change.kind === 'task') assertLegal(change);
+    for (const change of changes) {
+      if (change.kind !== 'task') continue;
+      assertLegal(change);
+      store.view((tx) => assertHandover(tx, change));
+    }
     if (changes.some(concernsOwners)) store.view(assertOwners);
     for (const check of this.#checks) store.view((tx) => check(tx, changes));
   }

@@ -21,6 +21,7 @@ import { FakeVolumes } from './fake-volumes.ts';
 export interface FakeImage {
   /** The error of the registry, if it does not give the image. */
   readonly pullError?: SwarmError;
+  readonly createError?: Error;
   readonly local?: boolean;
   /** The paths of its VOLUME instructions. */
   readonly volumes?: readonly string[];
@@ -190,6 +191,8 @@ export class FakeEngine {
     options: { name?: string; task?: TaskContainerOptions },
   ): Promise<{ id: string; warnings: string[] }> {
     const { name = '', task } = options;
+    const { createError } = this.images[body.Image] ?? {};
+    if (createError) throw createError;
     if (task) this.created.push({ body, task, name });
     const Volumes = Object.fromEntries(
       (this.images[body.Image]?.volumes ?? []).map((path) => [path, {}]),
