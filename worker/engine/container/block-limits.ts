@@ -1,8 +1,11 @@
 import { BLKIO_WEIGHT } from '../../../common/docker/cgroup-options.ts';
 import { invalid } from '../../../common/errors.ts';
 import type { OciBlockIo, OciBlockRate } from '../../runtime/oci/types.ts';
+import { exists, readOrEmpty } from '../../runtime/optional-files.ts';
 import type { DeviceRate, HostConfig } from '../types.ts';
 import { deviceAt } from './devices.ts';
+
+type DeviceNumbers = Pick<OciBlockRate, 'major' | 'minor'>;
 
 /** Throws SWM_INVALID_ARGUMENT. */
 export function checkBlockLimits(host: HostConfig): void {
@@ -47,16 +50,40 @@ export async function blockLimits(host: HostConfig): Promise<OciBlockIo> {
   return Object.fromEntries(Object.entries(limits).filter(([, value]) => isGiven(value)));
 }
 
+/** Only the BFQ and CFQ schedulers have weights per device. On cgroup v2, runc can drop them silently. */
+export async function deviceWeightWarnings(host: HostConfig): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const limit of host.BlkioWeightDevice ?? []) {
+    // The start reports a path that is not a disk.
+    const device = limit.Weight > 0 && (await numbers(limit).catch(() => undefined));
+    if (!device) continue;
+    const file = sysfsFile(device, 'queue/scheduler');
+    if (/\[[bc]fq]/.test(await readOrEmpty(file))) continue;
+    warnings.push(
+      `--blkio-weight-device requires the BFQ scheduler on ${limit.Path}: write "bfq" to ${file}.`,
+    );
+  }
+  return warnings;
+}
+
 /** A rate of 0 means unlimited. */
 function rates(list: DeviceRate[] | null | undefined): Promise<OciBlockRate[]> {
   const limited = (list ?? []).filter(({ Rate }) => Rate > 0);
   return Promise.all(limited.map(async (one) => ({ ...(await numbers(one)), rate: one.Rate })));
 }
 
-async function numbers({ Path }: { Path: string }): Promise<{ major: number; minor: number }> {
+async function numbers({ Path }: { Path: string }): Promise<DeviceNumbers> {
   const device = await deviceAt(Path, Path);
   if (device?.type !== 'b') throw invalid(`cannot limit "${Path}": not a block device`);
+  // The kernel would answer "no such device".
+  if (await exists(sysfsFile(device, 'partition'))) {
+    throw invalid(`cannot limit "${Path}": it is a partition; name the whole disk`);
+  }
   return { major: device.major, minor: device.minor };
+}
+
+function sysfsFile({ major, minor }: DeviceNumbers, name: string): string {
+  return `/sys/dev/block/${major}:${minor}/${name}`;
 }
 
 const isGiven = (value: unknown): boolean =>

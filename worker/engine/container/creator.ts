@@ -31,10 +31,12 @@ import {
   inheritedMounts,
   type MountRequest,
   mountRequests,
+  parseVolumesFrom,
   withSlotVolumes,
 } from '../volume/mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { type ApiSockets, keepingApiSocketLink, linkApiSocket } from './api-sockets.ts';
+import { deviceWeightWarnings } from './block-limits.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
 import { Cohort } from './cohort.ts';
 import { mergeConfig } from './config-merge.ts';
@@ -150,7 +152,7 @@ export class Creator {
         isTask: options.task !== undefined,
         labels: { ...image.config.config?.Labels, ...body.Labels },
       });
-      warnings.push(...log.warnings);
+      warnings.push(...log.warnings, ...(await deviceWeightWarnings(host)));
       // The agent has no client to show warnings to.
       if (options.task) for (const warning of log.warnings) logger.warn({ name }, warning);
       const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
@@ -256,10 +258,10 @@ export class Creator {
 
   #inherited({ VolumesFrom }: HostConfig): MountRequest[] {
     return (VolumesFrom ?? []).flatMap((text) => {
-      const [name = '', mode = ''] = text.split(':');
-      const { mounts } = this.#other(name);
+      const { container, readOnly } = parseVolumesFrom(text);
+      const { mounts } = this.#other(container);
       return inheritedMounts(mounts, {
-        readOnly: mode.split(',').includes('ro'),
+        readOnly,
         mountpointOf: (volume) => this.#parts.volumes.inspect(volume).mountpoint,
       });
     });

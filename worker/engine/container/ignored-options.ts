@@ -22,6 +22,9 @@ export function ignoredOptionWarnings(
   if (SecurityOpt?.some((option) => /^label[=:](?!disable$)/.test(option))) {
     warnings.push('--security-opt label is ignored: the container gets no SELinux label.');
   }
+  if (body.HostConfig?.UTSMode === 'host' && (body.Hostname || body.Domainname)) {
+    warnings.push("--hostname and --domainname are ignored: --uts host shares the node's names.");
+  }
   return [...warnings, ...endpointWarnings(body, isLocalNetwork)];
 }
 

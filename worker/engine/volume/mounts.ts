@@ -71,7 +71,9 @@ export function mountRequests(
     if (targets.has(target)) throw invalid(`Duplicate mount point: ${target}`);
     targets.add(target);
   }
-  const requests = [...own, ...inherited.filter(({ target }) => !targets.has(target))];
+  // As in Docker, the last container in --volumes-from wins a target.
+  const distinct = [...new Map(inherited.map((one) => [one.target, one])).values()];
+  const requests = [...own, ...distinct.filter(({ target }) => !targets.has(target))];
   for (const { target } of requests) targets.add(target);
   const volumes = [...new Set(Object.keys(config.Volumes ?? {}).map(cleanPath))];
   const missing = volumes.filter((target) => !targets.has(target));
@@ -98,7 +100,17 @@ export function withSlotVolumes(
   });
 }
 
-/** The mounts that `--volumes-from` inherits from another container. */
+/** Parses `CONTAINER[:MODE]`. A mistyped `ro` must not yield a writable mount. */
+export function parseVolumesFrom(text: string): { container: string; readOnly: boolean } {
+  const [container, mode, ...more] = text.split(':');
+  const words = mode ? mode.split(',') : [];
+  if (!container || more.length > 0 || words.some((word) => !BIND_WORDS.includes(word))) {
+    throw invalid(`invalid --volumes-from "${text}": use CONTAINER, CONTAINER:ro or CONTAINER:rw`);
+  }
+  return { container, readOnly: words.includes('ro') };
+}
+
+/** The mounts that `--volumes-from` inherits. The new container's image does not populate them. */
 export function inheritedMounts(
   points: readonly MountPoint[],
   init: { readOnly: boolean; mountpointOf: (volume: string) => string },
@@ -115,7 +127,7 @@ export function inheritedMounts(
     const more =
       type === 'bind'
         ? { propagation, nonRecursive }
-        : { subpath: posix.relative(init.mountpointOf(name), source) };
+        : { noCopy: true, subpath: posix.relative(init.mountpointOf(name), source) };
     return [request({ type, source: from, target: destination, readOnly, ...more })];
   });
 }
