@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { errorCode } from '../../common/system-errors.ts';
 import { CliError } from '../cli-error.ts';
 import { containerPath } from '../container/paths.ts';
 import type { Context } from '../context.ts';
@@ -44,7 +45,9 @@ async function resolveDestination(
   from: { readonly path: string; readonly name: string },
   to: string,
 ): Promise<{ target: string; within: string }> {
-  const there = await stat(to).catch(() => undefined);
+  const there = await stat(to).catch((error: Error) => {
+    if (errorCode(error) === 'EACCES') throw new CliError(`cannot write ${to}: ${error.message}`);
+  });
   if (there?.isDirectory()) {
     const whole = !meansContent(from.path) && from.name !== '';
     return { target: whole ? join(to, from.name) : to, within: to };
