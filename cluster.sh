@@ -131,6 +131,8 @@ install_programs() { # install_programs HOST [CHECKOUT]
       # The first release has no configuration file.
       [[ $words != *.mjs ]] || words="$words --config /dev/null"
       [ ! -f "$DIR/clocks" ] || words="$(with_own_clock) $words"
+    else
+      words=${words/ / -- } # Keeps Node.js from reading the command's --env-file.
     fi
     printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$bin/$program"
     chmod +x "$bin/$program"

@@ -7,7 +7,8 @@ import { type BuildOptions, build, type Metafile, type OnResolveArgs, type Plugi
 import { INTERPRETER, nativeBeside, SHARED } from './bundle-options.ts';
 
 const ENTRY = 'swarmctl/run.ts';
-const SHEBANG = `#!${INTERPRETER}`;
+/** Without `--`, Node.js reads the command's --env-file and applies its NODE_OPTIONS. */
+const SHEBANG = `#!${INTERPRETER} --`;
 
 /** A chunk is a function expression, which cli-launcher.ts calls. */
 const CHUNK = {

@@ -1,4 +1,5 @@
-#!/usr/bin/env node
+#!/usr/bin/env -S node --
+// Without `--`, Node.js reads the command's --env-file and applies its NODE_OPTIONS.
 import module from 'node:module';
 import { compileCacheDirectory } from './compile-cache.ts';
 
