@@ -137,7 +137,10 @@ async function buildContext(
   }
   const isDirectory = await stat(directory).then(
     (stats) => stats.isDirectory(),
-    () => false,
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return false;
+      throw new CliError(`cannot read ${directory}: ${error.message}`);
+    },
   );
   if (!isDirectory) throw new CliError(`cannot build from ${directory}: no such directory`);
   // As in docker, --file is relative to the working directory, not to the build context.
