@@ -19,6 +19,18 @@ test('the bundled programs need nothing but themselves', async (t) => {
     });
   assert.match(help('swarmctl.cjs'), /service/);
   assert.equal(help('swarmctl.mjs'), help('swarmctl.cjs'));
+  // Node.js would fail on the missing file if a shebang let it see the flag.
+  for (const file of [join(folder, 'swarmctl.cjs'), 'swarmctl/main.ts']) {
+    const flags = readFileSync(file, 'utf8').split('\n', 1)[0]?.match(/--\S*/g) ?? [];
+    const args = [
+      join(folder, 'swarmctl.cjs'),
+      'run',
+      '--env-file',
+      join(folder, 'none'),
+      '--help',
+    ];
+    assert.match(String(execFileSync(process.execPath, [...flags, ...args])), /swarmctl run/);
+  }
   // V8 keeps the source in memory, at two bytes per character if a single one is not ASCII.
   const modules = readdirSync(folder).filter((name) => name.endsWith('.mjs'));
   const notAscii = modules.filter((name) => !isAscii(readFileSync(join(folder, name))));
