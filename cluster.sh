@@ -165,6 +165,10 @@ with_own_clock() {
 
 libfaketime() { compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1'; }
 
+require_libfaketime() {
+  libfaketime >/dev/null || die "adjustable clocks need libfaketime: apt-get install libfaketime, then start the lab again"
+}
+
 start_registry() {
   local registry; registry=$(registry)
   cat >"$DIR/registry.yml" <<YML
@@ -384,6 +388,7 @@ up() {
   [ -z "${SWARM_RUNTIMES:-}" ] || [ -x "$SWARM_RUNTIMES/bin/containerd" ] ||
     die "$SWARM_RUNTIMES has no bin/containerd; run: test/support/fetch-runtimes.sh $SWARM_RUNTIMES"
   prepare up
+  [ -z "$clocks" ] || require_libfaketime
   mkdir -p "$DIR/hosts"
   [ -z "${SWARM_RUNTIMES:-}" ] || ln -s "$(realpath "$SWARM_RUNTIMES")" "$DIR/runtimes"
   [ -z "$checkout" ] || realpath "$checkout" >"$DIR/checkout"
@@ -489,6 +494,7 @@ set_clock() { # set_clock HOST OFFSET
   local file=$DIR/hosts/$1/clock
   [ -f "$DIR/clocks" ] || die "the hosts share the clock of this machine; start the lab with: ./cluster.sh up --clocks"
   [[ $2 =~ ^[+-][0-9]+$ ]] || die "the offset must be signed seconds, as in: ./cluster.sh clock $1 +3600"
+  require_libfaketime
   echo "$2" >"$file.new" && mv "$file.new" "$file"
 }
 
