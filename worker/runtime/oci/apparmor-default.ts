@@ -2,6 +2,13 @@
 export const DEFAULT_APPARMOR_PROFILE = 'swarm-default';
 
 /**
+ * The address families that the seccomp profile refuses to socket(2). Seccomp cannot read the
+ * arguments of socketcall(2), which 32-bit programs use instead.
+ */
+const DENIED_FAMILIES: readonly string[] =
+  'alg vsock appletalk atmsvc ax25 caif econet ipx irda isdn netrom rose wanpipe'.split(' ');
+
+/**
  * Its text, for apparmor_parser. It holds where capabilities, read-only and masked paths are not
  * enough: no mounts, and below /proc and /sys nothing is written but a container's own. `available`
  * are the files below /etc/apparmor.d that it can build on.
@@ -15,6 +22,7 @@ export function defaultAppArmorText(available: readonly string[]): string {
     `profile ${name} flags=(attach_disconnected,mediate_deleted) {`,
     has('abstractions/base') ? '#include <abstractions/base>' : '',
     ...['network,', 'capability,', 'file,', 'umount,', 'deny mount,'],
+    ...DENIED_FAMILIES.map((family) => `deny network ${family},`),
     ...['unconfined', 'runc', 'crun'].map((peer) => `signal (receive) peer=${peer},`),
     `signal (send, receive) peer=${name},`,
     `ptrace (trace, read, tracedby, readby) peer=${name},`,
@@ -24,7 +32,7 @@ export function defaultAppArmorText(available: readonly string[]): string {
     ...allBut('@{PROC}/sys/', '[^k]', 'kernel/', 'w'),
     ...allBut('@{PROC}/sys/kernel/', '[^s]', 'shm', 'w'),
     'deny @{PROC}/{kcore,sysrq-trigger} rwklx,',
-    // Of /sys, to its control groups, should they be writable at all.
+    // Of /sys, to its cgroups, should they be writable at all.
     ...allBut('/sys/', '[^f]', 'fs/', 'wklx'),
     ...allBut('/sys/fs/', '[^c]', 'cgroup', 'wklx'),
     'deny /sys/{firmware,devices/virtual/powercap,kernel/security}/** rwklx,',
