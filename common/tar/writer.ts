@@ -41,8 +41,9 @@ export function packBytes(path: string, content: string | Buffer, options?: File
 export async function* packEntry(
   entry: Entry,
   read: () => AsyncIterable<Buffer>,
+  extra: PaxRecords = [],
 ): AsyncGenerator<Buffer> {
-  yield headersOf(entry);
+  yield headersOf(entry, extra);
   if (entry.size === 0) return;
   let size = 0;
   for await (const chunk of read()) {

@@ -1,8 +1,8 @@
-import type { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
+import { expandSparse } from '../../../common/tar/expand-sparse.ts';
 import { checkFree, readable, writeWhole } from '../../archive-files.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, describeError, print } from '../../context.ts';
@@ -11,6 +11,7 @@ interface Flags {
   readonly force?: boolean;
   readonly input?: string;
   readonly output?: string;
+  readonly sparse?: boolean;
   readonly stop?: boolean;
 }
 
@@ -24,6 +25,7 @@ export function register(volume: Command, context: Context): void {
     .description('Write a volume of any node as a tar archive')
     .argument('<volume>', 'NAME, or NODE/NAME')
     .option('-f, --force', 'overwrite the file if it exists')
+    .option('--no-sparse', "write the holes of sparse files as zeros, for BusyBox's tar")
     .option('-o, --output <file>', 'write to a file instead of stdout')
     .option('--stop', "stop the volume's tasks meanwhile, for a consistent backup")
     .action((reference: string, flags: Flags) => backup(context, reference, flags));
@@ -40,14 +42,17 @@ export function register(volume: Command, context: Context): void {
 async function backup(
   context: Context,
   volume: string,
-  { force, output, stop }: Flags,
+  { force, output, sparse = true, stop }: Flags,
 ): Promise<void> {
   if (output) await checkFree(output, force ?? false);
   else if (context.isTerminal) {
     throw new CliError('refusing to write an archive to a terminal: use -o FILE, or redirect it');
   }
   const api = await context.api.ofCluster();
-  const open = async () => explained(await api.stream('GET', PATH, { query: { volume, stop } }));
+  const open = async () => {
+    const stored = await api.stream('GET', PATH, { query: { volume, stop } });
+    return explained(sparse ? stored : expandSparse(stored));
+  };
   if (output) return writeWhole(open, output);
   const tar = await open();
   async function* marked(): AsyncGenerator<Buffer | string> {
@@ -65,7 +70,7 @@ async function backup(
 }
 
 /** Tells a broken stream from a failure to write it. */
-async function* explained(tar: Readable): AsyncGenerator<Buffer> {
+async function* explained(tar: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   try {
     yield* tar;
   } catch (error) {

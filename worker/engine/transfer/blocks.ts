@@ -6,6 +6,7 @@ import { seek } from '../../runtime/file-syscalls.ts';
 /** The unit in which file content is compared and sent. */
 export const BLOCK_BYTES = 1024 * 1024;
 export const ZEROS: Buffer = Buffer.alloc(BLOCK_BYTES);
+const PAGE_BYTES = 4096;
 
 /** SHA-256 by block number. Blocks of zeros have none, so filesystems may differ in their holes. */
 export type BlockHashes = Record<number, string>;
@@ -72,5 +73,14 @@ export function readInto(fd: number, data: Buffer, position: number): void {
 export function writeAll(fd: number, data: Buffer, position: number): void {
   for (let done = 0; done < data.length; ) {
     done += writeSync(fd, data, done, data.length - done, position + done);
+  }
+}
+
+/** Writes into a new file, and leaves a hole for each page of zeros. */
+export function writeSparse(fd: number, data: Buffer, position: number): void {
+  for (let done = 0; done < data.length; ) {
+    const page = data.subarray(done, done + PAGE_BYTES - ((position + done) % PAGE_BYTES));
+    if (!page.equals(ZEROS.subarray(0, page.length))) writeAll(fd, page, position + done);
+    done += page.length;
   }
 }

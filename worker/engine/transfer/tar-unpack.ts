@@ -6,6 +6,7 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import { mapOf, string } from '../../../common/storage/shape.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { decodeUtf8, type Entry, mtimeOf, quoted } from '../../../common/tar/entry.ts';
+import { EXPANDED_COMMENT } from '../../../common/tar/expand-sparse.ts';
 import { notTar } from '../../../common/tar/format.ts';
 import { type TarMember, TarReader, unsupported } from '../../../common/tar/reader.ts';
 import { setMtime } from '../../runtime/file-syscalls.ts';
@@ -14,7 +15,7 @@ import { decompressed } from '../../runtime/image/compression.ts';
 import { DirectoryTimes } from '../tree/directory-times.ts';
 import { applyEntry, describe, type OpenEntry, openEntry, xattrsOf } from '../tree/entry.ts';
 import { aclFromText } from './acl-text.ts';
-import { writeAll } from './blocks.ts';
+import { writeAll, writeSparse } from './blocks.ts';
 import { LABELS_COMMENT } from './tar-pack.ts';
 import { TreeWriter } from './tree-writer.ts';
 
@@ -97,12 +98,13 @@ function relativePath(name: string): string {
   );
 }
 
-async function extract(tree: TreeWriter, { chunks, entry }: TarMember): Promise<void> {
+async function extract(tree: TreeWriter, { chunks, entry, records }: TarMember): Promise<void> {
   // GNU tar stores a file that was listed twice as a link to itself.
   if (entry.type === 'link' && entry.target === entry.path) return;
   const file = await tree.create(entry);
   try {
-    for await (const [chunk, offset] of chunks) writeAll(file.fd, chunk, offset);
+    const write = records.get('comment') === EXPANDED_COMMENT ? writeSparse : writeAll;
+    for await (const [chunk, offset] of chunks) write(file.fd, chunk, offset);
     if (entry.type === 'file') ftruncateSync(file.fd, entry.size);
     if (entry.type !== 'link') applyEntry(file, entry);
   } finally {

@@ -3,9 +3,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { type Header, pack } from 'tar-stream';
+import { expandSparse } from '../../../../common/tar/expand-sparse.ts';
 import { aclFromText } from '../../../../worker/engine/transfer/acl-text.ts';
 import { packVolume } from '../../../../worker/engine/transfer/tar-pack.ts';
 import { unpackVolume } from '../../../../worker/engine/transfer/tar-unpack.ts';
@@ -70,6 +72,21 @@ test('BusyBox extracts every sparse file, long names and large IDs', AS_ROOT, (t
   );
   assert.deepEqual(new Set(Object.keys(snapshot(copy))), new Set([...paths, '/GNUSparseFile.0']));
   assert.equal(fs.statSync(join(copy, 'setuid')).uid, 3_000_000);
+});
+
+test('an expanded backup is whole in BusyBox, and restores with holes', AS_ROOT, async (t) => {
+  const [source, ours, theirs] = [planted(t), scratch(t), scratch(t)];
+  fs.linkSync(join(source, 'hole'), join(source, 'hole-link'));
+  const tar = packed(source, { größe: 'groß' });
+  const input = await buffer(expandSparse(Readable.from([tar])));
+  execFileSync('busybox', ['tar', '-x', '-C', theirs], { input });
+  for (const name of ['sparse', 'hole', 'hole-link']) {
+    execFileSync('cmp', [join(source, name), join(theirs, name)]);
+  }
+  assert.deepEqual(await unpack(ours, input), { größe: 'groß' });
+  assert.deepEqual(snapshot(ours), snapshot(source));
+  assert.ok(allocated(join(ours, 'sparse')) < MIB / 8, 'holes are kept');
+  await assert.rejects(buffer(expandSparse(Readable.from([tar.subarray(0, 2_560)]))), /truncated/);
 });
 
 test(
