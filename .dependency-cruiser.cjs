@@ -35,7 +35,7 @@ const DECIDES = [
   'manager/(?!(backup|ca|consensus|dispatcher|logbroker|rpc|server|startup)/|alerts/post-webhook\\.ts$)',
   'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|tombstone-gc)\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
-  'netdriver/resolver/(answer|name-table|messages)\\.ts$',
+  'netdriver/resolver/(answer|last-known-names|name-table|messages)\\.ts$',
   'swarmd/diagnostics/trace/(causes|delivery|drops|losses|path|services|verdict)\\.ts$',
 ];
 
@@ -140,7 +140,8 @@ module.exports = {
       to: {
         path: '^(common|manager|netdriver|swarmctl|swarmd|worker)/',
         // Programs begin with their main.ts. Raft is reached as the package that it is.
-        pathNot: '^(swarmd|swarmctl)/main\\.ts$|/(fs-helper|transfer)-main\\.ts$|^manager/raft/',
+        pathNot:
+          '^(swarmd|swarmctl)/main\\.ts$|/(fs-helper|standby|transfer)-main\\.ts$|^manager/raft/',
         reachable: false,
       },
     },

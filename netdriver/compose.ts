@@ -31,6 +31,7 @@ import { Records } from './records/records.ts';
 import { Forwarder } from './resolver/forwarder.ts';
 import { HostResolvConf } from './resolver/host-resolv-conf.ts';
 import type { ResolvConf } from './resolver/resolv-conf.ts';
+import type { ResolverStandby } from './resolver/standby/standby.ts';
 import { Announcer } from './sandbox/announcer.ts';
 import { GossipFollower } from './sandbox/gossip-follower.ts';
 import { NameDirectory } from './sandbox/name-directory.ts';
@@ -51,6 +52,8 @@ export interface NetDriverComponents {
   /** Something in the kernel was not as it should be, and was repaired; with the kind of thing. */
   readonly onRepair?: (kind: string) => void;
   readonly relay: PortRelay;
+  /** Without it, DNS lookups fail while the driver is stopped. */
+  readonly standby?: ResolverStandby;
 }
 
 export interface NetDriverInit {
@@ -85,6 +88,7 @@ export interface Parts {
   readonly overlays: Overlays;
   readonly records: Records;
   readonly names: NameDirectory;
+  readonly resolvers: Resolvers;
   readonly wiring: Wiring;
   readonly announcer: Announcer;
   readonly follower: GossipFollower;
@@ -139,6 +143,7 @@ export function compose(
     engine: (options) => new BalancerEngine({ kernel }, { ...options, byIpvs }),
   });
   const names = new NameDirectory({
+    standby: components.standby,
     records,
     sandboxes: () => sandboxes.values(),
     ingressId: () => overlays.ingress?.network.id,
@@ -150,7 +155,12 @@ export function compose(
   const forwarder = new Forwarder(components);
   const wired = { ...components, overlays, networks, bridges, gateway, ports, records, names };
   components.gossip.checkDataPathWith((nodeId) => hasDataPath(wired, nodeId));
-  const resolvers = new Resolvers({ ...wired, forwarder, hostResolvConf });
+  const resolvers = new Resolvers({
+    ...wired,
+    forwarder,
+    hostResolvConf,
+    sandboxes: () => sandboxes.values(),
+  });
   const wiring = new Wiring({ ...wired, resolvers });
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };
   const routeReport = new RouteReport(wired);
@@ -168,6 +178,7 @@ export function compose(
     overlays,
     records,
     names,
+    resolvers,
     wiring,
     announcer: new Announcer(wired),
     follower: new GossipFollower(watched),

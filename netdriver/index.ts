@@ -12,4 +12,5 @@ export { keepFromChildren, sendDatagram, unixSocketPath } from './kernel/sockets
 export type { Kernel } from './kernel/types.ts';
 export { NetDriver } from './net-driver.ts';
 export { RelayProcess } from './relay/relay-process.ts';
+export { ResolverStandby } from './resolver/standby/standby.ts';
 export type * from './types.ts';

@@ -58,6 +58,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.networks.start(networksIn(running));
     for (const state of running) await this.#adopt(state);
     await this.#parts.overlays.adoptAttachments(assigned);
+    await this.#parts.resolvers.takeOver();
     await this.#parts.firewall.release();
     const inUse = [...this.#sandboxes.values()].map((sandbox) => sandbox.netns);
     await removeLeftovers(
@@ -85,7 +86,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.overlays.stop();
     await this.#parts.esp.stop();
     await this.#parts.wireguard.stop();
-    for (const sandbox of this.#sandboxes.values()) sandbox.resolver?.server.stop();
+    await this.#parts.resolvers.handOver();
     this.#parts.ports.stop();
     this.#parts.gate.stop();
     await this.#parts.forwarding.saved;

@@ -35,6 +35,7 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
       entryPoints: {
         swarmd: 'swarmd/main.ts',
         'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+        'standby-main': 'netdriver/resolver/standby/standby-main.ts',
         'transfer-main': 'worker/engine/transfer/transfer-main.ts',
       },
       outdir: folder,

@@ -6,7 +6,7 @@ import { SwarmError } from '../common/errors.ts';
 import { createLogger } from '../common/logger.ts';
 import { isSocketListening } from '../common/net/socket-probe.ts';
 import { systemRandom } from '../common/random.ts';
-import { clearKernel, LinuxKernel, RelayProcess } from '../netdriver/index.ts';
+import { clearKernel, LinuxKernel, RelayProcess, ResolverStandby } from '../netdriver/index.ts';
 import { endContainers } from '../worker/index.ts';
 import type { DaemonOptions } from './options/options.ts';
 
@@ -26,6 +26,7 @@ export async function tearDown(options: DaemonOptions): Promise<void> {
   const components = { clock: systemClock, random: systemRandom, logger: createLogger('warn') };
   const address = containerd ? { containerdAddress: containerd } : {};
   await endContainers(components, { stateDir, runDir, cgroupParent, ...address });
+  new ResolverStandby(components, { runDir }).endPredecessor();
   const nothing = { netns: '', scheduler: 'rr', ports: [] } as const;
   await new RelayProcess(components, { runDir }).apply(nothing);
   await clearKernel(new LinuxKernel(), { stateDir: join(stateDir, 'network') });

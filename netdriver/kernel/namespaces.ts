@@ -16,7 +16,7 @@ const CLONE_NEWNET = 0x40000000;
 const MS_BIND = 0x1000;
 const MNT_DETACH = 2;
 /** The namespace of a socket, as a file descriptor. */
-const SIOCGSKNS = 0x894c;
+export const SIOCGSKNS = 0x894c;
 /** The file system that a namespace is mounted from. */
 const NSFS_MAGIC = 0x6e736673;
 const SELF = '/proc/thread-self/ns/net';

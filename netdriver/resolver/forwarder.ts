@@ -40,7 +40,7 @@ export type ForwardResult =
 
 /** Asks other name servers, one after the other. */
 export class Forwarder {
-  readonly #kernel: Kernel;
+  readonly #kernel: Pick<Kernel, 'openSocket'>;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #rejections: RateLimitedLog;
@@ -48,7 +48,12 @@ export class Forwarder {
   readonly #running = new Map<string, number>();
   #total = 0;
 
-  constructor(components: { kernel: Kernel; clock: Clock; random: Random; logger: Logger }) {
+  constructor(components: {
+    kernel: Pick<Kernel, 'openSocket'>;
+    clock: Clock;
+    random: Random;
+    logger: Logger;
+  }) {
     this.#kernel = components.kernel;
     this.#clock = components.clock;
     this.#random = components.random;

@@ -4,6 +4,10 @@ import { parseIp } from '../base/ipv4.ts';
 /** An endpoint as the resolver needs to know it, local or from gossip. */
 export interface NamedEndpoint {
   readonly ip: string;
+  /** On a bridge only: on an overlay it follows from `ip`. */
+  readonly ipv6?: string | undefined;
+  /** On an overlay only. */
+  readonly nodeId?: string;
   /** Names of this endpoint alone: container, aliases, short id, hostname. The first is its own. */
   readonly names: readonly string[];
   /** It drains, or its node is silent: found under its own names where no other has them. */

@@ -18,8 +18,9 @@ export function namedEndpoints(
   );
   return rows
     .filter(({ record }) => record.containerId !== '')
-    .map(({ record, retiring }) => ({
+    .map(({ owner, record, retiring }) => ({
       ip: record.endpointIp,
+      nodeId: owner,
       names: [
         ...new Set([
           record.name,

@@ -1,16 +1,19 @@
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { Contributions } from '../base/contributions.ts';
 import type { DirtyKeys } from '../base/dirty-keys.ts';
-import { CHUNK_SIZE } from '../base/steps.ts';
+import { CHUNK_SIZE, eachOf, paced } from '../base/steps.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
+import { type GossipProgress, LastKnownNames } from './last-known-names.ts';
 import {
   type AddressPairing,
   type BuiltNameTable,
   buildNameTable,
+  type NamedEndpoint,
   type NameTable,
 } from './name-table.ts';
 import { namedEndpoints } from './named-endpoints.ts';
+import type { EndpointGroup } from './network-names.ts';
 
 /** Bounds the memory of a network in which everything is looked up and nothing changes. */
 const CACHED_TABLES_MAX = 1_000;
@@ -36,6 +39,7 @@ export class OverlayNames {
   readonly #groups = new Contributions<string>();
   /** By the groups that they were built from; cleared by any change. */
   readonly #tables = new Map<string, BuiltNameTable>();
+  #lastKnown = new LastKnownNames();
   #ingressVersion = 0;
   #isCatchingUp = false;
 
@@ -49,6 +53,36 @@ export class OverlayNames {
   follow(): void {
     this.#components.records.settle();
     if (this.#dirty.size > CHUNK_SIZE) void this.#catchUp();
+  }
+
+  get hasLastKnown(): boolean {
+    return !this.#lastKnown.isEmpty;
+  }
+
+  /** Adds the endpoints that the previous daemon knew. Resolves when all of them are indexed. */
+  async restore(groups: readonly EndpointGroup[]): Promise<void> {
+    this.#lastKnown = new LastKnownNames(groups);
+    this.#dirty.add(this.#lastKnown.groups());
+    await this.#indexAll();
+  }
+
+  /** Drops the restored endpoints that gossip has replaced. Returns whether any name may have changed. */
+  expire(progress: GossipProgress): boolean {
+    const changed = this.#lastKnown.expire(progress);
+    this.#dirty.add(changed);
+    this.follow();
+    return changed.length > 0;
+  }
+
+  /** Includes the restored endpoints, so that they survive a crash loop. */
+  async snapshot(): Promise<EndpointGroup[]> {
+    const ids = new Set([
+      ...this.#components.records.keys('endpoints'),
+      ...this.#lastKnown.groups(),
+    ]);
+    const groups: EndpointGroup[] = [];
+    await paced(eachOf(ids, (id) => groups.push({ id, endpoints: this.#endpoints(id) })));
+    return groups.filter(({ endpoints }) => endpoints.length > 0);
   }
 
   table(pairing: AddressPairing): NameTable {
@@ -73,17 +107,29 @@ export class OverlayNames {
   async #catchUp(): Promise<void> {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
+    await this.#indexAll();
+    this.#isCatchingUp = false;
+  }
+
+  async #indexAll(): Promise<void> {
     while (this.#dirty.size > 0) {
       await nextTurn();
       this.#indexChunk();
     }
-    this.#isCatchingUp = false;
+  }
+
+  #endpoints(
+    group: string,
+    onIngress = this.#components.ingress.endpoints(group),
+  ): readonly NamedEndpoint[] {
+    const live = namedEndpoints(this.#components.records.nameHolders(group), onIngress);
+    return this.#lastKnown.merge(group, live);
   }
 
   #indexChunk(): void {
     this.#tables.clear();
     for (const group of this.#dirty.take(CHUNK_SIZE)) {
-      const endpoints = namedEndpoints(this.#components.records.nameHolders(group), []);
+      const endpoints = this.#endpoints(group, []);
       const { addresses, pointers } = buildNameTable(this.#network, endpoints);
       const keys = [...addresses.keys(), ...pointers.keys()];
       this.#groups.set(group, new Map(keys.map((key) => [key, group])));
@@ -91,16 +137,12 @@ export class OverlayNames {
   }
 
   #tableOf(key: string): BuiltNameTable | undefined {
-    const { records, ingress } = this.#components;
     const groups = this.#groups.get(key);
     if (groups.length === 0) return undefined;
     const id = groups.join();
     const known = this.#tables.get(id);
     if (known) return known;
-    const endpoints = namedEndpoints(
-      groups.flatMap((group) => records.nameHolders(group)),
-      groups.flatMap((group) => ingress.endpoints(group)),
-    );
+    const endpoints = groups.flatMap((group) => this.#endpoints(group));
     const table = buildNameTable(this.#network, endpoints);
     if (this.#tables.size >= CACHED_TABLES_MAX) this.#tables.clear();
     this.#tables.set(id, table);

@@ -1,19 +1,17 @@
-import { createSocket, type Socket as UdpSocket } from 'node:dgram';
+import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
+import { closeSync, fstatSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../common/async/clock.ts';
+import { endsWithin } from '../../common/async/deadline.ts';
+import { type Deferred, deferred } from '../../common/async/deferred.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
+import { duplicate, sendUdp } from '../kernel/sockets/shared-sockets.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import { resolveQuery } from './answer.ts';
-import {
-  announcedSize,
-  type Forwarder,
-  firstMessage,
-  type Upstream,
-  withLength,
-} from './forwarder.ts';
+import { announcedSize, type Forwarder, firstMessage, withLength } from './forwarder.ts';
 import {
   encodeAnswer,
   encodeError,
@@ -24,8 +22,8 @@ import {
   type Query,
   RCODE,
 } from './messages.ts';
-import type { NameTable } from './name-table.ts';
 import { RESOLVER_ADDRESS } from './resolv-conf.ts';
+import type { ResolverView } from './view.ts';
 
 /** A client that keeps its connection open without asking, or without taking the answers. */
 const TCP_IDLE_MS = 10_000;
@@ -33,18 +31,23 @@ const TCP_IDLE_MS = 10_000;
 const TCP_CONNECTIONS_MAX = 64;
 /** Questions of one connection that are being answered, before more are read. */
 const TCP_QUERIES_MAX = 32;
+const DRAIN_TIMEOUT_MS = 2_000;
 
-export interface ResolverView {
-  tables(): readonly NameTable[];
-  /** None: names that are not ours are refused. */
-  upstreams(): readonly Upstream[];
-  readonly keepSingleLabels: boolean;
+export interface ResolverSocket {
+  readonly fd: number;
+  readonly port: number;
+  readonly inode: number;
+}
+
+export interface ResolverSockets {
+  readonly udp: ResolverSocket;
+  readonly tcp: ResolverSocket;
 }
 
 interface Components {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly kernel: Kernel;
+  readonly kernel: Pick<Kernel, 'openSocket'>;
   readonly random: Random;
   readonly forwarder: Forwarder;
 }
@@ -60,6 +63,11 @@ export class Resolver {
   readonly #connections = new Set<Socket>();
   #udp: UdpSocket | undefined;
   #tcp: Server | undefined;
+  #sockets: ResolverSockets | undefined;
+  /** The UDP socket during a drain, for replies only. */
+  #drainingFd: number | undefined;
+  #drained: Deferred<void> | undefined;
+  #pendingUdp = 0;
 
   constructor(
     components: Components,
@@ -73,18 +81,21 @@ export class Resolver {
     this.#idleMs = init.idleMs ?? TCP_IDLE_MS;
   }
 
-  /** Resolves with the ports to redirect to. */
-  async start(): Promise<{ udpPort: number; tcpPort: number }> {
-    const udp = this.#open('udp');
-    const tcp = this.#open('tcp');
+  /** Undefined unless it listens. */
+  get sockets(): ResolverSockets | undefined {
+    return this.#sockets;
+  }
+
+  /** Opens sockets, unless it inherits them. Resolves with the ports to redirect to. */
+  async start(inherited?: ResolverSockets): Promise<{ udpPort: number; tcpPort: number }> {
+    this.#sockets = inherited ?? { udp: this.#open('udp'), tcp: this.#open('tcp') };
+    const { udp, tcp } = this.#sockets;
     const socket = createSocket('udp4');
     this.#udp = socket;
     socket.on('message', (data, from) => {
       // Who may write raw packets can send from port 0, where nobody gets an answer.
       if (from.port === 0) return this.#logDropped('query from source port 0');
-      void this.#answer(data, 'udp').then((reply) => {
-        if (reply && this.#udp) socket.send(reply, from.port, from.address, () => {});
-      });
+      void this.#serveUdp(data, from);
     });
     socket.on('error', () => {});
     this.#tcp = createServer((connection) => this.#serve(connection));
@@ -102,16 +113,48 @@ export class Resolver {
 
   /** The sockets must go before the namespace can. */
   stop(): void {
-    this.#udp?.close();
-    this.#tcp?.close();
+    this.#stopListening();
     for (const connection of this.#connections) connection.destroy();
-    this.#udp = undefined;
-    this.#tcp = undefined;
+    if (this.#drainingFd !== undefined) closeSync(this.#drainingFd);
+    this.#drainingFd = undefined;
   }
 
-  #open(protocol: 'udp' | 'tcp'): { fd: number; port: number } {
+  /** Leaves new queries to another process that has the sockets, answers those already read, and stops. */
+  async drain(): Promise<void> {
+    const { clock } = this.#components;
+    if (this.#sockets && this.#pendingUdp > 0) this.#drainingFd = duplicate(this.#sockets.udp.fd);
+    this.#stopListening();
+    this.#drained ??= deferred();
+    this.#checkDrained();
+    await endsWithin(clock, DRAIN_TIMEOUT_MS, this.#drained.promise);
+    this.stop();
+  }
+
+  #checkDrained(): void {
+    if (this.#pendingUdp + this.#connections.size === 0) this.#drained?.resolve();
+  }
+
+  #stopListening(): void {
+    this.#udp?.close();
+    this.#tcp?.close();
+    this.#udp = undefined;
+    this.#tcp = undefined;
+    this.#sockets = undefined;
+  }
+
+  #open(protocol: 'udp' | 'tcp'): ResolverSocket {
     const init = { protocol, address: RESOLVER_ADDRESS, port: 0 };
-    return this.#components.kernel.openSocket(this.#netns, init);
+    const socket = this.#components.kernel.openSocket(this.#netns, init);
+    return { ...socket, inode: fstatSync(socket.fd).ino };
+  }
+
+  async #serveUdp(query: Buffer, from: RemoteInfo): Promise<void> {
+    this.#pendingUdp += 1;
+    const reply = await this.#answer(query, 'udp');
+    if (reply && this.#drainingFd !== undefined) sendUdp(this.#drainingFd, reply, from);
+    else if (reply) this.#udp?.send(reply, from.port, from.address, () => {});
+    this.#pendingUdp -= 1;
+    this.#checkDrained();
   }
 
   /** No more questions are taken than there are answers taken. */
@@ -144,7 +187,10 @@ export class Resolver {
       else connection.destroy();
     });
     connection.on('error', () => connection.destroy());
-    connection.on('close', () => this.#connections.delete(connection));
+    connection.on('close', () => {
+      this.#connections.delete(connection);
+      this.#checkDrained();
+    });
     connection.on('drain', serve);
     connection.on('data', (data) => {
       received = Buffer.concat([received, data]);

@@ -1,11 +1,18 @@
-import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
-import { endpointIpv6, ipv4For, ipv6For } from '../base/dual-stack.ts';
+import { endpointIpv6 } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
 import type { Records } from '../records/records.ts';
-import { buildNameTable, linkTable, type NameTable } from '../resolver/name-table.ts';
+import type { NameTable } from '../resolver/name-table.ts';
+import {
+  type EndpointGroup,
+  type NetworkNames,
+  networkTable,
+  overlayPairing,
+} from '../resolver/network-names.ts';
 import { OverlayNames } from '../resolver/overlay-names.ts';
-import type { NetworkConfig } from '../types.ts';
+import type { ResolverStandby } from '../resolver/standby/standby.ts';
+import { type Asker, type TableSource, visibleTables } from '../resolver/view.ts';
+import type { EndpointConfig, NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
 interface Components {
@@ -14,6 +21,7 @@ interface Components {
   readonly sandboxes: () => Iterable<Sandbox>;
   /** The ingress network, where published ports have their names. */
   readonly ingressId: () => string | undefined;
+  readonly standby?: Pick<ResolverStandby, 'containersChanged' | 'namesChanged'> | undefined;
 }
 
 /** The name tables of all networks. That of a bridge is built at the first query after a change. */
@@ -28,48 +36,52 @@ export class NameDirectory {
     this.#components = components;
   }
 
-  /** Call after the endpoints of a bridge changed. */
+  /** Call after a container of this node was connected, disconnected or renamed. */
   invalidate(networkId: string): void {
     this.#localTables.delete(networkId);
+    this.#components.standby?.containersChanged();
   }
 
   /** Call after the records of an overlay changed. */
   follow({ id, ingress, name }: NetworkConfig): void {
     if (ingress) this.#ingressVersion += 1;
-    else this.#overlayNames({ id, name }).follow();
+    else this.ofOverlay({ id, name }).follow();
+    this.#components.standby?.namesChanged();
   }
 
-  /**
-   * What a container sees: its own links, then user overlays, then local networks; ingress has no names.
-   */
+  /** What a container sees, in search order. */
   tablesFor(sandbox: Sandbox): NameTable[] {
-    const networks = [...sandbox.endpoints.values()]
-      .map(({ config }) => config.network)
-      .filter((network) => !network.ingress && network.name !== 'bridge');
-    const rank = (driver: string) => (driver === 'overlay' ? 0 : 1);
-    const tables = networks
-      .sort((a, b) => rank(a.driver) - rank(b.driver))
-      .map((network) => ({ table: this.#table(network), id: network.id }));
-    const linked = tables.flatMap(({ id, table }) => {
-      const { links } = sandbox.endpoints.get(id)?.config ?? {};
-      return links ? [linkTable(table, links)] : [];
-    });
-    return [...linked, ...tables.map(({ table }) => table)];
+    return visibleTables(askerOf(sandbox), this.sourceFor(sandbox));
   }
 
-  #table(network: NetworkConfig): NameTable {
-    if (network.driver === 'overlay') {
-      return this.#overlayNames(network).table({
-        ipv6Of: (ip) => ipv6For(network, ip),
-        ipv4Of: (ip) => ipv4For(network, ip),
-      });
+  sourceFor(sandbox: Sandbox): TableSource {
+    return (networkId) => {
+      const network = sandbox.endpoints.get(networkId)?.config.network;
+      return network && this.#table(network);
+    };
+  }
+
+  /** The names of every network that a container of this node can query. */
+  async snapshot(): Promise<NetworkNames[]> {
+    const sandboxes = [...this.#components.sandboxes()].filter(({ resolver }) => resolver);
+    const networks = new Map(
+      sandboxes.flatMap(withNames).map(({ network }) => [network.id, network]),
+    );
+    // Looked up before the first await: an overlay may be removed meanwhile.
+    const sources = [...networks.values()].map((network) => ({
+      network,
+      overlay: network.driver === 'overlay' ? this.ofOverlay(network) : undefined,
+    }));
+    const snapshot: NetworkNames[] = [];
+    for (const { network, overlay } of sources) {
+      const { id, name, driver, subnets } = network;
+      const groups = overlay ? await overlay.snapshot() : [this.#localGroup(network)];
+      snapshot.push({ id, name, driver, subnets, groups });
     }
-    const table = this.#localTables.get(network.id) ?? this.#localTable(network);
-    this.#localTables.set(network.id, table);
-    return table;
+    return snapshot;
   }
 
-  #overlayNames({ id, name }: Pick<NetworkConfig, 'id' | 'name'>): OverlayNames {
+  ofOverlay({ id, name }: Pick<NetworkConfig, 'id' | 'name'>): OverlayNames {
     const { records, ingressId } = this.#components;
     const own = records.of(id);
     const ingress = {
@@ -84,18 +96,39 @@ export class NameDirectory {
     return names;
   }
 
-  #localTable(network: NetworkConfig): NameTable {
+  #table(network: NetworkConfig): NameTable {
+    if (network.driver === 'overlay') return this.ofOverlay(network).table(overlayPairing(network));
+    const table =
+      this.#localTables.get(network.id) ??
+      networkTable({ ...network, groups: [this.#localGroup(network)] });
+    this.#localTables.set(network.id, table);
+    return table;
+  }
+
+  #localGroup(network: NetworkConfig): EndpointGroup {
     const endpoints = [...this.#components.sandboxes()].flatMap((sandbox) => {
       const endpoint = sandbox.endpoints.get(network.id);
       if (!endpoint?.address) return [];
       const ipv6 = endpointIpv6(network, endpoint);
       return [{ ip: ipOf(endpoint.address), ipv6, names: sandbox.dnsNames(endpoint.config) }];
     });
-    const ipv6ByIpv4 = new Map(endpoints.map(({ ip, ipv6 }) => [ip, ipv6]));
-    const ipv4ByIpv6 = new Map(endpoints.map(({ ip, ipv6 }) => [ipv6, ip]));
-    return buildNameTable(network.name, endpoints, {
-      ipv6Of: (ip) => ipv6ByIpv4.get(ip),
-      ipv4Of: (ip) => ipv4ByIpv6.get(canonicalIpv6(ip)),
-    });
+    return { id: network.id, endpoints };
   }
+}
+
+export function askerOf(sandbox: Sandbox): Asker {
+  const { config, isInternal, netns } = sandbox;
+  const networks = withNames(sandbox).map(({ network: { id, driver }, links }) => ({
+    id,
+    driver,
+    links,
+  }));
+  return { netns, dns: config.dns, isInternal, networks };
+}
+
+/** The ingress network and the default bridge have no names. */
+function withNames({ endpoints }: Sandbox): EndpointConfig[] {
+  return [...endpoints.values()]
+    .map(({ config }) => config)
+    .filter(({ network }) => !network.ingress && network.name !== 'bridge');
 }

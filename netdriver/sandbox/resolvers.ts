@@ -1,12 +1,20 @@
-import type { Clock } from '../../common/async/clock.ts';
+import { type Clock, type Timer, untilNextTick } from '../../common/async/clock.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import { HOST, type Kernel } from '../kernel/types.ts';
-import type { Forwarder, Upstream } from '../resolver/forwarder.ts';
+import type { GossipApi } from '../gossip/types.ts';
+import type { Kernel } from '../kernel/types.ts';
+import type { Overlays } from '../overlay/overlays.ts';
+import type { Records } from '../records/records.ts';
+import type { Forwarder } from '../resolver/forwarder.ts';
 import type { HostResolvConf } from '../resolver/host-resolv-conf.ts';
-import { Resolver } from '../resolver/resolver.ts';
-import type { NameDirectory } from './name-directory.ts';
+import { Resolver, type ResolverSockets } from '../resolver/resolver.ts';
+import type { HeldResolver } from '../resolver/standby/files.ts';
+import type { ResolverStandby } from '../resolver/standby/standby.ts';
+import { viewOf } from '../resolver/view.ts';
+import { askerOf, type NameDirectory } from './name-directory.ts';
 import type { Sandbox } from './sandbox.ts';
+
+const EXPIRY_CHECK_MS = 1_000;
 
 interface Components {
   readonly kernel: Kernel;
@@ -16,11 +24,19 @@ interface Components {
   readonly names: NameDirectory;
   readonly forwarder: Forwarder;
   readonly hostResolvConf: HostResolvConf;
+  readonly gossip: Pick<GossipApi, 'members'>;
+  readonly overlays: Pick<Overlays, 'get' | 'list'>;
+  readonly records: Pick<Records, 'of'>;
+  readonly sandboxes: () => Iterable<Sandbox>;
+  readonly standby?: ResolverStandby;
 }
 
 /** Each container that has a network with names gets a resolver of its own, which answers inside it. */
 export class Resolvers {
   readonly #components: Components;
+  /** The standby resolver answers on these until `takeOver`. */
+  readonly #inherited = new Map<Resolver, ResolverSockets>();
+  #expiry: Timer | undefined;
 
   constructor(components: Components) {
     this.#components = components;
@@ -29,31 +45,84 @@ export class Resolvers {
   /** Unless it runs, or is not wanted. */
   async start(sandbox: Sandbox): Promise<void> {
     if (!sandbox.wantsResolver || sandbox.resolver) return;
-    const { names } = this.#components;
-    const { dns } = sandbox.config;
-    const server = new Resolver(this.#components, {
-      containerId: sandbox.id,
-      netns: sandbox.netns,
-      view: {
-        tables: () => names.tablesFor(sandbox),
-        upstreams: () => this.#upstreams(sandbox),
-        keepSingleLabels: dns.options.some((option) => /^ndots:[1-9]/.test(option)),
-      },
-    });
+    const server = this.#create(sandbox);
     sandbox.resolver = { server, ...(await server.start()) };
+    this.#components.standby?.containersChanged();
+  }
+
+  /** Like `start`, for a container of the previous daemon. Resolves with whether its ports have changed. */
+  async adopt(sandbox: Sandbox): Promise<boolean> {
+    if (!sandbox.wantsResolver) return false;
+    const { kernel, names, standby } = this.#components;
+    // A container that was adopted earlier may have queried these networks already.
+    for (const networkId of sandbox.endpoints.keys()) names.invalidate(networkId);
+    const sockets = standby?.inherit(sandbox.id, kernel.netnsPath(sandbox.netns));
+    if (!sockets) {
+      await this.start(sandbox);
+      return true;
+    }
+    const server = this.#create(sandbox);
+    this.#inherited.set(server, sockets);
+    sandbox.resolver = { server, udpPort: sockets.udp.port, tcpPort: sockets.tcp.port };
+    return false;
   }
 
   stop(sandbox: Sandbox): void {
-    sandbox.resolver?.server.stop();
+    if (!sandbox.resolver) return;
+    sandbox.resolver.server.stop();
     sandbox.resolver = undefined;
+    this.#components.standby?.containersChanged();
   }
 
-  /** Servers that the user named are asked from inside the container, the host's from the host. */
-  #upstreams(sandbox: Sandbox): Upstream[] {
-    const named = sandbox.config.dns.nameservers;
-    if (named.length > 0) return named.map((address) => ({ address, netns: sandbox.netns }));
-    if (sandbox.isInternal) return [];
-    const { nameservers } = this.#components.hostResolvConf.read();
-    return nameservers.map((address) => ({ address, netns: HOST }));
+  /** Replaces the standby resolver. Call when all containers are adopted, so that no name is missing. */
+  async takeOver(): Promise<void> {
+    const { names, overlays, standby } = this.#components;
+    if (!standby) return;
+    for (const network of standby.lastKnownNames()) {
+      if (overlays.get(network.id)) await names.ofOverlay(network).restore(network.groups);
+    }
+    for (const [server, sockets] of this.#inherited) await server.start(sockets);
+    this.#inherited.clear();
+    standby.start({ resolvers: () => this.#held(), names: () => names.snapshot() });
+    this.#expireLastKnown();
+  }
+
+  /** Stops all resolvers, once the standby resolver answers in their place. */
+  async handOver(): Promise<void> {
+    const { sandboxes, standby } = this.#components;
+    this.#expiry?.cancel();
+    await standby?.handOver();
+    const servers = [...sandboxes()].flatMap(({ resolver }) => resolver?.server ?? []);
+    await Promise.all(servers.map((server) => (standby ? server.drain() : server.stop())));
+  }
+
+  #create(sandbox: Sandbox): Resolver {
+    const { hostResolvConf, names } = this.#components;
+    const view = viewOf(() => askerOf(sandbox), names.sourceFor(sandbox), hostResolvConf);
+    return new Resolver(this.#components, { containerId: sandbox.id, netns: sandbox.netns, view });
+  }
+
+  #held(): HeldResolver[] {
+    return [...this.#components.sandboxes()].flatMap((sandbox) => {
+      const sockets = sandbox.resolver?.server.sockets;
+      return sockets ? [{ containerId: sandbox.id, sockets, asker: askerOf(sandbox) }] : [];
+    });
+  }
+
+  /** Repeats until no overlay has names of the previous daemon. */
+  #expireLastKnown(): void {
+    const { clock, gossip, names, overlays, records, standby } = this.#components;
+    const pending = overlays
+      .list()
+      .filter(({ network }) => !network.ingress && names.ofOverlay(network).hasLastKnown);
+    if (pending.length === 0) return;
+    const silent = new Set(gossip.members().flatMap(({ alive, nodeId }) => (alive ? [] : nodeId)));
+    for (const { network, settled } of pending) {
+      const heard = new Set(records.of(network.id).peerNodes().keys());
+      const progress = { now: clock.monotonic(), isSynced: settled, silent, heard };
+      if (names.ofOverlay(network).expire(progress)) standby?.namesChanged();
+    }
+    const delay = untilNextTick(clock, EXPIRY_CHECK_MS);
+    this.#expiry = clock.setTimer(delay, () => this.#expireLastKnown());
   }
 }

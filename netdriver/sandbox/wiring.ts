@@ -220,9 +220,9 @@ export class Wiring {
     if (sandbox.ingress) {
       sandbox.clientRoutes = clientRoutesIn(kernel.state(sandbox.netns).rules);
     }
-    await this.#components.resolvers.start(sandbox);
+    const hasNewPorts = await this.#components.resolvers.adopt(sandbox);
     await this.#writeRules(sandbox);
-    if (sandbox.resolver) await this.#forgetFlows(sandbox, [RESOLVER_ADDRESS]);
+    if (hasNewPorts) await this.#forgetFlows(sandbox, [RESOLVER_ADDRESS]);
   }
 
   /** What an earlier version wired may have IPv4 addresses alone. */

@@ -11,6 +11,7 @@ await build({
     swarmd: 'swarmd/main.ts',
     swarmctl: 'swarmctl/main.ts',
     'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+    'standby-main': 'netdriver/resolver/standby/standby-main.ts',
     'transfer-main': 'worker/engine/transfer/transfer-main.ts',
   },
   outdir: OUTPUT,

@@ -7,6 +7,7 @@ import {
   MemberLinks,
   NetDriver,
   RelayProcess,
+  ResolverStandby,
 } from '../../netdriver/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import { hasStartedBefore } from '../machine/system-info.ts';
@@ -24,6 +25,7 @@ export function createNetwork(context: DaemonContext): Network {
   const links = new MemberLinks();
   const tunnels = new ManagerTunnels();
   const gossip = createGossip(context.base('gossip'), { links, tunnels });
+  const resolvConf = { nameservers: dns, search: dnsSearch, options: dnsOpt };
   const netdriver = new NetDriver(
     {
       ...context.base('netdriver'),
@@ -31,12 +33,13 @@ export function createNetwork(context: DaemonContext): Network {
       gossip,
       onRepair: (kind) => context.metrics.repaired(kind),
       relay: new RelayProcess(context.base('relay'), { runDir }),
+      standby: new ResolverStandby(context.base('resolver'), { runDir, dns: resolvConf }),
     },
     {
       stateDir: join(stateDir, 'network'),
       saved: hasStartedBefore(stateDir),
       balancer,
-      dns: { nameservers: dns, search: dnsSearch, options: dnsOpt },
+      dns: resolvConf,
       ipForwardNoDrop: ipForwardNoDrop === 'true',
     },
   );

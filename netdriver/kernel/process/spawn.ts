@@ -7,6 +7,7 @@ import { exitOf } from './exits.ts';
 const MFD_CLOEXEC = 1;
 const POSIX_SPAWN_SETSIGDEF = 4;
 const POSIX_SPAWN_SETSIGMASK = 8;
+const POSIX_SPAWN_SETSID = 0x80;
 const SIGNAL_SET_BYTES = 128;
 /** Buffer size for opaque libc structures; the largest has 336 bytes. */
 const STRUCT_BYTES = 512;
@@ -46,16 +47,44 @@ export async function runProgram(argv: readonly string[], input: string): Promis
   }
 }
 
-/** Resolves with the process id; `files` become its descriptors 0, 1 and 2. */
-function start(argv: readonly string[], files: readonly number[]): Promise<number> {
+/**
+ * Starts a program in its own session, and returns its PID, which the caller passes to `exitOf`. The
+ * descriptors in `shared` keep their numbers in it. Synchronous, so that none is closed and reused meanwhile.
+ */
+export function spawnDetached(
+  argv: readonly string[],
+  files: readonly number[],
+  shared: readonly number[],
+): number {
+  const actions = actionsFor(files);
+  // Duplicating a descriptor onto itself clears close-on-exec.
+  for (const fd of shared) addDup2(actions, fd, fd);
+  const pid = new Int32Array(1);
+  const errno: number = spawnp(pid, argv[0], actions, detached, [...argv, null], environment());
+  destroyActions(actions);
+  if (errno !== 0) throw errnoError(errno, `starting ${argv[0]}`);
+  return pid[0] ?? 0;
+}
+
+/** `files` become the descriptors 0, 1 and 2. */
+function actionsFor(files: readonly number[]): Buffer {
   const actions = Buffer.alloc(STRUCT_BYTES);
   initActions(actions);
   files.forEach((fd, to) => {
     addDup2(actions, fd, to);
   });
+  return actions;
+}
+
+function environment(): (string | null)[] {
+  return [`PATH=${process.env['PATH'] ?? ''}`, 'LC_ALL=C', null];
+}
+
+/** Resolves with the process id. */
+function start(argv: readonly string[], files: readonly number[]): Promise<number> {
+  const actions = actionsFor(files);
   const pid = new Int32Array(1);
-  const environment = [`PATH=${process.env['PATH'] ?? ''}`, 'LC_ALL=C', null];
-  const parameters = [pid, argv[0], actions, attributes, [...argv, null], environment];
+  const parameters = [pid, argv[0], actions, attributes, [...argv, null], environment()];
   return new Promise((resolve, reject) => {
     spawnp.async(...parameters, (error: Error | null, errno: number) => {
       destroyActions(actions);
@@ -68,14 +97,15 @@ function start(argv: readonly string[], files: readonly number[]): Promise<numbe
 
 /** Node ignores some signals and its threads block others; children must inherit neither. */
 const attributes = signalsAsUsual();
+const detached = signalsAsUsual(POSIX_SPAWN_SETSID);
 
-function signalsAsUsual(): Buffer {
+function signalsAsUsual(otherFlags = 0): Buffer {
   const result = Buffer.alloc(STRUCT_BYTES);
   const [none, all] = [Buffer.alloc(SIGNAL_SET_BYTES), Buffer.alloc(SIGNAL_SET_BYTES, 0xff)];
   libc.func('int posix_spawnattr_init(void *attributes)')(result);
   libc.func('int posix_spawnattr_setsigmask(void *attributes, void *set)')(result, none);
   libc.func('int posix_spawnattr_setsigdefault(void *attributes, void *set)')(result, all);
-  const flags = POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK;
+  const flags = POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | otherFlags;
   libc.func('int posix_spawnattr_setflags(void *attributes, short flags)')(result, flags);
   return result;
 }

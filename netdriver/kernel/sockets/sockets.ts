@@ -134,7 +134,7 @@ function dropAll(fd: number): void {
 }
 
 /** struct sockaddr_in, or sockaddr_in6 */
-function socketAddress(address: string, port: number): Buffer {
+export function socketAddress(address: string, port: number): Buffer {
   const ip = ipBytes(address);
   const [family, before, after] = ip.length === 4 ? [AF_INET, 0, 8] : [AF_INET6, 4, 4];
   return Buffer.concat([

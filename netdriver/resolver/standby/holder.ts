@@ -1,0 +1,93 @@
+import { closeSync, existsSync, fstatSync, openSync, readlinkSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { extname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type Clock, type Timer, untilNextTick } from '../../../common/async/clock.ts';
+import { ignoringErrors } from '../../../common/system-errors.ts';
+import { exitOf } from '../../kernel/process/exits.ts';
+import { spawnDetached } from '../../kernel/process/spawn.ts';
+import { socketPair } from '../../kernel/sockets/shared-sockets.ts';
+import type { HolderId } from './files.ts';
+
+/** Beside this module in the sources, in dist/ and in the bundle. */
+const PROGRAM = new URL(`./standby-main${extname(import.meta.url)}`, import.meta.url);
+const HEARTBEAT_MS = 1_000;
+/** Below the 5 s after which glibc gives up on a query. */
+const HEARTBEAT_TIMEOUT_S = 3;
+
+/**
+ * A shell that keeps the resolvers' sockets open, so that queries queue instead of being refused. It execs the
+ * standby resolver when the daemon's heartbeats end. An idle Node.js process would need ten times its memory.
+ */
+export class Holder {
+  readonly id: HolderId;
+  /** Resolves when it has become the standby resolver and answers, or has exited. */
+  readonly ended: Promise<void>;
+  readonly #link: Socket;
+  #heartbeat: Timer | undefined;
+
+  constructor({ clock }: { clock: Clock }, init: { directory: string; fds: readonly number[] }) {
+    const [own, stdin] = socketPair();
+    try {
+      this.id = { stdinInode: fstatSync(stdin).ino, pid: spawnShell(init, stdin) };
+    } catch (error) {
+      closeSync(own);
+      throw error;
+    } finally {
+      closeSync(stdin);
+    }
+    this.#link = new Socket({ fd: own, readable: true, writable: true }).unref();
+    this.#link.on('error', () => {}); // 'close' follows.
+    this.ended = new Promise((resolve) => {
+      this.#link.on('data', () => resolve());
+      this.#link.on('close', () => {
+        this.#heartbeat?.cancel();
+        exitOf(this.id.pid).catch(() => {}); // Reaps it.
+        resolve();
+      });
+    });
+    const schedule = () => {
+      this.#heartbeat = clock.setTimer(untilNextTick(clock, HEARTBEAT_MS), () => {
+        this.#link.write('\n');
+        schedule();
+      });
+    };
+    schedule();
+  }
+
+  /** Makes it the standby resolver now. */
+  async activate(): Promise<void> {
+    this.#heartbeat?.cancel();
+    this.#link.ref().end();
+    await this.ended;
+    this.#link.unref();
+  }
+}
+
+export function isRunning({ pid, stdinInode }: HolderId): boolean {
+  const stdin = ignoringErrors(['ENOENT', 'ESRCH', 'EACCES'], () =>
+    readlinkSync(`/proc/${pid}/fd/0`),
+  );
+  return stdin === `socket:[${stdinInode}]`;
+}
+
+/** A standby resolver first answers the queries that it has read. */
+export function terminate(holder: HolderId): void {
+  if (isRunning(holder)) ignoringErrors(['ESRCH'], () => process.kill(holder.pid, 'SIGTERM'));
+}
+
+function spawnShell(init: { directory: string; fds: readonly number[] }, stdin: number): number {
+  // POSIX `read` has no timeout. Without --norc, bash reads ~/.bashrc if its stdin is a socket.
+  const [shell, read] = existsSync('/bin/bash')
+    ? [['/bin/bash', '--norc'], `read -t ${HEARTBEAT_TIMEOUT_S}`]
+    : [['/bin/sh'], 'read'];
+  const loader = PROGRAM.pathname.endsWith('.ts') ? ['--import', 'tsx'] : [];
+  const standby = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
+  const argv = [...shell, '-c', `while ${read} _; do :; done; exec "$@"`, 'swarm-dns', ...standby];
+  const log = openSync(join(init.directory, 'standby.log'), 'a', 0o600);
+  try {
+    return spawnDetached(argv, [stdin, log, log], init.fds);
+  } finally {
+    closeSync(log);
+  }
+}
