@@ -18,6 +18,7 @@ const LAZY_BUILTINS = new Set([
   'node:readline/promises',
   'node:stream/consumers',
   'node:timers/promises',
+  'node:zlib',
 ]);
 
 const cacheDirectory = compileCacheDirectory(process.env);

@@ -1,6 +1,10 @@
 import { type Command, Help, type Option } from 'commander';
 import { PflagCommand } from '../common/cli/pflag-command.ts';
 
+/** Docker treats an empty value of these flags, as in `--restart "$UNSET"`, as no value. */
+const EMPTY_IS_UNSET =
+  /^(cidfile|endpoint-mode|log-driver|pull|restart(-condition)?|(update|rollback)-(failure-action|order))$/;
+
 class CliHelp extends Help {
   /** Repeatable options default to an empty list, which commander would print as `default: []`. */
   override optionDescription(option: Option): string {
@@ -16,6 +20,15 @@ export class CliCommand extends PflagCommand {
 
   override createHelp(): Help {
     return Object.assign(new CliHelp(), this.configureHelp());
+  }
+
+  protected override setFlag(option: Option, value: string | undefined): void {
+    const isEmpty = value === '' && option.required;
+    // For `prune` an empty filter stays an error, since it would select everything.
+    if (isEmpty && option.name() === 'filter' && this.name() !== 'prune') return;
+    if (isEmpty && EMPTY_IS_UNSET.test(option.name())) {
+      this.setOptionValueWithSource(option.attributeName(), option.defaultValue, 'default');
+    } else super.setFlag(option, value);
   }
 
   /** Refuses a global option after the command, as `docker` does, and says where it belongs. */

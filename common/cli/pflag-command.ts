@@ -37,7 +37,7 @@ export class PflagCommand extends Command {
         return { operands: [], unknown: [token.name, ...help] };
       }
       if (token.kind === 'operands') for (const word of token.words) operands.push(word);
-      else if (token.flag !== HELP) this.#set(token.flag, token.value);
+      else if (token.flag !== HELP) this.setFlag(token.flag, token.value);
       else if (this.#isOn(HELP, token.value)) return { operands: [], unknown: ['--help'] };
     }
     if (this.commands.length === 0 || operands[0] === 'help') return { operands, unknown: [] };
@@ -68,7 +68,7 @@ export class PflagCommand extends Command {
     return this.registeredArguments.every(({ argChoices }) => argChoices?.includes(word) === false);
   }
 
-  #set(option: Option, value: string | undefined): void {
+  protected setFlag(option: Option, value: string | undefined): void {
     // Commander's typings omit that a command is an EventEmitter.
     const emit = (text?: string) =>
       (this as unknown as NodeJS.EventEmitter).emit(`option:${option.name()}`, text);

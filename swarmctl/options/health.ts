@@ -51,8 +51,10 @@ export function healthcheckOf(
   flags: HealthFlags,
   { before, exitCode }: { before?: object | undefined; exitCode?: number } = {},
 ): Healthcheck | undefined {
+  // An empty command restores the image's check. Run by a shell, it would always pass.
+  const cleared = flags.healthCmd === '' && before ? [] : undefined;
   const set = compact({
-    Test: flags.healthCmd === undefined ? undefined : ['CMD-SHELL', flags.healthCmd],
+    Test: flags.healthCmd ? ['CMD-SHELL', flags.healthCmd] : cleared,
     Interval: flags.healthInterval,
     Timeout: flags.healthTimeout,
     Retries: flags.healthRetries,

@@ -84,7 +84,11 @@ export function addCommonFlags(command: Command): Command {
     .option('--init', 'run an init process in each container to reap zombies')
     .option('--limit-cpu <decimal>', 'CPU limit per task in cores, e.g. 0.5', parseCpus)
     .option('--limit-memory <bytes>', 'memory limit per task, e.g. 512m or 2g', parseBytes)
-    .option('--limit-pids <n>', 'maximum number of processes per task; 0 for no limit', parseCount)
+    .option(
+      '--limit-pids <n>',
+      'maximum number of processes per task; 0 or -1 for no limit',
+      (text) => (text === '-1' ? 0 : parseCount(text)),
+    )
     .option('--log-driver <name>', 'log driver for the containers')
     .option('--log-opt <key=value>', 'set a log driver option', collect)
     .option('--max-concurrent <n>', 'maximum number of job tasks that run concurrently', parseCount)

@@ -6,7 +6,7 @@ import { CliError } from '../../cli-error.ts';
 import { filtersQuery, isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { parsePriority } from '../../options/container-networks.ts';
-import { collect, collectCsv, toMap } from '../../options/parse.ts';
+import { collect, collectCsv, collectParsed, splitCsv, toMap } from '../../options/parse.ts';
 import { labelsText, naturalCompare, shortId } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
@@ -192,6 +192,11 @@ function isIn(subnet: string, text: string): boolean {
   return overlaps(subnet, `${address}/${bits}`);
 }
 
+/** A comma starts the next option, unless a further sysctl or a word without `=` follows it. */
+function splitDriverOptions(text: string): string[] {
+  return text.includes('"') ? splitCsv(text) : text.split(/,(?!net\.)(?=[^,]*=)/).filter(Boolean);
+}
+
 function addConnect(network: Command, context: Context): void {
   network
     .command('connect')
@@ -199,7 +204,12 @@ function addConnect(network: Command, context: Context): void {
     .argument('<network>')
     .argument('<container>')
     .option('--alias <name>', 'add a DNS alias for the container on this network', collectCsv, [])
-    .option('--driver-opt <key=value>', 'set a driver option', collectCsv, [])
+    .option(
+      '--driver-opt <key=value>',
+      'set a driver option',
+      collectParsed(splitDriverOptions),
+      [],
+    )
     .option(
       '--gw-priority <number>',
       'gateway priority; the network with the highest provides the default gateway',
