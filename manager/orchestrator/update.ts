@@ -1,4 +1,5 @@
 import type { Steps } from '../../common/async/time-slices.ts';
+import { keptTasksText } from '../../common/docker/update-message.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import {
@@ -96,7 +97,7 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     replace(plan, starts, slot, method);
     yield;
   }
-  if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan);
+  if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, slots);
 }
 
 /** A new task that only fits where the old one runs would wait for ever, so the old one stops first. */
@@ -142,11 +143,18 @@ function* progressOf(plan: Plan): Steps<Progress[]> {
 
 /**
  * The task that this update made in a slot, or one of an earlier update that will do: it has the
- * spec that is wanted now, and what it is to replace is still there.
+ * spec that is wanted now, and has yet to take over.
  */
 function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]): Task | undefined {
   const made = slot.find((task) => isOfThisUpdate(plan.service, task) && !wasCalledOff(task));
-  if (made || dirty.length === 0) return made;
+  if (made) return made;
+  if (dirty.length === 0) {
+    // Any write, even a scale, resumes a paused update: it must not move past the slot that it broke.
+    const isRollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
+    const isStarting = (task: Task) =>
+      isRunnable(task) && stateOf(task) < TaskState.RUNNING && !isUnplaced(task);
+    return isRollback ? undefined : slot.find(isStarting);
+  }
   return slot.find((task) => isRunnable(task) && !isBeingReplaced(plan, task));
 }
 
@@ -308,12 +316,15 @@ function isQuiet(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
   return until <= plan.view.now;
 }
 
-function complete(plan: Plan): void {
+function complete(plan: Plan, slots: readonly Progress[]): void {
+  const kept = slots.filter(({ dirty }) => dirty.some(isRunnable));
+  const suffix =
+    kept.length > 0 ? keptTasksText(kept.length, causeOf(kept, kept[0]?.created?.id)) : '';
   const rollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
   const updateStatus: UpdateStatus = {
     ...(plan.service.updateStatus as UpdateStatus),
     state: rollback ? UpdateState.ROLLBACK_COMPLETED : UpdateState.COMPLETED,
-    message: rollback ? 'rollback completed' : 'update completed',
+    message: `${rollback ? 'rollback' : 'update'} completed${suffix}`,
     completedAt: new Date(plan.view.wallTime),
   };
   plan.changeService({ updateStatus });

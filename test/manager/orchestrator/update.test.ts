@@ -131,6 +131,16 @@ test('a failure pauses the update, and nothing more is touched', async () => {
   await sim.stop();
 });
 
+test('another write does not let a paused update break the next slot', async () => {
+  const sim = await running(2, { parallelism: 1 });
+  await sim.updateService('s', withImage('bad'));
+  await watch(sim, UpdateState.PAUSED);
+  await sim.updateService('s', (spec) => ({ ...spec }));
+  await watch(sim, UpdateState.PAUSED);
+  assert.deepEqual(images(sim), { good: 1 });
+  await sim.stop();
+});
+
 test('a task that ends while it is monitored is a failure too', async () => {
   const sim = await running(2, { parallelism: 1, monitor: { seconds: 30 } });
   sim.behaviours['short'] = { end: { state: TaskState.COMPLETE, afterMs: 10_000 } };
