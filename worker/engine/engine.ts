@@ -176,6 +176,10 @@ export class Engine implements EngineApi {
     return this.#parts.creator.create(body, options);
   }
 
+  async checkStart(ref: string, signal: AbortSignal): Promise<void> {
+    return this.#parts.starter.check(this.#entry(ref), signal);
+  }
+
   async startContainer(ref: string, signal?: AbortSignal): Promise<boolean> {
     return this.#parts.lifecycle.start(this.#entry(ref), signal);
   }

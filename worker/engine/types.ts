@@ -276,6 +276,8 @@ export interface EngineApi {
       signal?: AbortSignal;
     },
   ): Promise<{ id: string; warnings: string[] }>;
+  /** Throws if a created container lacks its user, command, devices or mount sources. */
+  checkStart(ref: string, signal: AbortSignal): Promise<void>;
   /** False when it ran already. As everywhere here, `signal` ends a wait for a remote mount. */
   startContainer(ref: string, signal?: AbortSignal): Promise<boolean>;
   /**

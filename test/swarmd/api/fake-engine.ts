@@ -110,6 +110,8 @@ export class FakeEngine implements EngineApi {
     return true;
   }
 
+  async checkStart(): Promise<void> {}
+
   async serves(): Promise<boolean> {
     return false;
   }

@@ -89,7 +89,7 @@ async function mustExist(path: string, what: string): Promise<void> {
   throw new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
-async function findInit(): Promise<string> {
+export async function findInit(): Promise<string> {
   for (const path of INIT_PROGRAMS) if (await exists(path)) return path;
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',

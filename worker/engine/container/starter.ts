@@ -23,6 +23,7 @@ import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';
 import type { ApiSockets } from './api-sockets.ts';
 import { withCdiEdits } from './cdi-edits.ts';
+import { checkStart } from './check-start.ts';
 import type { ContainerEntry } from './container.ts';
 import { linkVariables } from './links.ts';
 import { type ContainerRecord, volumesOf } from './record.ts';
@@ -96,6 +97,11 @@ export class Starter {
     this.#parts.apiSockets.close(record.id);
     await this.#parts.runtime.tasks.clear(record.id, this.cgroupOf(record));
     this.#parts.sharedMemory.close(record);
+  }
+
+  check({ record }: ContainerEntry, signal: AbortSignal): Promise<void> {
+    const dir = join(this.#init.containersDir, record.id);
+    return checkStart(this.#parts, record, { dir, signal });
   }
 
   /** On failure, rolls everything back and throws with Docker's wording. `signal` cancels mounts. */

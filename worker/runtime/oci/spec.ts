@@ -169,7 +169,7 @@ function withUmask(user: OciUser, umask: number | null | undefined): OciUser {
   return typeof umask === 'number' ? { ...user, umask } : user;
 }
 
-function environment(config: ContainerConfig, hostname: string): string[] {
+export function environment(config: ContainerConfig, hostname: string): string[] {
   const base = [`PATH=${DEFAULT_PATH}`, `HOSTNAME=${hostname}`];
   if (config.Tty) base.push('TERM=xterm');
   return mergeEnv(base, config.Env ?? []);
