@@ -68,7 +68,7 @@ export async function runBuild(
       throw new CliError(`the build of ${build.key} failed, so nothing was deployed: ${cause}`);
     });
   }
-  const built = await resolveImage(context, tag, await imageId(context, tag));
+  const built = await resolveImage(context, tag, (await imageId(context, tag)) ?? tag);
   // A change to a file that no step copies gives the same image under a new tag.
   const digestOf = ({ image }: PinnedImage) => splitReference(image).digest;
   return deployed && digestOf(deployed) === digestOf(built) ? deployed : built;

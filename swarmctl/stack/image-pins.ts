@@ -1,15 +1,17 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackService } from '../../common/docker/api-stack.ts';
-import { canonicalName, splitReference } from '../../common/docker/image-reference.ts';
-import { errorMessage } from '../../common/errors.ts';
 import type { Context } from '../context.ts';
 import { parseImage } from '../images/reference.ts';
 import { registryAuth } from '../images/registry-auth.ts';
 import {
+  chooseImage,
+  ifSameTag,
+  imageName,
+  imageOf,
+  type Lookup,
+  lookUpImage,
   type PinnedImage,
-  resolveImage,
-  warnOfUnresolved,
   withImage,
   withTag,
 } from '../service/pin-image.ts';
@@ -28,7 +30,8 @@ export class ImagePins {
   readonly #deployed: ReadonlyMap<string, ServiceSpec>;
   /** The deployed images by `imageName`, for pre-start steps. */
   readonly #deployedImages = new Map<string, PinnedImage>();
-  readonly #lookups = new Map<string, Promise<PinnedImage | undefined>>();
+  readonly #lookups = new Map<string, Promise<Lookup>>();
+  readonly #warnings = new Set<string>();
   readonly #logins = new Map<string, Promise<string>>();
   readonly #slots = new Semaphore(PARALLEL_LOOKUPS);
 
@@ -69,27 +72,24 @@ export class ImagePins {
     if (image.includes('@')) {
       return deployed?.image === image ? deployed : { image, platforms: undefined };
     }
-    const current =
-      deployed && imageName(deployed.image) === imageName(image) ? deployed : undefined;
-    const asks = mode === 'always' || (mode === 'changed' && !current);
-    const latest = asks ? await this.#lookUp(withTag(image), current) : undefined;
-    // A registry outage, or another spelling of the same image, must not restart tasks.
-    if (current && (!latest || digestOf(latest) === digestOf(current))) return current;
-    return latest ?? { image: withTag(image), platforms: undefined };
+    const current = ifSameTag(deployed, image);
+    const unpinned = { image: withTag(image), platforms: undefined };
+    if (mode === 'never' || (mode === 'changed' && current)) return current ?? unpinned;
+    const lookup = await this.#lookUp(unpinned.image);
+    const { pinned, warning } = chooseImage(unpinned.image, lookup, {
+      current,
+      skipFlag: '--resolve-image never',
+    });
+    if (warning && !this.#warnings.has(warning)) {
+      this.#warnings.add(warning);
+      this.#context.err.write(`WARNING: ${warning}\n`);
+    }
+    return pinned ?? unpinned;
   }
 
-  #lookUp(image: string, current: PinnedImage | undefined): Promise<PinnedImage | undefined> {
+  #lookUp(image: string): Promise<Lookup> {
     const lookup =
-      this.#lookups.get(image) ??
-      this.#slots
-        .run(() => resolveImage(this.#context, image))
-        .catch((error: unknown) => {
-          if (current && digestOf(current)) {
-            const problem = `cannot check the registry for a newer ${image}, so its digest stays`;
-            this.#context.err.write(`WARNING: ${problem} (${errorMessage(error)})\n`);
-          } else warnOfUnresolved(this.#context, image, error);
-          return undefined;
-        });
+      this.#lookups.get(image) ?? this.#slots.run(() => lookUpImage(this.#context, image));
     this.#lookups.set(image, lookup);
     return lookup;
   }
@@ -102,17 +102,3 @@ export class ImagePins {
     return login;
   }
 }
-
-export function imageOf(spec: ServiceSpec | undefined): PinnedImage | undefined {
-  const { ContainerSpec, Placement } = spec?.TaskTemplate ?? {};
-  const platforms = Placement?.Platforms?.length ? Placement.Platforms : undefined;
-  return ContainerSpec && { image: ContainerSpec.Image, platforms };
-}
-
-/** One spelling for `nginx`, `docker.io/library/nginx:latest` and `nginx:latest@sha256:…`. */
-export function imageName(image: string): string {
-  const { tag = 'latest', ...repository } = parseImage(image);
-  return canonicalName({ ...repository, tag, digest: undefined });
-}
-
-const digestOf = ({ image }: PinnedImage): string | undefined => splitReference(image).digest;

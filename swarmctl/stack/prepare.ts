@@ -2,7 +2,7 @@ import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackPlan, StackService, StackSpec } from '../../common/docker/api-stack.ts';
 import type { LoadedProject } from '../compose/project.ts';
 import { type Context, print } from '../context.ts';
-import type { PinnedImage } from '../service/pin-image.ts';
+import { imageName, imageOf, type PinnedImage } from '../service/pin-image.ts';
 import {
   needsBuild,
   type PlannedBuild,
@@ -12,7 +12,7 @@ import {
 } from './built-images.ts';
 import { convertProject, diskFiles } from './convert/index.ts';
 import { serviceName } from './convert/scope.ts';
-import { ImagePins, imageName, imageOf, type PinOptions } from './image-pins.ts';
+import { ImagePins, type PinOptions } from './image-pins.ts';
 import { seedingOptions, withDeferredVolumes } from './seeding.ts';
 
 export interface PrepareOptions extends PinOptions {

@@ -190,12 +190,14 @@ test('services: a busy port, an unknown network, a name taken', { skip }, async 
   assert.equal(names, 'a');
 });
 
-test('an image that does not exist: at once for run, on the task for a service', {
+test('an image that does not exist: at once, or on the task if it is not resolved', {
   skip,
 }, async () => {
   await refuses('manager', /not found|manifest unknown/i, 'run', '-d', image('nope'));
   assert.equal(await standalone('manager'), '');
-  await lab.swarmctl('manager', 'service', 'create', '--detach', '--name', 'ghost', image('nope'));
+  const create = ['service', 'create', '--detach', '--name', 'ghost'];
+  await refuses('manager', /does not exist in its registry/, ...create, image('nope'));
+  await lab.swarmctl('manager', ...create, '--no-resolve-image', image('nope'));
   await converges(async () => {
     const format = '{{.CurrentState}} {{.Error}}';
     const tasks = await lab.swarmctl(

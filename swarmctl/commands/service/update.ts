@@ -168,7 +168,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
     query: { version: service.Version.Index, registryAuthFrom: 'spec' },
-    body: await pinImage(context, changed, resolve),
+    body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
   });
   printWarnings(context, answer);

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { DistributionInspect } from '../../../common/docker/api-distribution.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { conflict, invalid } from '../../../common/errors.ts';
 import { idIn } from '../../../worker/index.ts';
@@ -51,6 +52,7 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     const call = new ClusterCall(components, request);
     const path = withQuery(request, `/distribution/${request.params['*']}`);
     const { ref } = splitPath(request.params['*']);
+    if (new Query(request).flag('local')) return commonDigest(call, ref, path);
     // An image that no node has may be in a registry.
     const found = current(call, ref).catch(() => current(call, idIn(ref) ?? ref));
     const having = (await found.catch(() => [])).map(({ node }) => node);
@@ -106,6 +108,21 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     const having = await holders(call, name);
     return removeImage(call, { name, query: withQuery(request, ''), having });
   });
+}
+
+/** What the nodes have under a name. Throws SWM_NOT_FOUND, or SWM_CONFLICT if they disagree. */
+async function commonDigest(
+  call: ClusterCall,
+  name: string,
+  path: string,
+): Promise<DistributionInspect> {
+  const responses = await call.askAll({ path });
+  const [first, ...others] = responses.answers
+    .filter(({ status }) => status === 200)
+    .map((answer) => contentOf<DistributionInspect>(answer));
+  if (!first) throw notFoundOnNodes(call, `No such image: ${name}`, responses);
+  if (others.every(({ Descriptor }) => Descriptor.digest === first.Descriptor.digest)) return first;
+  throw conflict(`the nodes have different images named ${name}: specify a digest`);
 }
 
 async function chosenNodes(call: ClusterCall, request: FastifyRequest) {

@@ -114,6 +114,8 @@ export class FakeImages implements ImagesApi {
     if (password === 'wrong') throw new SwarmError('SWM_UNAUTHENTICATED', 'unauthorized');
   }
 
+  async localDistribution(): Promise<undefined> {}
+
   async distribution(reference: string) {
     if (reference.includes('missing')) {
       throw new SwarmError('SWM_NOT_FOUND', `manifest of ${reference} not found`);

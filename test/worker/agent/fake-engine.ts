@@ -73,6 +73,7 @@ export class FakeEngine {
       volumes: this.volumes,
       create: async (body, options) =>
         this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
+      checkStart: async () => undefined,
       startContainer: async (id, signal) =>
         this.hangsIn === 'start' ? hang(signal) : this.#start(id),
       serves: async () => false,
@@ -169,6 +170,7 @@ export class FakeEngine {
     const partial: Partial<EngineApi['images']> = {
       inspect,
       localOnlyBytes: async (reference) => this.images[reference]?.localOnlyBytes ?? 0,
+      localDistribution: async () => undefined,
       pull: async (reference) => {
         this.pulls.push(reference);
         const image = this.images[reference] ?? {};

@@ -15,7 +15,7 @@ export interface ImagePullerComponents {
 type Listener = (pullState: PullState) => void;
 
 interface Pull {
-  readonly done: Promise<void>;
+  readonly done: Promise<string>;
   readonly listeners: Set<Listener>;
 }
 
@@ -38,18 +38,18 @@ export class ImagePuller {
     this.#components = components;
   }
 
-  /** Resolves when the image is here. Rejects with what the registry said when it is not. */
+  /** Resolves with a local name of the image. Rejects with the registry's error if there is none. */
   async ensure(
     reference: string,
     registryAuth: string,
     { onPullState = () => {}, signal }: { signal: AbortSignal; onPullState?: Listener },
-  ): Promise<void> {
+  ): Promise<string> {
     const key = `${reference} ${registryAuth}`;
     const pull =
       this.#pulls.get(key) ?? this.#begin(key, reference, decodeRegistryAuth(registryAuth));
     pull.listeners.add(onPullState);
     try {
-      await unlessAborted(pull.done, signal);
+      return await unlessAborted(pull.done, signal);
     } finally {
       pull.listeners.delete(onPullState);
     }
@@ -71,22 +71,35 @@ export class ImagePuller {
     reference: string,
     auth: RegistryAuth | undefined,
     onPullState: Listener,
-  ): Promise<void> {
+  ): Promise<string> {
     const { images, clock, logger } = this.#components;
     const local = await this.#local(reference);
     if (local) {
       if (reference.includes('@') || clock.monotonic() < (this.#freshUntil.get(reference) ?? 0))
-        return;
+        return reference;
       if (!(await this.#moved(reference, local, auth))) return this.#markFresh(reference);
     }
     try {
       await images.pull(reference, { onPullState, ...(auth ? { auth } : {}) });
     } catch (error) {
-      if (!local) throw error;
+      if (!local) return this.#pinnedBefore(reference, error);
       const err = errorMessage(error);
       logger.warn({ image: reference, err }, 'image pull failed, using the local image');
     }
-    this.#markFresh(reference);
+    return this.#markFresh(reference);
+  }
+
+  /** In a registry outage, the image that an earlier task pulled as `name:tag@digest` will do. */
+  async #pinnedBefore(reference: string, error: unknown): Promise<string> {
+    if (!isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT')) throw error;
+    const { images, logger } = this.#components;
+    const known = await images.localDistribution(reference);
+    if (known?.origin !== 'pinned') throw error;
+    logger.warn(
+      { image: reference, err: errorMessage(error) },
+      'image pull failed, using the last known digest',
+    );
+    return `${reference}@${known.digest}`;
   }
 
   async #local(reference: string): Promise<ImageDetail | undefined> {
@@ -119,7 +132,8 @@ export class ImagePuller {
     }
   }
 
-  #markFresh(reference: string): void {
+  #markFresh(reference: string): string {
     this.#freshUntil.set(reference, this.#components.clock.monotonic() + FRESH_MS);
+    return reference;
   }
 }

@@ -122,18 +122,16 @@ export class Images implements ImagesApi {
   async distribution(
     reference: string,
     auth?: RegistryAuth,
-    { orHeld } = { orHeld: false },
   ): ReturnType<ImagesApi['distribution']> {
     const { puller } = this.#parts.runtime;
     const parsed = parseReference(reference);
-    const held = () => (orHeld ? puller.held(reference) : undefined);
-    try {
-      return (isIdAsName(parsed) && (await held())) || (await puller.distribution(parsed, auth));
-    } catch (error) {
-      const found = await held();
-      if (found) return found;
-      throw error;
-    }
+    return (
+      (isIdAsName(parsed) && (await puller.held(reference))) || puller.distribution(parsed, auth)
+    );
+  }
+
+  localDistribution(reference: string): ReturnType<ImagesApi['localDistribution']> {
+    return this.#parts.runtime.puller.held(reference);
   }
 
   login(auth: RegistryAuth): Promise<void> {

@@ -1,4 +1,5 @@
 import type { ContainerConfig } from '../../runtime/config-types.ts';
+import type { Distribution } from '../../runtime/image/pull.ts';
 import type {
   Descriptor,
   Platform,
@@ -124,18 +125,8 @@ export interface ImagesApi {
   holders(reference: string, nodeIds: readonly string[]): Promise<readonly string[]>;
   /** Verifies credentials with their `serveraddress`. Throws SWM_UNAUTHENTICATED if rejected. */
   login(auth: RegistryAuth): Promise<void>;
-  /**
-   * A reference's digest and platforms in its registry: GET /distribution/{name}/json. With
-   * `orHeld`, falls back to the local image of that name if the registry lookup fails.
-   */
-  distribution(
-    reference: string,
-    auth?: RegistryAuth,
-    options?: { orHeld: boolean },
-  ): Promise<{
-    mediaType: string;
-    digest: string;
-    size: number;
-    platforms: { architecture: string; os: string; variant?: string }[];
-  }>;
+  /** A reference's digest and platforms in its registry. */
+  distribution(reference: string, auth?: RegistryAuth): Promise<Distribution>;
+  /** The same from this node's images, without asking the registry. */
+  localDistribution(reference: string): Promise<Distribution | undefined>;
 }

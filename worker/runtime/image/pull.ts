@@ -64,6 +64,8 @@ export interface Distribution {
   readonly digest: string;
   readonly size: number;
   readonly platforms: Platform[];
+  /** Of a local image: how it got the name. `pinned` is a pull of `name:tag@digest`. */
+  readonly origin?: 'local' | 'pulled' | 'pinned';
 }
 
 export interface PullOptions {
@@ -142,14 +144,20 @@ export class Puller {
   /** The same for what this node has under a name or an id. Undefined when that is nothing. */
   async held(text: string): Promise<Distribution | undefined> {
     const { content, images } = this.#parts;
-    const named = await images.get(canonicalName(parseReference(text)));
+    const name = canonicalName(parseReference(text));
+    const tagged = await images.get(name);
+    const named = tagged ?? (await images.pinnedAs(name));
     const id = named ? undefined : idIn(text);
     const nameless = id ? await images.resolve(id).catch(() => undefined) : undefined;
     const target = named?.target ?? nameless?.manifestDescriptor;
     if (!target) return undefined;
     const repoDigest = named?.repoDigest;
     const digest = repoDigest && (await content.has(repoDigest)) ? repoDigest : target.digest;
-    return describe(manifestOf(await content.read(digest)), (config) => content.readJson(config));
+    const found = await describe(manifestOf(await content.read(digest)), (config) =>
+      content.readJson(config),
+    );
+    if (!repoDigest) return { ...found, origin: 'local' };
+    return { ...found, origin: tagged ? 'pulled' : 'pinned' };
   }
 
   #open(reference: Reference, auth: RegistryAuth | undefined, signal: AbortSignal): Repository {
@@ -192,7 +200,10 @@ export class Puller {
       const context = { source, labels, lease, onPullState, progress, signal };
       const stored = await this.#fetchImage(selection.manifest, context);
       await this.#keepIndexes(selection, { labels, lease });
-      await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
+      // Peers serve a digest under any name, so only the registry's copy may stand in for the tag.
+      const isPinned = reference.tag && reference.digest && source.repository;
+      const tag = isPinned ? canonicalName({ ...reference, digest: undefined }) : undefined;
+      await images.setName(name, stored.manifestDescriptor, top.descriptor.digest, tag);
       const origin = canonicalName({ ...reference, digest: top.descriptor.digest });
       if (source.repository) await images.setId(stored, origin);
       return stored;

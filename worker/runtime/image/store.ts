@@ -17,6 +17,8 @@ import type { Descriptor, ImageConfig, Manifest } from './types.ts';
 
 /** On a name that was pulled: the digest it had at the registry, of an index often. */
 const PULLED_LABEL = 'swarm/repo-digest';
+/** On a digest name that was pulled as `name:tag@digest`, as tasks do: that `name:tag`. */
+const PINNED_TAG_LABEL = 'swarm/pinned-tag';
 /** On the record of a committed image's ID: the ID of its container's image. */
 const PARENT_LABEL = 'swarm/parent';
 /** On the record of an ID: `name@digest`, if the image last arrived by a pull from that registry. */
@@ -146,10 +148,25 @@ export class ImageStore {
    * Makes `name` stand for `target`, whatever it stood for before. Without `repoDigest` it keeps that
    * which it had for the same image.
    */
-  async setName(name: string, target: Descriptor, repoDigest?: string): Promise<void> {
+  async setName(
+    name: string,
+    target: Descriptor,
+    repoDigest?: string,
+    pinnedTag?: string,
+  ): Promise<void> {
     const before = repoDigest === undefined ? await this.get(name) : undefined;
     const known = before?.target.digest === target.digest ? before.repoDigest : repoDigest;
-    await this.#put(name, target, known ? { [PULLED_LABEL]: known } : {});
+    await this.#put(name, target, {
+      ...(known && { [PULLED_LABEL]: known }),
+      ...(pinnedTag && { [PINNED_TAG_LABEL]: pinnedTag }),
+    });
+  }
+
+  /** The digest name that was last pulled for a canonical `name:tag`. */
+  async pinnedAs(tag: string): Promise<ImageName | undefined> {
+    const request = { filters: [labelFilter({ [PINNED_TAG_LABEL]: tag })] };
+    const { images } = await this.#client.call(this.#client.images.list, request);
+    return images.map(nameOf).sort((a, b) => b.setAt - a.setAt)[0];
   }
 
   async #put(name: string, target: Descriptor, labels: Record<string, string>): Promise<void> {
