@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasSchedule } from '../../common/cron/labels.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { hasKeptTasks } from '../../common/docker/update-message.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -46,6 +47,8 @@ export async function waitUntilConverged(
     const nodes = await context.api.get<NodeObject[]>('/nodes');
     const listedMs = performance.now() - began;
     throwIfPaused(service);
+    const { Message } = service.UpdateStatus ?? {};
+    if (hasKeptTasks(Message)) throw new CliError(`service ${Message}`);
     if (service.Spec.TaskTemplate?.ContainerSpec?.Mounts?.length) await watch.check(began);
     const volumeLines = volumeWaitLines(tasks);
     const preparing = arrivals.next(service, tasks, nodes);

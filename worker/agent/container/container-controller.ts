@@ -59,7 +59,13 @@ export class ContainerController implements Controller {
   }
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
-    if (this.#find()) return;
+    if (!this.#find()) await this.#create(signal, reportProgress);
+    // READY lets the managers stop a standby's predecessor.
+    if (this.#task.standby)
+      await retryable(this.#components.engine.checkStart(this.#require().id, signal));
+  }
+
+  async #create(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
     const { engine, puller, dependencies, random, node, volumes } = this.#components;
     const scope = templateScope(this.#task, node());
     // Made before the pull, so that a mistake in the spec shows without waiting for it.
@@ -67,17 +73,20 @@ export class ContainerController implements Controller {
     const files = injectedFiles(this.#spec, dependencies, scope);
     const auth = this.#spec.pullOptions?.registryAuth ?? '';
     const onPullState = (pullState: PullState) => reportProgress(pullProgressText(pullState));
-    await puller.ensure(this.#spec.image, auth, { signal, onPullState });
+    const Image = await puller.ensure(this.#spec.image, auth, { signal, onPullState });
     await volumes.check(this.#task, signal);
     const slotVolumes = volumes.slotVolumes(this.#task);
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     const hasApiSocket = activeOptions(this.#spec).includes('api-socket');
     await retryable(
-      engine.create(body, {
-        name: taskName(this.#task),
-        task: { taskId: this.#task.id, endpoints, files, hasApiSocket, slotVolumes },
-        signal,
-      }),
+      engine.create(
+        { ...body, Image },
+        {
+          name: taskName(this.#task),
+          task: { taskId: this.#task.id, endpoints, files, hasApiSocket, slotVolumes },
+          signal,
+        },
+      ),
     );
   }
 
