@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import { ApiError, isNotFound } from '../../client.ts';
 import { containerPath } from '../../container/paths.ts';
 import { type Context, describeError, forEachName, print } from '../../context.ts';
+import { aliasFlag } from '../../options/docker-flags.ts';
 import { parseInteger } from '../../options/parse.ts';
 
 interface StopFlags {
   signal?: string;
   timeout?: number;
-  time?: number;
 }
 
 interface RemoveFlags {
@@ -22,7 +22,7 @@ export function register(parent: Command, context: Context): void {
     ['stop', 'Stop running containers'],
     ['restart', 'Restart containers'],
   ] as const) {
-    parent
+    const command = parent
       .command(name)
       .description(text)
       .argument('<container...>')
@@ -32,10 +32,10 @@ export function register(parent: Command, context: Context): void {
         'seconds to wait before SIGKILL; -1 waits indefinitely',
         parseInteger,
       )
-      .option('--time <seconds>', 'deprecated alias of --timeout', parseInteger)
-      .action((names: string[], { signal, timeout, time }: StopFlags) =>
-        post(context, names, name, { signal, t: timeout ?? time }),
+      .action((names: string[], { signal, timeout }: StopFlags) =>
+        post(context, names, name, { signal, t: timeout }),
       );
+    aliasFlag(command, '--time', '--timeout');
   }
   parent
     .command('kill')
