@@ -219,10 +219,10 @@ test('no daemon: what was tried, and how to name another', async () => {
     refused.stderr,
     /^Cannot connect to swarmd at tcp:\/\/127\.0\.0\.1:1: connection refused/,
   );
-  const wrong = await run(undefined, ['-H', 'nonsense', 'ps']);
+  const wrong = await run(undefined, ['-H', 'ftp://a', 'ps']);
   assert.equal(
     wrong.stderr,
-    'invalid host nonsense: use unix:///path, tcp://host:port or ssh://user@host\n',
+    'invalid host ftp://a: use unix:///path, tcp://host:port or ssh://user@host\n',
   );
   const fromEnv = await run(undefined, ['ps'], { env: { SWARM_HOST: 'unix:///other.sock' } });
   assert.match(fromEnv.stderr, /unix:\/\/\/other\.sock/);

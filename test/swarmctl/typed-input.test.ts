@@ -161,7 +161,9 @@ describe('service update removes what was named', () => {
 test("an empty or broken config.json of Docker's does not stop a command", async () => {
   const warningFor = async (content: string) => {
     file('config.json', content);
-    const { code, stderr } = await run(undefined, ['--version'], { env: { DOCKER_CONFIG: dir } });
+    const { code, stderr } = await run(undefined, ['ps', '--help'], {
+      env: { DOCKER_CONFIG: dir },
+    });
     assert.equal(code, 0);
     return stderr;
   };
