@@ -1,5 +1,5 @@
 export { admitCluster } from './admission/cluster.ts';
-export { featuresInUse } from './admission/feature-gate.ts';
+export { checkFeatures, featuresInUse } from './admission/feature-gate.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
 export { activeAlerts } from './alerts/active-alerts.ts';
@@ -15,6 +15,7 @@ export {
   type WaitingTask,
 } from './allocator/usage.ts';
 export { type RestoredManager, restoreBackup } from './backup/restore-backup.ts';
+export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
   createCertificateRequest,

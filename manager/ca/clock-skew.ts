@@ -3,6 +3,8 @@ import { SwarmError } from '../../common/errors.ts';
 
 /** Clocks may be this far apart before it is worth a warning. */
 export const SKEW_WARNING_MS = 120_000;
+/** Before the first release: a clock that reads less is certainly wrong. */
+export const EARLIEST_PLAUSIBLE_TIME = Date.UTC(2026, 0);
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -84,4 +86,10 @@ function iso(ms: number): string {
 
 export function isValidAt({ notBefore, notAfter }: Validity, now: number): boolean {
   return now >= notBefore && now <= notAfter;
+}
+
+/** `has expired (TIME)` or `is not valid before TIME`; '' while it is valid. */
+export function invalidityAt({ notBefore, notAfter }: Validity, now: number): string {
+  if (now < notBefore) return `is not valid before ${iso(notBefore)}`;
+  return now > notAfter ? `has expired (${iso(notAfter)})` : '';
 }

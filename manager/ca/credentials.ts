@@ -8,6 +8,7 @@ import { withHandshakeTimeout, withServerName } from '../../common/grpc/internal
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { identityOfSubject, roleToOu, type Subject } from './identity.ts';
 import type { NodeFiles } from './state-files.ts';
+import { trustAnchors } from './trust-anchors.ts';
 import type { CertificateIdentity } from './types.ts';
 
 type CaListener = experimental.CaCertificateUpdateListener;
@@ -22,15 +23,18 @@ const HANDSHAKE_MS = 10_000;
  */
 export class CredentialSource implements experimental.CertificateProvider {
   #files: NodeFiles;
+  #anchors: Buffer;
   readonly #caListeners = new Set<CaListener>();
   readonly #identityListeners = new Set<IdentityListener>();
 
   constructor(files: NodeFiles) {
     this.#files = files;
+    this.#anchors = trustAnchors(files.rootCaPem);
   }
 
   update(files: NodeFiles): void {
     this.#files = files;
+    this.#anchors = trustAnchors(files.rootCaPem);
     for (const listener of this.#caListeners) listener(this.#ca());
     for (const listener of this.#identityListeners) listener(this.#identity());
   }
@@ -55,7 +59,7 @@ export class CredentialSource implements experimental.CertificateProvider {
   }
 
   #ca() {
-    return { caCertificate: Buffer.from(this.#files.rootCaPem) };
+    return { caCertificate: this.#anchors };
   }
 
   #identity() {
@@ -97,7 +101,7 @@ export function createClientCredentials(
 /** TLS without a client certificate, to a manager that is verified against `rootCaPem`. */
 export function anonymousCredentials(rootCaPem: string, clusterId = ''): ChannelCredentials {
   const wanted = { role: NodeRole.MANAGER, clusterId, nodeId: '' };
-  const verified = grpcCredentials.createSsl(Buffer.from(rootCaPem), null, null, {
+  const verified = grpcCredentials.createSsl(trustAnchors(rootCaPem), null, null, {
     checkServerIdentity: (_host, peer) =>
       checkPeer(identityOfSubject(peer.subject as Subject), wanted),
   });

@@ -20,6 +20,7 @@ import { peerCertificate } from './peer-certificate.ts';
 import { retryAfterOf } from './retry-later.ts';
 import { BACKDATE_MS, certificateDigest } from './root-ca.ts';
 import type { NodeFiles } from './state-files.ts';
+import { anchorValidity } from './trust-anchors.ts';
 import { isUnreachable, tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
 import { type CertificateRequest, createCertificateRequest } from './x509.ts';
@@ -107,9 +108,11 @@ async function enrollAt(
     await usable(components, files, clocks, signal);
     return files;
   } catch (error) {
-    // TLS uses the system clock, which may be wrong even if the check above found no skew.
-    if (TIME_ERRORS.test(errorMessage(error))) await checkValidities(clock, rootCaPem, clocks);
-    throw error;
+    if (!TIME_ERRORS.test(errorMessage(error))) throw error;
+    // `checkClocks` passed, so the manager's clock was corrected and it is about to renew.
+    const message = `the certificate or root CA of the manager at ${remote} is not valid at ${new Date(clock.now()).toISOString()}`;
+    const hint = 'Check the clocks, and "swarmctl info" on that manager. Then join again.';
+    throw new SwarmError('SWM_UNAVAILABLE', message, { hint });
   } finally {
     client.close();
   }
@@ -192,7 +195,7 @@ async function checkClocks(
 
 /** Throws SWM_FAILED_PRECONDITION unless the manager's certificate and root are valid here. */
 async function checkValidities(clock: Clock, rootCaPem: string, clocks: Clocks): Promise<void> {
-  requireValid('the root CA certificate of the swarm', validityOf(rootCaPem), clocks);
+  requireValid('the root CA certificate of the swarm', anchorValidity(rootCaPem), clocks);
   const certificate = await peerCertificate(clock, clocks.remote, roleToOu(NodeRole.MANAGER));
   const what = `the certificate of the manager at ${clocks.remote}`;
   requireValid(what, validityOf(certificate), clocks);

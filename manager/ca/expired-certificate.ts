@@ -3,7 +3,7 @@ import { SwarmError } from '../../common/errors.ts';
 import type { RenewExpiredCertificateRequest } from '../../proto/gen/swarm/ca.ts';
 import type { Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
-import { isValidAt, validityOf } from './clock-skew.ts';
+import { EARLIEST_PLAUSIBLE_TIME, isValidAt, validityOf } from './clock-skew.ts';
 import { trustBundleOf } from './cluster-root.ts';
 import { identityOfCertificate } from './identity.ts';
 import { RootCa } from './root-ca.ts';
@@ -48,8 +48,8 @@ export function authenticateRenewal(
  * the response to a renewal may have been lost, or the swarm restored from a backup.
  */
 export function requireRenewable(certificatePem: string, node: Node, now: number): void {
-  const { notBefore, notAfter } = validityOf(certificatePem);
-  if (now > notAfter + RENEWAL_GRACE_MS) {
+  const { notBefore } = validityOf(certificatePem);
+  if (isPastGrace(certificatePem, node, now)) {
     throw new SwarmError(
       'SWM_PERMISSION_DENIED',
       `the certificate of node ${node.id} expired more than ${RENEWAL_GRACE_MS / DAY_MS} days ago, which is the grace period for renewal`,
@@ -74,6 +74,17 @@ export function requireRenewable(certificatePem: string, node: Node, now: number
     const message = `node ${node.id} is not down, and has a newer certificate`;
     throw new SwarmError('SWM_UNAVAILABLE', message);
   }
+}
+
+/** The grace period shuts out nodes that were long absent, not those that a slow clock certified. */
+export function isPastGrace(certificatePem: string, node: Node, now: number): boolean {
+  const { notBefore, notAfter } = validityOf(certificatePem);
+  if (now <= notAfter + RENEWAL_GRACE_MS) return false;
+  if (node.certificate?.certificate.toString() !== certificatePem || !node.description) return true;
+  const { state, since } = node.status ?? {};
+  if (state === NodeState.READY) return false;
+  const isLongDown = state === NodeState.DOWN && now > Number(since ?? 0) + RENEWAL_GRACE_MS;
+  return isLongDown || notBefore >= EARLIEST_PLAUSIBLE_TIME;
 }
 
 function provenNodeId(

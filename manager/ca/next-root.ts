@@ -9,6 +9,7 @@ import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { externalCasFor, signingRootOf } from './cluster-root.ts';
 import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
 import { createRootCa, RootCa } from './root-ca.ts';
+import { anchorValidity } from './trust-anchors.ts';
 import { createCertificateRequest, importSigningKey, requestOfRoot } from './x509.ts';
 
 const MIN_ROOT_VALIDITY_MS = 365 * 24 * 3_600_000;
@@ -111,6 +112,9 @@ async function checkedRoot(
   const certificate = parseRoot(certificatePem);
   if (Date.parse(certificate.validTo) < components.clock.now() + MIN_ROOT_VALIDITY_MS) {
     throw invalid(`CA certificate expires too soon: at ${certificate.validTo}, within a year`);
+  }
+  if (anchorValidity(certificatePem).notBefore > components.clock.now()) {
+    throw invalid(`CA certificate is not valid before ${certificate.validFrom}: check the clocks`);
   }
   const root = new RootCa(certificatePem, await checkedKey(certificate, signingCaKey.toString()));
   if (root.keyPem === undefined) await requireExternal(components, cluster, root, 'desired');

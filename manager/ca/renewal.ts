@@ -6,7 +6,9 @@ const RENEW_FROM = 0.5;
 const RENEW_UNTIL = 0.8;
 const RETRY: BackoffPolicy = { initialMs: 5_000, maxMs: 3_600_000, jitter: [0.5, 1] };
 const CHECKS = 20;
-export const CHECK_SOON_MS = 600_000;
+const CHECK_SOON_MS = 600_000;
+/** The pause after a fresh certificate was invalid here: this clock or the leader's is wrong. */
+export const SKEW_HOLD_MS = 60_000;
 
 /**
  * When a certificate is renewed, in milliseconds since the epoch: a uniformly random point in 50-80 % of

@@ -5,6 +5,7 @@ import { SwarmError } from '../../common/errors.ts';
 import type { Validity } from './clock-skew.ts';
 import { hasSigned } from './issuer.ts';
 import { type CertificateProfile, nodeProfile } from './profile.ts';
+import { anchorValidity, ROOT_COMMON_NAME, rootValidity } from './trust-anchors.ts';
 import type { CertificateIdentity } from './types.ts';
 import {
   generateKeyPair,
@@ -15,8 +16,6 @@ import {
 } from './x509.ts';
 
 const HOUR_MS = 3_600_000;
-const ROOT_COMMON_NAME = 'swarm-ca';
-const ROOT_VALIDITY_MS = 630_720_000_000; // 20 years
 /** Certificates begin in the past, so that a clock that lags a little accepts them. */
 export const BACKDATE_MS = HOUR_MS;
 export const DEFAULT_CERTIFICATE_VALIDITY_MS = 2160 * HOUR_MS; // 90 days
@@ -39,6 +38,7 @@ export interface IssueRequest {
 export class RootCa {
   readonly certificatePem: string;
   readonly #keyPem: string | undefined;
+  #validity: Validity | undefined;
   #signer: Promise<SigningKey & { certificate: x509.X509Certificate }> | undefined;
 
   /** Throws SWM_INVALID_ARGUMENT when `certificatePem` holds no certificate. */
@@ -53,6 +53,12 @@ export class RootCa {
   /** PEM of the signing key; undefined on nodes that only verify. */
   get keyPem(): string | undefined {
     return this.#keyPem;
+  }
+
+  /** When nodes trust the first root. */
+  get validity(): Validity {
+    this.#validity ??= anchorValidity(this.certificatePem);
+    return this.#validity;
   }
 
   /** SHA-256 of the DER form of the first root, which join tokens carry. */
@@ -130,8 +136,8 @@ export class RootCa {
       publicKey: other.publicKey,
       signingKey: key,
       signingAlgorithm: algorithm,
-      notBefore: new Date(now - BACKDATE_MS),
-      notAfter: earlier(other.notAfter, issuer.notAfter),
+      notBefore: earlier(other.notBefore, new Date(now - BACKDATE_MS)),
+      notAfter: earlier(other.notAfter, new Date(this.validity.notAfter)),
       extensions: [
         ...authorityExtensions(await keyIdentifierOf(other)),
         new x509.AuthorityKeyIdentifierExtension(await keyIdentifierOf(issuer)),
@@ -157,12 +163,13 @@ export class RootCa {
 /** A new self-signed root (P-256, 20 years) with its key. `now` is in milliseconds since the epoch. */
 export async function createRootCa(now: number): Promise<RootCa> {
   const { keys, privateKeyPem } = await generateKeyPair();
+  const { notBefore, notAfter } = rootValidity(now);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ CN: [ROOT_COMMON_NAME] }],
     keys,
     signingAlgorithm: SIGNING_ALGORITHM,
-    notBefore: new Date(now - BACKDATE_MS),
-    notAfter: new Date(now + ROOT_VALIDITY_MS),
+    notBefore: new Date(notBefore),
+    notAfter: new Date(notAfter),
     extensions: authorityExtensions(
       (await x509.SubjectKeyIdentifierExtension.create(keys.publicKey)).keyId,
     ),

@@ -18,7 +18,7 @@ import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
 import { type LocalSigner, nextCertificate } from './next-certificate.ts';
 import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
-import { CHECK_SOON_MS, checkDelay, renewalTime, retryDelay, urgentRetryDelay } from './renewal.ts';
+import { checkDelay, renewalTime, retryDelay, SKEW_HOLD_MS, urgentRetryDelay } from './renewal.ts';
 import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
 import type { CertificateIdentity, SecurityConfigApi } from './types.ts';
@@ -60,6 +60,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   readonly #clientCredentials = new Map<string, ChannelCredentials>();
   #files: NodeFiles;
   #identity: CertificateIdentity;
+  #validity: Validity;
   #rootCa: RootCa;
   #running = false;
   #timer: Timer | undefined;
@@ -82,6 +83,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.#components = components;
     this.#stateDir = init.stateDir;
     this.#files = init.files;
+    this.#validity = validityOf(init.files.certificatePem);
     this.#identity = identityOfCertificate(init.files.certificatePem);
     this.#rootCa = init.rootCa ?? new RootCa(init.files.rootCaPem);
     this.#source = new CredentialSource(init.files);
@@ -160,11 +162,15 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   }
 
   get notBefore(): number {
-    return this.#validity().notBefore;
+    return this.#validity.notBefore;
   }
 
   get notAfter(): number {
-    return this.#validity().notAfter;
+    return this.#validity.notAfter;
+  }
+
+  get rootValidity(): Validity {
+    return this.#rootCa.validity;
   }
 
   /** Why the last scheduled renewal failed; undefined after a success. */
@@ -219,7 +225,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
 
   async start(): Promise<void> {
     this.#running = true;
-    this.#renewAt(renewalTime(this.#validity(), this.#components.random));
+    this.#renewAt(renewalTime(this.#validity, this.#components.random));
   }
 
   async stop(): Promise<void> {
@@ -244,7 +250,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.#renewOnSchedule();
   }
 
-  /** Call when a connection fails: timers miss an expiry during a suspend or a clock step. */
+  /** Call periodically, and when a connection fails: timers miss an expiry during a suspend or a clock step. */
   renewIfInvalid(): void {
     const isHeld = this.#components.clock.monotonic() < this.#holdUntil;
     if (!isHeld && !this.#isValid()) this.requestRenewal();
@@ -287,13 +293,13 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     this.#failures = 0;
     this.#renewalError = undefined;
     this.#isRequested = false;
-    // If the local clock rejects a fresh certificate, renewing again will not help.
-    if (!this.#isValid()) this.#holdUntil = clock.monotonic() + CHECK_SOON_MS;
+    // If the local clock rejects a fresh certificate, renewing at once will not help.
+    if (!this.#isValid()) this.#holdUntil = clock.monotonic() + SKEW_HOLD_MS;
     // The blacklist takes a removed node's expiry from the store, so the leader must issue one too.
     if (isProvisional) return this.#schedule(retryDelay(1, random));
     // Not at once: by a clock that is far ahead, each new certificate is due already.
-    const due = renewalTime(this.#validity(), random);
-    this.#schedule(checkDelay(this.#validity(), clock.now()), () => this.#renewAt(due));
+    const due = renewalTime(this.#validity, random);
+    this.#schedule(checkDelay(this.#validity, clock.now()), () => this.#renewAt(due));
   }
 
   async #install(next: (files: NodeFiles) => NodeFiles): Promise<void> {
@@ -316,13 +322,14 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
       this.#identity = identity;
       if (files.rootCaPem !== this.#files.rootCaPem) this.#rootCa = new RootCa(files.rootCaPem);
       this.#files = files;
+      this.#validity = validityOf(files.certificatePem);
     });
   }
 
   /** `due` is by the wall clock, which timers do not follow when it is set, or the machine sleeps. */
   #renewAt(due: number): void {
     const now = this.#components.clock.now();
-    const checkMs = checkDelay(this.#validity(), now);
+    const checkMs = checkDelay(this.#validity, now);
     if (due - now > checkMs) this.#schedule(checkMs, () => this.#renewAt(due));
     else this.#schedule(Math.max(0, due - now));
   }
@@ -348,11 +355,7 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
   }
 
   #isValid(): boolean {
-    return isValidAt(this.#validity(), this.#components.clock.now());
-  }
-
-  #validity(): Validity {
-    return validityOf(this.#files.certificatePem);
+    return isValidAt(this.#validity, this.#components.clock.now());
   }
 }
 

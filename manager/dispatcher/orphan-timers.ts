@@ -43,7 +43,8 @@ export class OrphanTimers {
 
   async #orphanWhenDue({ id: nodeId, status }: Node, signal: AbortSignal): Promise<void> {
     const { clock, store, logger } = this.#components;
-    const since = status?.since?.getTime() ?? clock.now();
+    // A time in the future is from a clock that was fast.
+    const since = Math.min(status?.since?.getTime() ?? Infinity, clock.now());
     await sleep(clock, Math.max(0, since + ORPHAN_AFTER_MS - clock.now()), signal);
     const write = () => orphanTasks(store, nodeId, new Date(clock.now()));
     const onFailure = (error: unknown) =>

@@ -118,11 +118,13 @@ function budgetWaitMs(tx: ReadTx, { service, task }: RemainingVolume, now: numbe
   return budgetLeft(service, waits.length) > 0 ? 0 : waits.reduce((a, b) => Math.min(a, b));
 }
 
-/** For each disrupted slot, how long it stays so. */
+/** For each disrupted slot, how long it stays so. A start far in the future is from a wrong clock. */
 function otherSlotWaits(tx: ReadTx, service: Service, slot: number, now: number): number[] {
   return tx
     .find('task', { serviceId: service.id })
     .filter((task) => task.slot !== slot && isRunnable(task) && !isUnplaced(task))
-    .map((task) => (isRunning(task) ? stateSince(task) + monitorMs(service) - now : Infinity))
+    .map((task) =>
+      isRunning(task) ? monitorMs(service) - Math.abs(now - stateSince(task)) : Infinity,
+    )
     .filter((ms) => ms > 0);
 }

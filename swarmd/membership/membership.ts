@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
+import { checkWallClock } from '../../common/async/wall-clock-check.ts';
 import { privateKeyOf } from '../../common/crypto/ed25519.ts';
 import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
@@ -80,6 +81,7 @@ export class Membership {
   readonly #queue: WorkQueue;
   readonly #members: KnownMembers;
   #recalling: Timer | undefined;
+  #validityCheck: Timer | undefined;
   #record: NodeRecord;
   #agent: AgentApi | undefined;
   #unsubscribe: (() => void)[] = [];
@@ -178,6 +180,7 @@ export class Membership {
     this.#recalling = clock.setTimer(RECALL_AFTER_MS, () => this.#queue.add(() => this.#recall()));
     this.securityConfig.signLocallyWith(() => this.manager);
     await this.securityConfig.start();
+    this.#validityCheck = checkWallClock(clock, () => this.securityConfig.renewIfInvalid());
     await this.#supervisor.start(this.#init.managerMode);
     this.#agent = await this.#createAgent();
     this.#unsubscribe = [
@@ -244,6 +247,7 @@ export class Membership {
     for (const unsubscribe of this.#unsubscribe.splice(0)) unsubscribe();
     this.#describing?.cancel();
     this.#recalling?.cancel();
+    this.#validityCheck?.cancel();
     this.#components.engine.setSwarmAttacher(undefined);
     await Promise.all([this.#queue.close(), this.#supervisor.close()]);
   }

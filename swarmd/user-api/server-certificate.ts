@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
-import type { Clock } from '../../common/async/clock.ts';
+import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import { checkWallClock } from '../../common/async/wall-clock-check.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { createCertificateRequest, type ManagerApi, trustBundleOf } from '../../manager/index.ts';
@@ -37,6 +38,7 @@ interface Issued {
   readonly tls: ServerTls;
   /** The roots and SANs for which it was issued. */
   readonly basis: string;
+  readonly issuedAt: number;
   readonly renewAt: number;
 }
 
@@ -52,6 +54,7 @@ export class ServerCertificate implements Startable {
   #issued: Issued | undefined;
   #applied: ServerTls | undefined;
   #problem: string | undefined;
+  #renewalCheck: Timer | undefined;
   #offState: (() => void) | undefined;
   #unsubscribe: (() => void) | undefined;
 
@@ -72,11 +75,16 @@ export class ServerCertificate implements Startable {
 
   async start(): Promise<void> {
     this.#offState = this.#components.node.onState(() => this.#loop.fire());
+    const { clock } = this.#components;
+    this.#renewalCheck = checkWallClock(clock, () => {
+      if (this.#issued && isDue(this.#issued, clock.now())) this.#loop.fire();
+    });
     await this.#loop.start();
   }
 
   async stop(): Promise<void> {
     this.#offState?.();
+    this.#renewalCheck?.cancel();
     await this.#loop.stop();
     this.#unsubscribe?.();
   }
@@ -89,7 +97,6 @@ export class ServerCertificate implements Startable {
     if (tls !== this.#applied) await this.#init.onChange(tls);
     this.#applied = tls;
     this.#problem = undefined;
-    if (this.#issued) this.#loop.fireIn(this.#issued.renewAt - this.#components.clock.now());
   }
 
   #follow(manager: ManagerApi | undefined): void {
@@ -106,11 +113,16 @@ export class ServerCertificate implements Startable {
     const hosts = hostsOf([...this.#init.names, node.state().nodeAddr]);
     const basis = [trustBundleOf(manager.readLocal(clusterOf).rootCa), ...hosts].join();
     const now = clock.now();
-    if (this.#issued?.basis === basis && now < this.#issued.renewAt) return this.#issued;
+    if (this.#issued?.basis === basis && !isDue(this.#issued, now)) return this.#issued;
     const { csrPem, privateKeyPem: key } = await createCertificateRequest();
     const cert = await manager.signAccessCertificate(csrPem, { kind: 'server', hosts });
     const remainingMs = Date.parse(new X509Certificate(cert).validTo) - now;
-    return { tls: { cert, key }, basis, renewAt: now + Math.max(remainingMs / 2, RETRY_MS) };
+    return {
+      tls: { cert, key },
+      basis,
+      issuedAt: now,
+      renewAt: now + Math.max(remainingMs / 2, RETRY_MS),
+    };
   }
 
   #report(problem: string): void {
@@ -119,6 +131,11 @@ export class ServerCertificate implements Startable {
     }
     this.#problem = problem;
   }
+}
+
+/** Also after the clock was set back, when the certificate may not be valid yet. */
+function isDue({ issuedAt, renewAt }: Issued, now: number): boolean {
+  return now < issuedAt || now >= renewAt;
 }
 
 function hostsOf(names: readonly string[]): string[] {

@@ -96,7 +96,7 @@ test('a clock far in the past is told before anything is asked for', async (t) =
   await assert.rejects(joinWith(t, cluster, shifted(-3 * HOUR)), {
     code: 'SWM_FAILED_PRECONDITION',
     message:
-      /^the root CA certificate of the swarm is valid from .* until .*, and the clock of this machine says .*: (2 h|1 h 59 min) too early\. It is (3 h|2 h 59 min) behind that of the manager at 127/,
+      /^the certificate of the manager at .* is valid from .* until .*, and the clock of this machine says .*: (2 h|1 h 59 min) too early\. It is (3 h|2 h 59 min) behind that of the manager at 127/,
   });
   assert.equal(nodes(cluster), 1, 'no node was made for it');
 });

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { connect, createServer } from 'node:tls';
+import { createRootCa, RootCa } from '../../../manager/ca/root-ca.ts';
+import { trustAnchors } from '../../../manager/ca/trust-anchors.ts';
+import {
+  createCertificateRequest,
+  generateKeyPair,
+  SIGNING_ALGORITHM,
+  x509,
+} from '../../../manager/ca/x509.ts';
+import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { LOOPBACK } from '../../support/loopback.ts';
+
+const HOUR = 3_600_000;
+const YEAR = 365 * 24 * HOUR;
+
+/** With the dates that 0.2.0 gave it. */
+async function legacyRoot(now: number, name = 'CN=swarm-ca'): Promise<RootCa> {
+  const { keys, privateKeyPem } = await generateKeyPair();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    name,
+    keys,
+    signingAlgorithm: SIGNING_ALGORITHM,
+    notBefore: new Date(now - HOUR),
+    notAfter: new Date(now + 20 * YEAR),
+    extensions: [new x509.BasicConstraintsExtension(true, 1, true)],
+  });
+  return new RootCa(certificate.toString('pem'), privateKeyPem);
+}
+
+/** Connects, trusting `ca`, to a server whose certificate `root` issued at `now`. */
+async function handshake(
+  t: TestContext,
+  root: RootCa,
+  ca: string | Buffer,
+  now = Date.now(),
+): Promise<void> {
+  const { csrPem, privateKeyPem: key } = await createCertificateRequest();
+  const identity = { nodeId: 'n', role: NodeRole.MANAGER, clusterId: 'c' };
+  const cert = await root.issue({ csrPem, identity, validityMs: HOUR, now });
+  const server = createServer({ cert, key, ca: trustAnchors(root.certificatePem) });
+  t.after(() => server.close());
+  await once(server.listen(0, LOOPBACK), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const socket = connect({ host: LOOPBACK, port, ca, servername: 'swarm-manager' });
+  await once(socket, 'secureConnect').finally(() => socket.destroy());
+}
+
+for (const [clock, now] of Object.entries({
+  'two hours fast': Date.now() + 2 * HOUR,
+  'in 2090': Date.UTC(2090, 0),
+  'in 1970': 60_000,
+})) {
+  test(`a root that was made with the clock ${clock} is trusted`, async (t) => {
+    const [fresh, legacy] = [await createRootCa(now), await legacyRoot(now)];
+    await handshake(t, fresh, fresh.certificatePem);
+    await assert.rejects(handshake(t, legacy, legacy.certificatePem), /not yet valid|expired/);
+    await handshake(t, legacy, trustAnchors(legacy.certificatePem));
+  });
+}
+
+test('an older node accepts a peer with a redated root', async (t) => {
+  const root = await legacyRoot(Date.now());
+  await handshake(t, root, root.certificatePem);
+});
+
+test("the key, a leaf's dates and the dates of a user's root still count", async (t) => {
+  const future = Date.now() + YEAR;
+  const [root, own] = [await legacyRoot(future), await legacyRoot(future, 'CN=own')];
+  const ca = trustAnchors(root.certificatePem);
+  await assert.rejects(handshake(t, await legacyRoot(future), ca), /signature/);
+  await assert.rejects(handshake(t, root, ca, future), /not yet valid/);
+  await assert.rejects(handshake(t, own, trustAnchors(own.certificatePem)), /not yet valid/);
+});
