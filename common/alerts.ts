@@ -35,7 +35,17 @@ export interface AlertObject extends Problem {
   readonly endedAt?: string | undefined;
 }
 
-/** The body of a request to a webhook. */
+export const WEBHOOK_FORMATS = [
+  'generic',
+  'slack',
+  'mattermost',
+  'discord',
+  'google-chat',
+  'teams',
+] as const;
+export type WebhookFormat = (typeof WEBHOOK_FORMATS)[number];
+
+/** The body of a request to a generic webhook. */
 export interface Notification {
   /** The same in every attempt to deliver this notification. */
   readonly id: string;
@@ -51,6 +61,8 @@ export interface WebhookCreateRequest {
   readonly Name: string;
   readonly URL: string;
   readonly Secret?: string;
+  /** One of `WEBHOOK_FORMATS`; guessed from the URL by default. */
+  readonly Format?: string;
 }
 
 export interface WebhookObject {
@@ -61,6 +73,9 @@ export interface WebhookObject {
   readonly Signed: boolean;
   /** Starts and ends of alerts that are not delivered yet. */
   readonly Pending: number;
+  /** Those that the receiver rejected permanently. Absent before 0.3.0, like `Format`. */
+  readonly Dropped?: number;
+  readonly Format?: WebhookFormat;
   readonly LastAttempt?: {
     readonly At: string;
     /** Empty after a success. */

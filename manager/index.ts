@@ -6,6 +6,7 @@ export { activeAlerts } from './alerts/active-alerts.ts';
 export { deliver } from './alerts/deliver.ts';
 export { testNotification } from './alerts/notification.ts';
 export { undelivered } from './alerts/outbox.ts';
+export { formatOf } from './alerts/webhook-format.ts';
 export { routeConflicts } from './allocator/conflicts.ts';
 export {
   describeUsage,

@@ -13,6 +13,16 @@ export const ALERT_LIMITS = {
   backoff: { subject: 'delay between two attempts to notify a webhook', max: 300, unit: 'seconds' },
   batch: { subject: 'alerts in one notification; the rest follow in the next', max: 100 },
   textLines: { subject: 'alerts listed in the text of a notification', max: 10 },
+  chatText: {
+    subject: 'text of a chat message; its lines are truncated to fit',
+    max: 4_000,
+    unit: 'characters',
+  },
+  discordText: { subject: 'text of a Discord message', max: 2_000, unit: 'characters' },
+  rejections: {
+    subject: 'failed attempts in a row before a status such as 404 drops a notification',
+    max: 5,
+  },
   summary: {
     subject: 'summary of an alert; the middle of a longer one is omitted',
     max: 300,

@@ -1,8 +1,11 @@
 // The content of the requests that webhooks receive.
+
 import { createHmac } from 'node:crypto';
 import type { AlertObject, Notification } from '../../common/alerts.ts';
-import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import type { WebhookSpec } from '../../proto/gen/swarm/alerts.ts';
+import { alertLines, SLACK_STYLE } from './alert-text.ts';
+import { payloadOf } from './payload.ts';
+import { formatOf } from './webhook-format.ts';
 
 export interface WebhookRequest {
   readonly url: string;
@@ -15,9 +18,7 @@ export function alertNotification(
   cluster: string,
   alerts: readonly AlertObject[],
 ): Notification {
-  const lines = alerts.slice(0, ALERT_LIMITS.textLines.max).map(lineOf);
-  const more = alerts.length - lines.length;
-  if (more > 0) lines.push(`and ${more} more: see "swarmctl alert ls"`);
+  const lines = alertLines(alerts, SLACK_STYLE);
   return { id, type: 'alerts', cluster, text: lines.join('\n'), alerts };
 }
 
@@ -25,30 +26,14 @@ export function testNotification(id: string, cluster: string): Notification {
   return { id, type: 'test', cluster, text: `Test notification from swarm ${cluster}`, alerts: [] };
 }
 
-function lineOf({ status, kind, object, summary }: AlertObject): string {
-  const subject = `${kind}, ${object.type} ${literal(object.name)}`;
-  return status === 'resolved' ? `RESOLVED ${subject}` : `FIRING ${subject}: ${literal(summary)}`;
-}
-
-/** A one-line code span, in which chat services see no markup, link or mention. */
-function literal(text: string): string {
-  const escaped = text
-    .replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ')
-    .replaceAll('`', "'")
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;')
-    .replaceAll('>', '&gt;')
-    .replaceAll('@', '@\u200b');
-  return `\`${escaped}\``;
-}
-
 /** The signature covers the time, so that a receiver can refuse replayed requests. */
 export function requestOf(
-  { url, secret }: WebhookSpec,
+  spec: WebhookSpec,
   notification: Notification,
   now: number,
 ): WebhookRequest {
-  const body = JSON.stringify(notification);
+  const { url, secret } = spec;
+  const body = JSON.stringify(payloadOf(notification, formatOf(spec), url));
   const timestamp = `${Math.floor(now / 1_000)}`;
   const headers: Record<string, string> = {
     'content-type': 'application/json',

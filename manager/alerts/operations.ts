@@ -1,3 +1,4 @@
+import { WEBHOOK_FORMATS } from '../../common/alerts.ts';
 import { invalid } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
@@ -6,7 +7,10 @@ import { Webhook, type WebhookSpec } from '../../proto/gen/swarm/alerts.ts';
 import type { CreateWebhookRequest, WebhookRef } from '../../proto/gen/swarm/control.ts';
 import { validateFileName } from '../admission/names.ts';
 import { type ControlContext, requireObject, writeObject, writeOnce } from '../admission/write.ts';
+import { supportsLevel } from '../model/cluster-level.ts';
+import type { ReadTx } from '../store/types.ts';
 import { lastSequence } from './outbox.ts';
+import { formatOf, guessFormat } from './webhook-format.ts';
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
 export async function createWebhook(
@@ -18,7 +22,7 @@ export async function createWebhook(
     checkLimit(ALERT_LIMITS.webhooks, 'webhooks', tx.count('webhook') + 1);
     const webhook = Webhook.fromPartial({
       id: newId(context.random),
-      spec,
+      spec: spec && withGuessedFormat(tx, spec),
       createdSequence: lastSequence(tx),
     });
     tx.create('webhook', webhook);
@@ -36,10 +40,19 @@ export async function removeWebhook(context: ControlContext, ref: WebhookRef): P
   return ref;
 }
 
+/** Stores a guess that `formatOf` would not make, once all managers would keep it. */
+function withGuessedFormat(tx: ReadTx, spec: WebhookSpec): WebhookSpec {
+  const format = spec.format ?? guessFormat(spec);
+  return format !== formatOf(spec) && supportsLevel(tx, 3) ? { ...spec, format } : spec;
+}
+
 /** The errors do not quote the URL, which is a secret. */
 function validateWebhook(spec: WebhookSpec | undefined): void {
   validateFileName(spec?.annotations);
-  const { url = '', secret = '' } = spec ?? {};
+  const { url = '', secret = '', format } = spec ?? {};
+  if (format !== undefined && !WEBHOOK_FORMATS.some((known) => known === format)) {
+    throw invalid(`invalid webhook format: expected one of ${WEBHOOK_FORMATS.join(', ')}`);
+  }
   checkLimit(ALERT_LIMITS.url, 'URL', url.length);
   checkLimit(ALERT_LIMITS.secret, 'Secret', secret.length);
   if (!/^https?:\/\/\S+$/i.test(url) || !URL.canParse(url)) {

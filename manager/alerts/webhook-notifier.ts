@@ -5,10 +5,12 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { WebhookBatch } from '../../proto/gen/swarm/alerts.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import type { ReadTx, Store, StoreChange, WriteTx } from '../store/types.ts';
 import { type DeliveryComponents, deliver } from './deliver.ts';
 import { alertNotification } from './notification.ts';
 import { describeTransition, undelivered } from './outbox.ts';
+import { type BatchOutcome, outcomeOf } from './retry-policy.ts';
 
 export interface WebhookNotifierComponents extends DeliveryComponents {
   readonly store: Store;
@@ -23,6 +25,7 @@ const DELIVERY_BACKOFF: BackoffPolicy = {
 };
 /** The pause after a delivery, so that a burst of alerts shares few requests. */
 const PAUSE_MS = 5_000;
+const DROP_COUNT_LEVEL = 3;
 
 /** Delivers the stored alerts. Each webhook has its own key, so a slow one delays no other. */
 export class WebhookNotifier implements Controller {
@@ -30,6 +33,8 @@ export class WebhookNotifier implements Controller {
   readonly #components: WebhookNotifierComponents;
   /** By webhook, monotonic. A new alert does not end the pause. */
   readonly #pausedUntil = new Map<string, number>();
+  /** By webhook, from a split until its queue is empty. */
+  readonly #batchSizes = new Map<string, number>();
 
   constructor(components: WebhookNotifierComponents) {
     this.#components = components;
@@ -56,37 +61,58 @@ export class WebhookNotifier implements Controller {
     this.#pausedUntil.delete(id);
     const batch = await store.update((tx) => this.#openBatch(tx, id));
     const webhook = store.view((tx) => tx.get('webhook', id));
-    if (!batch || !webhook) return;
+    if (!batch || !webhook) {
+      this.#batchSizes.delete(id);
+      return;
+    }
     const alerts = store
       .view((tx) => undelivered(tx, webhook))
       .filter(({ sequence }) => sequence <= batch.lastSequence)
       .map(describeTransition);
     const notification = alertNotification(batch.id, clusterId, alerts);
-    const error = await deliver(this.#components, webhook, notification, signal);
+    const delivery = await deliver(this.#components, webhook, notification, signal);
+    const { error } = delivery;
     const failures = error ? (webhook.lastAttempt?.failures ?? 0) + 1 : 0;
-    if (failures === 1) {
-      logger.warn(
-        { webhook: webhook.spec?.annotations?.name, err: error },
-        'failed to notify a webhook, retrying',
-      );
-    }
+    const outcome = outcomeOf(delivery, alerts.length, failures);
+    const details = { webhook: webhook.spec?.annotations?.name, err: error };
+    if (outcome === 'drop') {
+      const { text } = notification;
+      logger.error({ ...details, text }, 'dropped a notification that a webhook rejects');
+    } else if (failures === 1) logger.warn(details, 'failed to notify a webhook, retrying');
+    this.#resize(id, outcome, alerts.length);
     await store.update((tx) => {
       const current = tx.get('webhook', id);
       if (!current) return;
-      const lastAttempt = { at: new Date(clock.now()), error, failures };
-      const progress = error ? {} : { batch: undefined, deliveredSequence: batch.lastSequence };
-      tx.update('webhook', { ...current, lastAttempt, ...progress });
+      const next = { ...current, lastAttempt: { at: new Date(clock.now()), error, failures } };
+      if (outcome !== 'retry') next.batch = undefined;
+      if (outcome === 'delivered' || outcome === 'drop')
+        next.deliveredSequence = batch.lastSequence;
+      if (outcome === 'drop' && supportsLevel(tx, DROP_COUNT_LEVEL)) {
+        raiseRequiredLevel(tx, DROP_COUNT_LEVEL);
+        next.dropped = (current.dropped ?? 0) + alerts.length;
+      }
+      tx.update('webhook', next);
     });
-    const pauseMs = error ? backoffMs(DELIVERY_BACKOFF, failures) : PAUSE_MS;
+    const pauseMs = error
+      ? backoffMs(DELIVERY_BACKOFF, outcome === 'retry' ? failures : 1)
+      : PAUSE_MS;
     this.#pausedUntil.set(id, clock.monotonic() + pauseMs);
     wakeIn(pauseMs);
+  }
+
+  #resize(id: string, outcome: BatchOutcome, size: number): void {
+    if (outcome === 'split') this.#batchSizes.set(id, Math.ceil(size / 2));
+    else if (outcome === 'delivered' && this.#batchSizes.has(id)) {
+      this.#batchSizes.set(id, Math.min(2 * size, ALERT_LIMITS.batch.max));
+    }
   }
 
   /** The batch that is being retried, or else a new one; undefined if there is nothing to send. */
   #openBatch(tx: WriteTx, id: string): WebhookBatch | undefined {
     const webhook = tx.get('webhook', id);
     if (!webhook || webhook.batch) return webhook?.batch;
-    const last = undelivered(tx, webhook).slice(0, ALERT_LIMITS.batch.max).at(-1);
+    const size = this.#batchSizes.get(id) ?? ALERT_LIMITS.batch.max;
+    const last = undelivered(tx, webhook).slice(0, size).at(-1);
     if (!last) return undefined;
     const batch = { id: newId(this.#components.random), lastSequence: last.sequence };
     tx.update('webhook', { ...webhook, batch });

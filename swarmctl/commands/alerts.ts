@@ -1,11 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import type {
-  AlertObject,
-  WebhookCreateRequest,
-  WebhookObject,
-  WebhookTestResult,
+import {
+  type AlertObject,
+  WEBHOOK_FORMATS,
+  type WebhookCreateRequest,
+  type WebhookObject,
+  type WebhookTestResult,
 } from '../../common/alerts.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, forEachName, print } from '../context.ts';
@@ -28,7 +29,9 @@ const ALERT_COLUMNS: readonly Column<AlertObject>[] = [
 const WEBHOOK_COLUMNS: readonly Column<WebhookObject>[] = [
   { key: 'Name', header: 'NAME', value: ({ Name }) => Name },
   { key: 'URL', header: 'URL', value: ({ Origin }) => `${Origin}/…` },
+  { key: 'Format', header: 'FORMAT', value: ({ Format = 'generic' }) => Format },
   { key: 'Signed', header: 'SIGNED', value: ({ Signed }) => (Signed ? 'yes' : 'no') },
+  { key: 'Dropped', header: 'DROPPED', value: ({ Dropped = 0 }) => `${Dropped}` },
   { key: 'Pending', header: 'PENDING', value: ({ Pending }) => `${Pending}` },
   { key: 'LastDelivery', header: 'LAST DELIVERY', value: lastDelivery },
 ];
@@ -51,6 +54,10 @@ export function register(program: Command, context: Context): void {
     .description('Notify a URL when an alert starts and when it ends')
     .argument('<name>')
     .argument('<url>', 'an http or https URL, or - to read it from standard input')
+    .option(
+      '--format <format>',
+      `request format: ${WEBHOOK_FORMATS.join(', ')}; guessed from the URL by default`,
+    )
     .option('--secret-file <file>', 'sign requests with HMAC-SHA256, using the key in this file')
     .action((name: string, url: string, flags) => create(context, name, url, flags));
   webhook
@@ -90,11 +97,12 @@ async function create(
   context: Context,
   name: string,
   url: string,
-  { secretFile }: { secretFile?: string },
+  { format, secretFile }: { format?: string; secretFile?: string },
 ): Promise<void> {
   const body: WebhookCreateRequest = {
     Name: name,
     URL: url === '-' ? (await text(context.input)).trim() : url,
+    ...(format !== undefined && { Format: format }),
     ...(secretFile !== undefined && { Secret: await readSecret(secretFile) }),
   };
   const { ID } = await context.api.post<{ ID: string }>('/webhooks/create', { body });

@@ -2,12 +2,14 @@ import type { AlertObject, WebhookObject, WebhookTestResult } from '../../../com
 import { newId } from '../../../common/ids.ts';
 import {
   activeAlerts,
+  checkFeatures,
   deliver,
+  formatOf,
   type ReadTx,
   testNotification,
   undelivered,
 } from '../../../manager/index.ts';
-import { type Webhook, WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
+import { Webhook, WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
@@ -36,7 +38,11 @@ export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn })
       annotations: { name: body.string('Name') },
       url: body.string('URL'),
       secret: body.string('Secret'),
+      format: body.string('Format') || undefined,
     });
+    // An older leader would ignore the format.
+    const change = { before: undefined, after: Webhook.fromPartial({ spec }) };
+    await manager.read((tx) => checkFeatures(tx, 'webhook', change));
     const { webhookId } = await fromManager(manager.control.createWebhook({ spec }));
     return reply.code(201).send({ ID: webhookId });
   });
@@ -47,9 +53,12 @@ export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn })
       webhook: lookUp(tx, 'webhook', request.params.id),
       cluster: clusterOf(tx),
     }));
-    return {
-      Error: await deliver({ clock }, webhook, testNotification(newId(random), cluster.id)),
-    };
+    const { error } = await deliver(
+      { clock },
+      webhook,
+      testNotification(newId(random), cluster.id),
+    );
+    return { Error: error };
   });
 
   app.delete<ById>('/webhooks/:id', async (request, reply) => {
@@ -69,6 +78,8 @@ function webhookToApi(tx: ReadTx, webhook: Webhook): WebhookObject {
     Origin: new URL(url).origin,
     Signed: secret !== '',
     Pending: undelivered(tx, webhook).length,
+    Dropped: webhook.dropped ?? 0,
+    Format: formatOf(webhook.spec as WebhookSpec),
     ...(at && { LastAttempt: { At: at.toISOString(), Error: error, Failures: failures } }),
   };
 }

@@ -18,7 +18,7 @@ import { World } from '../findings/world.ts';
 /** A store with the leader's two alert loops, and a receiver. */
 export class AlertWorld extends World {
   readonly requests: { url: string; status: number; notification: Notification }[] = [];
-  respond: (url: string) => number = () => 200;
+  respond: (url: string, body: string) => number = () => 200;
   #loops: ControllerRunner[] = [];
 
   /** With the nodes `a` and `b`. */
@@ -39,15 +39,15 @@ export class AlertWorld extends World {
     } as unknown as ControlContext;
   }
 
-  async webhook(name: string, url = `http://${name}.invalid/`): Promise<string> {
-    const spec = WebhookSpec.fromPartial({ annotations: { name }, url });
+  async webhook(name: string, url = `http://${name}.invalid/`, format?: string): Promise<string> {
+    const spec = WebhookSpec.fromPartial({ annotations: { name }, url, format });
     return (await createWebhook(this.context, { spec })).webhookId;
   }
 
   async failover(): Promise<void> {
     await this.#stop();
     const postWebhook = async ({ url, body }: WebhookRequest) => {
-      const status = this.respond(url);
+      const status = this.respond(url, body);
       this.requests.push({ url, status, notification: JSON.parse(body) });
       return status;
     };

@@ -134,9 +134,9 @@ async function serve(t: TestContext, listener: RequestListener): Promise<string>
   return `${LOOPBACK}:${(server.address() as AddressInfo).port}`;
 }
 
-function send(address: string, clock = new VirtualClock()): Promise<string> {
+async function send(address: string, clock = new VirtualClock()): Promise<string> {
   const webhook = Webhook.fromPartial({ spec: { url: `http://${address}/canary`, secret: 'key' } });
-  return deliver({ clock }, webhook, testNotification('id', 'c'));
+  return (await deliver({ clock }, webhook, testNotification('id', 'c'))).error;
 }
 
 test('a request is signed, and an endless response is not read', async (t) => {
@@ -162,3 +162,36 @@ test('a redirect, a closed port and a timeout are failures', async (t) => {
     'no response within 10 s',
   );
 });
+
+for (const [status, rejects, delivered] of [
+  [413, (body: string) => body.length > 2_000, 20],
+  [400, (body: string) => body.includes('"s7"'), 19],
+] as const) {
+  test(`a ${status} splits the batch, and drops only an alert that is rejected alone`, async (t) => {
+    const world = await AlertWorld.start(t);
+    world.respond = (_, body) => (rejects(body) ? status : 200);
+    await Promise.all(Array.from({ length: 20 }, (_, index) => world.service(`s${index}`)));
+    await world.after(130);
+    await world.failover();
+    const accepted = await world.after(100);
+    assert.deepEqual([accepted.length, new Set(accepted).size], [delivered, delivered]);
+  });
+}
+
+for (const [status, expected] of [
+  [404, ['b']],
+  [429, ['a', 'b']],
+] as const) {
+  test(`after a lasting ${status}, the alerts of ${expected} arrive`, async (t) => {
+    const world = await AlertWorld.start(t);
+    world.respond = () => status;
+    await world.setNode('a', NodeState.DOWN);
+    await world.after(100);
+    world.respond = () => 200;
+    await world.setNode('b', NodeState.DOWN);
+    assert.deepEqual(
+      await world.after(100),
+      expected.map((name) => `firing node-down ${name}`),
+    );
+  });
+}
