@@ -40,6 +40,7 @@ export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
+export { scheduleWarnings } from './model/cron-day-rule.ts';
 export { isDirty } from './model/dirty.ts';
 export { namedFile, storedVersions } from './model/file-versions.ts';
 export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';

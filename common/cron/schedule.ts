@@ -1,5 +1,6 @@
 import { Cron } from 'croner';
 import { errorMessage, SwarmError } from '../errors.ts';
+import { type DayRule, dependsOnDayRule, fieldsOf } from './day-rule.ts';
 import { type OffsetAt, offsetsOf, transitionIn } from './time-zone.ts';
 
 const SYNTAX =
@@ -24,7 +25,7 @@ export class Schedule {
   readonly #isFixedTime: boolean;
 
   /** Throws SWM_INVALID_ARGUMENT. */
-  constructor(expression: string, timezone: string) {
+  constructor(expression: string, timezone: string, dayRule: DayRule = 'vixie') {
     this.expression = expression;
     this.timezone = timezone;
     this.#offsetAt = offsetsOf(timezone);
@@ -33,13 +34,14 @@ export class Schedule {
     }
     // croner would read it as a single date.
     if (expression.includes(':')) throw this.#invalid('it is not a cron expression');
-    const fields = expression.trim().toLowerCase().split(/\s+/);
+    const fields = fieldsOf(expression);
     this.#isFixedTime = fields[0] !== '@hourly' && !/[*/?]/.test(fields.slice(0, -3).join());
     if (fields.length !== 5 && fields.length !== 6 && !/^\s*@\w+\s*$/.test(expression)) {
       throw this.#invalid(`expected 5 or 6 fields, found ${fields.length}`);
     }
     try {
-      this.#cron = new Cron(expression, { utcOffset: 0 });
+      const domAndDow = dayRule === 'vixie' && dependsOnDayRule(expression);
+      this.#cron = new Cron(expression, { utcOffset: 0, domAndDow });
     } catch (error) {
       throw this.#invalid(errorMessage(error).replace(/^CronPattern: /, ''));
     }

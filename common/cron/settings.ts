@@ -5,6 +5,7 @@ import { SwarmError } from '../errors.ts';
 import { CLUSTER_LIMITS } from '../limits/cluster.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { closestWord } from '../spelling.ts';
+import type { DayRule } from './day-rule.ts';
 import {
   CRON_LABEL_PREFIX,
   CRON_LABELS,
@@ -29,7 +30,7 @@ export interface CronSettings {
 const KNOWN: readonly string[] = Object.values(CRON_LABELS);
 
 /** Undefined without any cron label. Throws SWM_INVALID_ARGUMENT. */
-export function parseCronLabels(labels: Labels = {}): CronSettings | undefined {
+export function parseCronLabels(labels: Labels = {}, dayRule?: DayRule): CronSettings | undefined {
   const keys = Object.keys(labels).filter((key) => key.startsWith(CRON_LABEL_PREFIX));
   if (keys.length === 0) return undefined;
   for (const key of keys) {
@@ -56,7 +57,7 @@ export function parseCronLabels(labels: Labels = {}): CronSettings | undefined {
   const { overlap, catchUp, timeout, history, suspend, timezone } = CRON_LABELS;
   const duration = 'a duration of at least 1s, such as 90s or 2h';
   const settings = {
-    schedule: new Schedule(expression, labels[timezone] ?? 'UTC'),
+    schedule: new Schedule(expression, labels[timezone] ?? 'UTC', dayRule),
     overlap: read(overlap, 'forbid', 'forbid, allow or replace', overlapOf),
     catchUpMs: read(catchUp, '1h', duration, millisecondsOf),
     timeoutMs: read(timeout, '0', `${duration}, or 0 for none`, timeoutOf),

@@ -12,6 +12,8 @@ export interface JobObject {
     readonly NextRun?: string;
     /** Why the answering manager cannot read the settings, such as a time zone that it lacks. */
     readonly Error?: string;
+    /** Set while the schedule has the day rule of 0.2.0. */
+    readonly Warning?: string;
   };
   /** Newest first. A job without a schedule has only its latest run. */
   readonly Runs: readonly JobRunObject[];

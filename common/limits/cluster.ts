@@ -15,6 +15,7 @@ export const CLUSTER_LIMITS = {
   jobTasks: { subject: 'total or concurrent completions of a job', max: 100_000 },
   cronLabelLength: { subject: 'value of a cron label', max: 512, unit: 'characters' },
   cronHistory: { subject: 'finished runs that a cron job keeps', max: 100 },
+  cronDayRules: { subject: 'schedules whose day rule a cron job remembers for rollbacks', max: 20 },
   cronTasks: {
     subject: 'replicas of a cron job, multiplied by its history',
     max: 2_000,

@@ -53,6 +53,10 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'managers', 'user', 'a user', () => true),
   feature(2, 'managers', 'move', 'a volume move', () => true),
   feature(2, 'managers', 'webhook', 'a webhook', () => true),
+  feature(3, 'managers', 'webhook', 'a webhook format', ({ spec }) => spec?.format !== undefined),
+  feature(3, 'managers', 'service', 'a schedule with */N in one of two day fields', (service) =>
+    Boolean(service.cronStatus?.vixieSchedules.length),
+  ),
   feature(2, 'managers', 'hold', 'stopping the tasks of a volume', () => true),
   feature(2, 'managers', 'service', 'a volume policy', usesVolumePolicies),
   feature(

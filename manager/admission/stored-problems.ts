@@ -1,7 +1,8 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { containerOf } from '../model/specs.ts';
+import { scheduleWarnings } from '../model/cron-day-rule.ts';
+import { containerOf, nameOf } from '../model/specs.ts';
 import { constraintWarnings } from '../model/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
@@ -58,7 +59,8 @@ export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): stri
     }
     warningsBySpec.set(spec, warnings);
   }
-  return [...warnings];
+  const [service] = tx.find('service', { name: nameOf(spec) });
+  return [...warnings, ...scheduleWarnings(service)];
 }
 
 /** One line for each stored object that is over a limit. */

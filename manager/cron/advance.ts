@@ -4,7 +4,13 @@ import { type CronSettings, parseCronLabels } from '../../common/cron/settings.t
 import { formatDuration } from '../../common/docker/duration.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
+import {
+  type CronStatus,
+  JobRun,
+  type Service,
+  JobRun_State as State,
+} from '../../proto/gen/swarm/objects.ts';
+import { dayRuleOf } from '../model/cron-day-rule.ts';
 import { jobOutcome, latestIteration } from '../model/jobs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { ended, isActive, type Span, trimmed, withSkipped } from './history.ts';
@@ -13,8 +19,10 @@ import { ended, isActive, type Span, trimmed, withSkipped } from './history.ts';
 const MAX_SKEW_MS = 60 * 60_000;
 
 /** Undefined unless the service is a cron job. */
-export function cronSettingsOf({ cronStatus, spec }: Service): CronSettings | undefined {
-  return cronStatus && parseCronLabels(spec?.annotations?.labels);
+export function cronSettingsOf(service: Service): CronSettings | undefined {
+  return (
+    service.cronStatus && parseCronLabels(service.spec?.annotations?.labels, dayRuleOf(service))
+  );
 }
 
 /** Like `cronSettingsOf`, but returns the error: this manager may lack a time zone that another leader accepted. */
@@ -94,7 +102,7 @@ export function startRun(
 /** Marks all instants up to `time` as handled. The cursor never goes back, even if the clock does. */
 export function withCursor(service: Service, time: number): Service {
   const cursor = new Date(Math.max(cursorOf(service), time));
-  return { ...service, cronStatus: { runs: runsOf(service), cursor } };
+  return withStatus(service, { cursor });
 }
 
 /** Whether the clock has gone back so far that waiting for the cursor is an outage of the job. */
@@ -110,7 +118,7 @@ export function rewound(service: Service, now: number): Service {
     startedAt: clamp(run.startedAt),
     endedAt: clamp(run.endedAt),
   }));
-  return { ...service, cronStatus: { runs, cursor: new Date(now) } };
+  return withStatus(service, { runs, cursor: new Date(now) });
 }
 
 function settled(
@@ -139,10 +147,18 @@ function fire(service: Service, settings: CronSettings, now: number): Service {
     withRuns(job, withSkipped(runsOf(job), span, reason));
   const job = withCursor(earlier ? skip(service, earlier, missed) : service, latest);
   const isMissed = settings.isSuspended || now - latest > settings.catchUpMs;
-  const reason = isMissed ? missed : overlapConflict(job, settings);
+  const reason = isMissed ? missed : (repetition(job, latest) ?? overlapConflict(job, settings));
   return reason
     ? skip(job, { first: latest, last: latest, count: 1 }, reason)
     : startRun(job, settings, now, new Date(latest));
+}
+
+/** After a rewind, an instant can come again. */
+function repetition(service: Service, instant: number): string | undefined {
+  const run = runsOf(service).find(
+    ({ number, scheduledAt }) => number > 0 && Number(scheduledAt) === instant,
+  );
+  return run && `run ${run.number} had this time before the clock was set back`;
 }
 
 /** The instants in (`cursor`, `now`]. The work is bounded, however long the outage was. */
@@ -178,5 +194,12 @@ export function runsOf({ cronStatus }: Service): readonly JobRun[] {
 }
 
 function withRuns(service: Service, runs: readonly JobRun[]): Service {
-  return { ...service, cronStatus: { ...service.cronStatus, runs } };
+  return withStatus(service, { runs });
+}
+
+export function withStatus(service: Service, change: Partial<CronStatus>): Service {
+  return {
+    ...service,
+    cronStatus: { runs: [], vixieSchedules: [], ...service.cronStatus, ...change },
+  };
 }

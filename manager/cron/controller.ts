@@ -10,18 +10,22 @@ import {
 import { isGlobal } from '../model/modes.ts';
 import { isRelevantNodeChange, isRelevantTaskChange } from '../model/relevance.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { advance, nextDeadline, readCronSettings } from './advance.ts';
+import { advance, isCursorAhead, nextDeadline, readCronSettings, rewound } from './advance.ts';
 import { isActive } from './history.ts';
 
 /** Timers are monotonic and schedules are not: a clock step or a host suspend is noticed this soon. */
 const CLOCK_CHECK_MS = 30_000;
+/** How long a clock that went far back must stay there to be believed: NTP may yet correct it. */
+const REWIND_AFTER_MS = 5 * 60_000;
 
-/** Starts and ends the runs of cron jobs. All its state derives from the store. */
+/** Starts and ends the runs of cron jobs. */
 export class CronScheduler implements Controller {
   readonly name = 'cron';
   readonly #components: ControllerComponents;
   /** Global jobs with an active run, whose outcome depends on the nodes. */
   readonly #activeGlobal = new Set<string>();
+  /** By job whose cursor is far ahead of the clock; monotonic. */
+  readonly #rewindAt = new Map<string, number>();
 
   constructor(components: ControllerComponents) {
     this.#components = components;
@@ -44,9 +48,12 @@ export class CronScheduler implements Controller {
     return store.update((tx) => {
       this.#activeGlobal.delete(id);
       const service = tx.get('service', id);
+      const rewindInMs = this.#untilRewind(id, service);
       const settings = service && this.#settingsOf(service);
       if (!service || !settings) return;
-      const advanced = advance(tx, service, settings, clock.now());
+      if (rewindInMs > 0 && rewindInMs < Infinity) wakeIn(rewindInMs);
+      const current = rewindInMs > 0 ? service : rewound(service, clock.now());
+      const advanced = advance(tx, current, settings, clock.now());
       if (advanced !== service) tx.update('service', advanced);
       if (isGlobal(service) && advanced.cronStatus?.runs.some(isActive)) this.#activeGlobal.add(id);
       const deadline = nextDeadline(advanced, settings);
@@ -55,6 +62,18 @@ export class CronScheduler implements Controller {
       // Aligned, so that all jobs share one wake-up.
       wakeIn(CLOCK_CHECK_MS - (clock.monotonic() % CLOCK_CHECK_MS));
     });
+  }
+
+  /** Infinity unless the job's cursor is far ahead. */
+  #untilRewind(id: string, service: Service | undefined): number {
+    const { clock } = this.#components;
+    if (!service || !isCursorAhead(service, clock.now())) {
+      this.#rewindAt.delete(id);
+      return Infinity;
+    }
+    const rewindAt = this.#rewindAt.get(id) ?? clock.monotonic() + REWIND_AFTER_MS;
+    this.#rewindAt.set(id, rewindAt);
+    return rewindAt - clock.monotonic();
   }
 
   #jobsAffectedBy(change: StoreChange, tx: ReadTx): Iterable<string> {

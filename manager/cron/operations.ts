@@ -1,13 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
+import { dependsOnDayRule } from '../../common/cron/day-rule.ts';
 import { CRON_LABELS, hasSchedule } from '../../common/cron/labels.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { RunJobRequest, RunJobResponse } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { type UpdateStatus, UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
+import { admitFeatures } from '../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
+import { expressionOf } from '../model/cron-day-rule.ts';
 import { jobOutcome, nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
 import {
   advance,
   cronSettingsOf,
@@ -17,6 +21,7 @@ import {
   rewound,
   startRun,
   withCursor,
+  withStatus,
 } from './advance.ts';
 
 /** Starts a run now, also of a suspended cron job. Throws SWM_CONFLICT if it may not overlap with another. */
@@ -51,6 +56,19 @@ export function withCronStatus(
   return rewinds ? rewound(job, now) : withCursor(job, now);
 }
 
+/** Gives a new or edited schedule Vixie cron's day rule. A rollback is no edit, and must not call this. */
+export function withDayRule(tx: WriteTx, before: Service | undefined, job: Service): Service {
+  const expression = expressionOf(job);
+  const isEdited = !before?.cronStatus || expressionOf(before) !== expression;
+  if (!job.cronStatus || !isEdited || !dependsOnDayRule(expression)) return job;
+  const others = job.cronStatus.vixieSchedules.filter((other) => other !== expression);
+  const vixieSchedules = [...others, expression].slice(-CLUSTER_LIMITS.cronDayRules.max);
+  const after = withStatus(job, { vixieSchedules });
+  cronSettingsOf(after)?.schedule.requireInstants();
+  admitFeatures(tx, 'service', { before: job, after });
+  return after;
+}
+
 /** A cron job has no tasks to roll out. Without this status, the docker CLI waits for a run. */
 function applied(now: number): UpdateStatus {
   return {
@@ -61,7 +79,7 @@ function applied(now: number): UpdateStatus {
   };
 }
 
-/** Rewinding may repeat an instant if it is the current clock that is wrong, so it takes a deliberate update. */
+/** A deliberate update rewinds at once; the controller first waits, in case the current clock is wrong. */
 function isRescheduled(before: Service, after: Service): boolean {
   const key = ({ spec }: Service) => {
     const labels = spec?.annotations?.labels ?? {};

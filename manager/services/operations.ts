@@ -21,7 +21,7 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { allocateService } from '../allocator/service.ts';
-import { withCronStatus } from '../cron/operations.ts';
+import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
@@ -95,7 +95,10 @@ export function putService(
   if (!stored) service = created(admitted, now);
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
   else service = updated(admitted, now);
-  const complete = fitted(allocateService(tx, withCronStatus(tx, stored, service, now)));
+  service = withCronStatus(tx, stored, service, now);
+  if (write.source !== 'rollback' && !write.isStackRollback)
+    service = withDayRule(tx, stored, service);
+  const complete = fitted(allocateService(tx, service));
   tx[stored ? 'update' : 'create']('service', complete);
   return complete;
 }

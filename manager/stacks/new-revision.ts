@@ -140,7 +140,12 @@ function* rehearsal(
 ): Steps<DataPlan> {
   const planning = planContext(context, nameOf(spec), Boolean(rollbackOf));
   const tx = context.store.draft();
-  const rollout = { ...context, stack: nameOf(spec), revisionId: 'draft' };
+  const rollout = {
+    ...context,
+    stack: nameOf(spec),
+    revisionId: 'draft',
+    isRollback: planning.isRollback,
+  };
   const warnings: string[] = [];
   putStack(context, tx, { spec });
   for (const write of plan.fileWrites) yield writeFile(context, tx, write);

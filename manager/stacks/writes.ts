@@ -25,6 +25,7 @@ import { about } from './validate.ts';
 export interface RolloutContext extends WriteContext {
   readonly stack: string;
   readonly revisionId: string;
+  readonly isRollback: boolean;
 }
 
 const NO_GROUP = VolumeGroup.fromPartial({});
@@ -130,11 +131,16 @@ interface StampedWrite {
 }
 
 function writeService(
-  context: WriteContext,
+  context: RolloutContext,
   tx: WriteTx,
   { current, spec, stamp, runsJob, group }: StampedWrite,
 ): void {
-  const { id } = putService(context, tx, current, { source: 'stack', spec: byId(tx, spec), group });
+  const { id } = putService(context, tx, current, {
+    source: 'stack',
+    spec: byId(tx, spec),
+    group,
+    isStackRollback: context.isRollback,
+  });
   const written = requireObject(tx, 'service', id);
   const { jobStatus } = current && !runsJob && !written.cronStatus ? current : written;
   tx.update('service', { ...written, jobStatus, stackStamp: stamp });

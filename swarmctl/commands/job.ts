@@ -67,6 +67,9 @@ async function list(context: Context, flags: ListOptions): Promise<void> {
   const jobs = await context.api.get<JobObject[]>('/jobs');
   jobs.sort((a, b) => naturalCompare(a.Name, b.Name));
   printList(context, jobs, JOB_COLUMNS, flags, ({ ID }) => ID);
+  for (const { Name, Cron } of jobs) {
+    if (Cron?.Warning) context.err.write(`WARNING: job ${Name}: ${Cron.Warning}\n`);
+  }
 }
 
 async function run(context: Context, name: string, flags: { detach?: boolean }): Promise<void> {

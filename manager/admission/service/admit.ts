@@ -23,6 +23,8 @@ export interface ServiceWrite {
   /** A client sends back what it read, a stack states the whole spec, a rollback has the previous spec. */
   readonly source: 'client' | 'stack' | 'rollback';
   readonly spec: ServiceSpec;
+  /** The spec is that of an earlier revision of the stack. */
+  readonly isStackRollback?: boolean;
   /** From a stack's plan, which also knows the services that are written later. */
   readonly group?: VolumeGroup | undefined;
 }

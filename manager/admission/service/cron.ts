@@ -10,7 +10,8 @@ import { isJob } from '../../model/modes.ts';
 
 /** Throws SWM_INVALID_ARGUMENT for cron labels that are wrong, or that do not suit the rest of the spec. */
 export function validateCron({ annotations, mode, task }: ServiceSpec): void {
-  const settings = parseCronLabels(annotations?.labels);
+  // The more lenient rule. An edited schedule is checked again when it gets the other one.
+  const settings = parseCronLabels(annotations?.labels, 'legacy');
   if (!settings) return;
   settings.schedule.requireInstants();
   if (mode?.$case === 'replicatedJob') {

@@ -12,6 +12,7 @@ import {
   type StackModel,
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
@@ -193,6 +194,15 @@ function resolveService(
   return { ...service, spec, preStart: service.preStart.map(versioned) };
 }
 
+/** The rehearsal has the warnings of the services that are written. */
+function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
+  if (entry.action >= Action.WRITE) return [];
+  const name = nameOf(entry.service?.spec);
+  return scheduleWarnings(findByName(tx, 'service', name)).map(
+    (text) => `service ${name}: ${text}`,
+  );
+}
+
 /** Orders the entries of `content`, decides their actions and adds the changes. Returns warnings. */
 function* planObjects(
   context: PlanContext,
@@ -222,6 +232,7 @@ function* planObjects(
       ({ key, restarts }) => restarts && restarted.has(key),
     );
     const { entry, changes, restarts } = planService(context, wanted, mustRestart);
+    warnings.push(...unwrittenWarnings(context, entry));
     if (restarts) restarted.add(keyOf(entry));
     content.entries.push(entry);
     for (const id of entry.action >= Action.WRITE ? entry.replacedIds : []) {

@@ -42,7 +42,12 @@ export class Rollout {
     const content = context.store.view((tx) => contentOf(tx, revision));
     this.stack = stack;
     this.tracker = new RolloutTracker(context.clock, stack, content.entries);
-    this.#context = { ...context, stack: nameOf(stack.spec), revisionId: revision?.id ?? '' };
+    this.#context = {
+      ...context,
+      stack: nameOf(stack.spec),
+      revisionId: revision?.id ?? '',
+      isRollback: Boolean(revision?.rollbackOf),
+    };
     this.#content = stack.spec?.verifiesOnly ? { ...content, networks: [], changes: [] } : content;
   }
 
@@ -61,7 +66,7 @@ export class Rollout {
       if (!isReady) return wakeAt;
     }
     const { stack: name, clock } = this.#context;
-    const isRollback = Boolean(this.stack.revisions.at(-1)?.rollbackOf);
+    const { isRollback } = this.#context;
     this.#pruningSince ??= clock.monotonic();
     await removeUnused(
       store,

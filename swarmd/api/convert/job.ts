@@ -1,7 +1,13 @@
 import { booleanOf } from '../../../common/boolean.ts';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import type { JobObject, JobRunObject } from '../../../common/docker/api-jobs.ts';
-import { jobOutcome, nextRunOf, type ReadTx, readCronSettings } from '../../../manager/index.ts';
+import {
+  jobOutcome,
+  nextRunOf,
+  type ReadTx,
+  readCronSettings,
+  scheduleWarnings,
+} from '../../../manager/index.ts';
 import {
   type JobRun,
   type Service,
@@ -40,6 +46,7 @@ function cronToApi(service: Service): NonNullable<JobObject['Cron']> {
     Suspended: booleanOf(labels[CRON_LABELS.suspend] ?? 'false') ?? false,
     ...time('NextRun', next < Infinity ? new Date(next) : undefined),
     ...optional('Error', error),
+    ...optional('Warning', scheduleWarnings(service)[0]),
   };
 }
 

@@ -10,7 +10,10 @@ const replicatedJob = { totalCompletions: 2, maxConcurrent: 2 };
 const mode = { $case: 'replicatedJob', replicatedJob } as const;
 
 const runs = (...states: State[]) => ({
-  cronStatus: { runs: states.map((state, i) => JobRun.fromPartial({ number: i + 1, state })) },
+  cronStatus: {
+    runs: states.map((state, i) => JobRun.fromPartial({ number: i + 1, state })),
+    vixieSchedules: [],
+  },
 });
 const ofRun = (index: number) => ({ jobIteration: { index }, desiredState: TaskState.COMPLETE });
 

@@ -138,6 +138,15 @@ test('a clock step forward is noticed, and a step back repeats nothing', async (
   assert.deepEqual(bench.history, ['1 SUCCEEDED']);
 });
 
+test('a job resumes by itself after a fast clock is corrected, and repeats no run', async () => {
+  const bench = await JobBench.start({ schedule: '@hourly' });
+  bench.clockStep = 2 * HOUR;
+  await bench.sim.run(MINUTE);
+  bench.clockStep = 0;
+  await bench.sim.run(2 * HOUR);
+  assert.deepEqual(bench.history, ['SKIPPED 1', '1 SUCCEEDED', '2 SUCCEEDED', 'SKIPPED 1']);
+});
+
 for (const [what, cron, forceUpdate] of [
   ['a new schedule', { schedule: '*/1 * * * *' }, 0],
   ['a forced update', {}, 1],
