@@ -40,6 +40,7 @@ export type FindingKind =
   // Nodes.
   | 'node-down'
   | 'node-disconnected'
+  | 'node-cloned'
   | 'node-draining'
   | 'drain-blocked'
   | 'node-drained'

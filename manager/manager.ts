@@ -186,6 +186,10 @@ export class Manager implements ManagerApi {
     return this.#consensus?.members() ?? [];
   }
 
+  discoverPeers(addr: string): Promise<void> {
+    return this.#running().discoverPeers(addr);
+  }
+
   confirmRemoval(raftId: number): Promise<void> {
     return this.#running().confirmRemoval(raftId);
   }

@@ -23,6 +23,11 @@ export function generateJoinToken(rootDigest: Uint8Array, random: Random): strin
   return `${PREFIX}${digest}-${secret}`;
 }
 
+/** Names the cluster, which is enough to repoint a member, and admits no new node. */
+export function tokenWithoutSecret(rootDigest: Uint8Array): string {
+  return `${PREFIX}${toBase36(rootDigest).padStart(DIGEST_CHARS, '0')}-${'0'.repeat(SECRET_CHARS)}`;
+}
+
 /** Throws SWM_INVALID_ARGUMENT ("invalid join token") on anything but a whole, in-range token. */
 export function parseJoinToken(token: string): JoinToken {
   const match = PATTERN.exec(token.trim());

@@ -4,6 +4,7 @@ import { splitPemBundle } from '../../common/crypto/pem.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Validity } from './clock-skew.ts';
 import { hasSigned } from './issuer.ts';
+import { tokenWithoutSecret } from './join-token.ts';
 import { type CertificateProfile, nodeProfile } from './profile.ts';
 import { anchorValidity, ROOT_COMMON_NAME, rootValidity } from './trust-anchors.ts';
 import type { CertificateIdentity } from './types.ts';
@@ -64,6 +65,10 @@ export class RootCa {
   /** SHA-256 of the DER form of the first root, which join tokens carry. */
   get digest(): Buffer {
     return certificateDigest(this.certificatePem);
+  }
+
+  get tokenWithoutSecret(): string {
+    return tokenWithoutSecret(this.digest);
   }
 
   /** True when one of the roots signed `certificatePem`. Validity in time is not looked at. */

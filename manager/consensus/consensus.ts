@@ -17,7 +17,13 @@ import { Proposals } from './loop/proposals.ts';
 import { Reads } from './loop/reads.ts';
 import { Ticker } from './loop/ticker.ts';
 import { AddressAnnouncer } from './membership/address-announcer.ts';
-import { announceAddress, checkHealth, leave, retryRedirects } from './membership/leader-client.ts';
+import {
+  announceAddress,
+  askForAddresses,
+  checkHealth,
+  leave,
+  retryRedirects,
+} from './membership/leader-client.ts';
 import { type AddRequest, MemberChanges } from './membership/member-changes.ts';
 import { areMembersCurrent } from './membership/members-current.ts';
 import type { PeerGate } from './peer-gate.ts';
@@ -182,6 +188,15 @@ export class Consensus implements ConsensusApi, Startable {
     if (this.#readsAlone) return Promise.resolve(this.appliedIndex);
     if (this.#ended) return Promise.reject(this.#ended);
     return this.#reads.read(signal);
+  }
+
+  /** Learns from the manager at `addr` where the unreachable members are now. */
+  async discoverPeers(addr: string): Promise<void> {
+    const lost = this.members().filter(({ reachable }) => !reachable);
+    const addresses = await askForAddresses(this.#components, addr, lost);
+    for (const { raftId, nodeId } of lost) {
+      this.peers.hint(raftId, { nodeId, addr: addresses.get(raftId) ?? '' });
+    }
   }
 
   addMember(request: AddRequest): Promise<RaftMember> {

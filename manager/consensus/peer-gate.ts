@@ -6,6 +6,7 @@ import type { RaftLoop } from './loop/raft-loop.ts';
 import type { MembersView } from './membership/members-view.ts';
 import type { Membership } from './membership/membership.ts';
 import type { SnapshotExchange } from './snapshot/exchange.ts';
+import type { ManagerAddress } from './transport/dial.ts';
 import { MEMBER_REMOVED } from './transport/raft-metadata.ts';
 import type { Transport } from './transport/transport.ts';
 import { fromWire } from './transport/wire.ts';
@@ -42,6 +43,8 @@ export interface PeerGateInit {
 type End = (error: SwarmError) => void;
 
 const CONFIRM_MS = 1_000;
+/** Several heartbeats: a member that has moved is silent at its old address for longer. */
+const MOVED_AFTER_MS = 1_500;
 
 /** What peers send: lets in who may talk to this manager, and passes it on. */
 export class PeerGate {
@@ -50,6 +53,8 @@ export class PeerGate {
   readonly #raftId: number;
   /** The open streams, and whose they are. */
   readonly #streams = new Map<End, number>();
+  /** The address in each member's latest stream. */
+  readonly #senders = new Map<number, string>();
   #closed: SwarmError | undefined;
 
   constructor(components: PeerGateComponents, init: PeerGateInit) {
@@ -72,7 +77,9 @@ export class PeerGate {
       await this.#admitUnnamed(peer, isNamed);
       this.#check(peer);
     }
+    this.#refuseClone(peer);
     const { nodeId, addr } = peer;
+    if (addr) this.#senders.set(peer.from, addr);
     this.#components.transport.hint(peer.from, { nodeId, addr });
     this.#streams.set(end, peer.from);
     if (!isNamed()) void this.#confirm(isNamed, end);
@@ -105,7 +112,12 @@ export class PeerGate {
   /** Where a member is, for one that does not know it. */
   addressOf(raftId: number): string | undefined {
     const { membership, transport } = this.#components;
-    return membership.get(raftId)?.addr ?? transport.locate(raftId)?.addr;
+    return transport.locate(raftId)?.addr ?? membership.get(raftId)?.addr;
+  }
+
+  /** Dials a member at an address that the log does not have yet. */
+  hint(raftId: number, place: ManagerAddress): void {
+    this.#components.transport.hint(raftId, place);
   }
 
   /** Tells removed members what they are. */
@@ -131,6 +143,14 @@ export class PeerGate {
       const message = `The Raft id ${from} belongs to node ${member.nodeId}, not ${nodeId}.`;
       throw new SwarmError('SWM_PERMISSION_DENIED', message);
     }
+  }
+
+  #refuseClone({ from, addr }: PeerIdentity): void {
+    const { clock, view } = this.#components;
+    const known = this.#senders.get(from);
+    if (!addr || !known || known === addr || ![...this.#streams.values()].includes(from)) return;
+    if (!view.heardSince(from, clock.monotonic() - MOVED_AFTER_MS)) return;
+    throw new SwarmError('SWM_UNAVAILABLE', `The Raft member ${from} is connected from ${known}.`);
   }
 
   /**

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
+import { clonedNode } from '../../common/cloned-node.ts';
 import { msToDuration } from '../../common/docker/duration.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
@@ -23,6 +24,7 @@ import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
+import { judgeClaim } from './address-claims.ts';
 import { belongsTo } from './assignment-set.ts';
 import { assignmentStream } from './assignment-stream.ts';
 import { BroadcastTimer } from './broadcast-timer.ts';
@@ -105,6 +107,7 @@ export class Dispatcher implements Startable {
   #shared: Shared | undefined;
   #unsubscribe: (() => void)[] = [];
   #running = false;
+  #startedAt = 0;
 
   constructor(components: DispatcherComponents, init: DispatcherInit) {
     this.#components = components;
@@ -134,6 +137,7 @@ export class Dispatcher implements Startable {
       membership.onMembers(() => this.#refreshLater()),
     ];
     this.#running = true;
+    this.#startedAt = this.#components.clock.monotonic();
     this.#listenToGossip();
     const nodes = store.view((tx) => [...tx.all('node')]);
     for (const node of nodes) {
@@ -171,7 +175,7 @@ export class Dispatcher implements Startable {
     request: SessionRequest,
     signal: AbortSignal,
   ): AsyncGenerator<SessionMessage> {
-    this.#noteRegistration(caller.nodeId);
+    this.#noteRegistration(caller.nodeId, request);
     const session = await this.#queue.admit(signal, () => this.#register(caller, request));
     const { clock, store } = this.#components;
     const ended = AbortSignal.any([signal, session.signal]);
@@ -195,6 +199,8 @@ export class Dispatcher implements Startable {
   /** Returns when the next beat is due. Throws SWM_NOT_FOUND `node not registered`. */
   heartbeat(caller: Caller, sessionId: string, news: Condition = {}): HeartbeatResponse {
     const session = this.#require(caller, sessionId);
+    session.heardAt = this.#components.clock.monotonic();
+    session.heartbeats++;
     noteCondition(this.#components, session, news);
     return { period: msToDuration(this.#liveness.beat(session.nodeId)) };
   }
@@ -275,12 +281,40 @@ export class Dispatcher implements Startable {
   }
 
   /** Counts as a heartbeat, so that a node is not marked down while it waits for admission. */
-  #noteRegistration(nodeId: string): void {
+  #noteRegistration(nodeId: string, request: SessionRequest): void {
     if (!this.#running) throw stoppedError();
     const { store, clock } = this.#components;
-    store.view((tx) => nodeOf(tx, nodeId));
+    // Before the rate limit, which a clone would use up for the original.
+    this.#checkAddress(
+      store.view((tx) => nodeOf(tx, nodeId)),
+      request,
+    );
     this.#limit.admit(nodeId, clock.monotonic());
     this.#liveness.renew(nodeId, NEXT_ATTEMPT_MS);
+  }
+
+  /** Throws while another machine is, or may be, connected as this node. */
+  #checkAddress(node: Node, request: SessionRequest): void {
+    const { clock, logger } = this.#components;
+    const verdict = judgeClaim({
+      node,
+      request,
+      session: this.#sessions.get(node.id),
+      leaderId: this.#nodeId,
+      leaderSince: this.#startedAt,
+      now: clock.monotonic(),
+      periodMs: this.#heartbeatPeriod(),
+    });
+    if (verdict === 'admit') return;
+    const original = hostOf(node.description?.gossipAddr ?? '');
+    if (verdict === 'wait') {
+      this.#liveness.renew(node.id, NEXT_ATTEMPT_MS);
+      const message = `waiting to see whether node ${node.id} is still running at ${original}`;
+      throw new SwarmError('SWM_UNAVAILABLE', message);
+    }
+    const clone = hostOf(request.description?.gossipAddr ?? '');
+    logger.warn({ nodeId: node.id, original, clone }, 'refused a clone of a node');
+    throw clonedNode(node.id, clone, original);
   }
 
   async #register(caller: Caller, request: SessionRequest): Promise<Session> {
@@ -289,6 +323,7 @@ export class Dispatcher implements Startable {
     const { nodeId } = caller;
     store.view((tx) => nodeOf(tx, nodeId));
     const session = new Session(nodeId, newId(random));
+    session.heardAt = this.#components.clock.monotonic();
     this.#sessions
       .get(nodeId)
       ?.end(

@@ -21,6 +21,11 @@ export class Session {
   diskNotedAt = Number.NEGATIVE_INFINITY;
   /** The same for its unreachable peers. */
   peersNotedAt = Number.NEGATIVE_INFINITY;
+  /** Its registration or last heartbeat, on the monotonic clock. */
+  heardAt = 0;
+  heartbeats = 0;
+  /** Other addresses that tried to register as this node, with `heartbeats` at their first attempt. */
+  readonly claims = new Map<string, number>();
   readonly #end = new AbortController();
   #assignments: AbortController | undefined;
 

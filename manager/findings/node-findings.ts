@@ -1,3 +1,4 @@
+import { CLONE_REMEDY } from '../../common/cloned-node.ts';
 import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import type { Diagnosis, Finding } from '../../common/findings.ts';
@@ -29,6 +30,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
   const findings = [
     stateFinding(node) ?? [],
     overlayFinding(context.tx, node) ?? [],
+    cloneFinding(node) ?? [],
     unreachableManagerFinding(context, node) ?? [],
     availabilityFinding(context, node) ?? [],
     (info && fullFinding(info)) ?? [],
@@ -70,6 +72,20 @@ function stateFinding(node: Node): Finding | undefined {
     severity: 'error',
     summary: `the node is down${reason}`,
     advice: `${check} If it is gone for good, ${demote}run "swarmctl node rm ${object.name}".`,
+  };
+}
+
+function cloneFinding(node: Node): Finding | undefined {
+  const clones = node.description?.clones ?? [];
+  if (clones.length === 0 || node.status?.state !== NodeState.READY) return undefined;
+  const addresses = listOf(clones, (address) => address);
+  return {
+    kind: 'node-cloned',
+    severity: 'warning',
+    object: nodeRef(node),
+    summary: `the node at ${node.status.addr} has a clone at ${addresses}, which is refused and runs no tasks`,
+    details: [],
+    advice: `On ${addresses}, ${CLONE_REMEDY}.`,
   };
 }
 

@@ -17,9 +17,9 @@ import { selfSigned } from './certificate.ts';
 
 /** What a connection is for. It is agreed on by ALPN, within the handshake of TLS. */
 export type Purpose = 'swarm-requests/1' | 'swarm-pubsub/1' | LinkProtocol;
-/** HTTP: the API of a node's engine, for managers; and the content of images, for every member. */
+/** The API of a node's engine, for managers; images and addresses, for every member. */
 export type LinkProtocol = (typeof LINK_PROTOCOLS)[number];
-const LINK_PROTOCOLS = ['swarm-engine/1', 'swarm-images/1'] as const;
+const LINK_PROTOCOLS = ['swarm-engine/1', 'swarm-images/1', 'swarm-addresses/1'] as const;
 const PURPOSES: readonly Purpose[] = ['swarm-requests/1', 'swarm-pubsub/1', ...LINK_PROTOCOLS];
 
 export function isLinkProtocol(purpose: Purpose): purpose is LinkProtocol {

@@ -5,12 +5,15 @@ import { unlessAborted } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { TokenBuckets } from '../../common/async/token-bucket.ts';
+import { privateKeyOf } from '../../common/crypto/ed25519.ts';
+import { peerIdOf } from '../../common/crypto/gossip-identity.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { errorCode } from '../../common/system-errors.ts';
-import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
+import { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
+import { ADDRESS_PROTOCOL } from './address-link.ts';
 import { RECONNECT_MIN_MS } from './constants.ts';
 import type { ManagerTunnels } from './manager-tunnels.ts';
 import type { LinkDialer, MemberLinks } from './member-links.ts';
@@ -81,6 +84,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   readonly #components: TlsTransportComponents;
   readonly #identity: SwarmIdentity;
   readonly #sockets: Sockets;
+  /** A clone of this node calls with the same identity. */
+  readonly #self: GossipPeer;
   readonly #pubsub: Pubsub;
   readonly #frames: TokenBuckets;
   #records: ReadonlyMap<string, GossipPeer> = new Map(); // by node id
@@ -97,6 +102,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
     const { gossipKey, gossipListen: listen } = init.identity;
     this.#components = components;
     this.#identity = init.identity;
+    const { nodeId } = init.identity;
+    this.#self = GossipPeer.fromPartial({ nodeId, peerId: peerIdOf(privateKeyOf(gossipKey)) });
     // One per dial under way.
     setMaxListeners(0, this.#stopped.signal);
     this.#frames = new TokenBuckets(components.clock, FRAMES);
@@ -349,6 +356,8 @@ export class TlsTransport implements GossipTransport, LinkDialer {
   }
 
   #admits(peerId: string, purpose: Purpose): boolean {
+    if (peerId === this.#self.peerId)
+      return purpose === ADDRESS_PROTOCOL && this.#components.links.takes(purpose);
     const peer = this.#peer(this.#nodeIds.get(peerId) ?? '');
     if (!peer || !isLinkProtocol(purpose)) return peer !== undefined;
     const isBelowLimit = peer.record.isManager || peer.others.size < LINKS_MAX;
@@ -357,7 +366,9 @@ export class TlsTransport implements GossipTransport, LinkDialer {
 
   #accept(peerId: string, purpose: Purpose, socket: TLSSocket): void {
     const peer = this.#peers.get(this.#nodeIds.get(peerId) ?? '');
-    if (!peer) socket.destroy();
+    if (peerId === this.#self.peerId)
+      this.#components.links.accept(ADDRESS_PROTOCOL, this.#self, socket);
+    else if (!peer) socket.destroy();
     else if (purpose === 'swarm-pubsub/1') this.#listen(peer, socket);
     else if (!isLinkProtocol(purpose)) this.#link(peer, socket, false);
     else this.#components.links.accept(purpose, peer.record, keepIn(peer.others, socket));

@@ -131,6 +131,11 @@ export interface SwarmNodeApi {
    * trying in the background; SWM_INVALID_ARGUMENT for a bad token or address.
    */
   join(request: JoinRequest): Promise<void>;
+  /**
+   * Gives a member new addresses, its own or its managers', and keeps its identity. Resolves with false
+   * if the token is of another swarm, or if the node is connected and the request changes nothing.
+   */
+  repoint(request: JoinRequest): Promise<boolean>;
   /** Leaves and removes all state of the swarm. The API has asked for `force` where it is needed. */
   leave(force: boolean): Promise<void>;
   /** Starts a locked manager. Throws SWM_UNAUTHENTICATED when `key` (SWMKEY-1-…) is not the key. */

@@ -20,6 +20,10 @@ export class Changes {
     this.#components = components;
   }
 
+  get isBusy(): boolean {
+    return this.#inProgress !== undefined;
+  }
+
   /**
    * Rejects with SWM_UNAVAILABLE while another change is under way. The signal that `change` is
    * given is aborted by `interrupt`.

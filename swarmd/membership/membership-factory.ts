@@ -6,7 +6,8 @@ import {
   SecurityConfig,
   type SecurityConfigComponents,
 } from '../../manager/index.ts';
-import { Membership, type MembershipComponents } from './membership.ts';
+import { TakeoverTimer } from './addresses/clone-state.ts';
+import { Membership, type MembershipComponents, type MembershipInit } from './membership.ts';
 import { damagedMembership, type NodeRecord, swarmDir } from './node-files.ts';
 
 export interface MembershipFactoryInit {
@@ -15,12 +16,14 @@ export interface MembershipFactoryInit {
   /** The managers known now, if there is a membership already. */
   readonly managers: () => readonly string[] | undefined;
   readonly onChange: () => void;
+  readonly restart: MembershipInit['restart'];
 }
 
 /** Puts memberships together: new ones, and those whose state is on disk. */
 export class MembershipFactory {
   readonly #components: MembershipComponents;
   readonly #init: MembershipFactoryInit;
+  readonly #takeover = new TakeoverTimer();
 
   constructor(components: MembershipComponents, init: MembershipFactoryInit) {
     this.#components = components;
@@ -50,9 +53,9 @@ export class MembershipFactory {
     managerMode: ManagerMode,
     keys?: KeyFile,
   ): Membership {
-    const { stateDir, gossipPort, onChange } = this.#init;
+    const { stateDir, gossipPort, onChange, restart } = this.#init;
     const init = { stateDir, gossipPort, record, securityConfig, managerMode, keys, onChange };
-    return new Membership(this.#components, init);
+    return new Membership(this.#components, { ...init, restart, takeover: this.#takeover });
   }
 
   securityComponents(record: NodeRecord): SecurityConfigComponents {

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { checkWallClock } from '../../common/async/wall-clock-check.ts';
+import { originalIn } from '../../common/cloned-node.ts';
 import { privateKeyOf } from '../../common/crypto/ed25519.ts';
 import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
@@ -15,7 +16,7 @@ import type {
   SecurityConfig,
   VolumeCopier,
 } from '../../manager/index.ts';
-import type { ManagerTunnels, NetDriverApi } from '../../netdriver/index.ts';
+import type { ManagerTunnels, MemberLinks, NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
   Agent,
@@ -24,15 +25,23 @@ import {
   grpcDial,
   LevelTaskDb,
   type SessionState,
+  sweepContainers,
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
 import { diskUsageSampler } from '../machine/disk-space.ts';
+import { listInterfaces } from '../machine/interfaces.ts';
+import { AddressWatch } from './addresses/address-watch.ts';
+import { cloneError, type TakeoverTimer } from './addresses/clone-state.ts';
+import { connectionProblem } from './addresses/connection-problem.ts';
+import { Discovery } from './addresses/discovery.ts';
+import { extendSession } from './addresses/extend-session.ts';
 import { certificateProblem, REJOIN_HINT } from './certificate-problem.ts';
 import { KnownMembers } from './known-members.ts';
 import { ManagerSupervisor } from './manager-supervisor.ts';
 import { describeNode } from './node-description.ts';
 import { gossipKey, type NodeRecord, swarmDir, tasksDir, writeNodeRecord } from './node-files.ts';
+import { movedFrom } from './relocation.ts';
 import { dialApiTunnel, dialGossipTunnel } from './tunnels.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -47,6 +56,7 @@ export interface MembershipComponents extends Pacing {
   readonly engine: EngineApi;
   readonly netdriver: NetDriverApi;
   readonly tunnels?: ManagerTunnels;
+  readonly links?: MemberLinks;
   readonly acceptApiTunnel?: AcceptApiTunnel;
   /** Labels and resources may change while the daemon runs. */
   readonly systemInfo: () => SystemInfo;
@@ -66,6 +76,10 @@ export interface MembershipInit {
   readonly keys?: KeyFile | undefined;
   /** Called after the manager came or went, or the managers known changed. */
   readonly onChange: () => void;
+  /** Asks for a restart with another record. Ignored during another change, so callers repeat it. */
+  readonly restart: (membership: Membership, record: NodeRecord) => void;
+  /** Shared by a clone's start attempts. */
+  readonly takeover: TakeoverTimer;
 }
 
 /**
@@ -80,6 +94,8 @@ export class Membership {
   /** What the managers say of this node is applied one after the other. */
   readonly #queue: WorkQueue;
   readonly #members: KnownMembers;
+  readonly #addressWatch: AddressWatch;
+  #discovery: Discovery | undefined;
   #recalling: Timer | undefined;
   #validityCheck: Timer | undefined;
   #record: NodeRecord;
@@ -99,6 +115,12 @@ export class Membership {
     this.securityConfig = init.securityConfig;
     this.#queue = new WorkQueue(components);
     this.#members = new KnownMembers(init);
+    this.#addressWatch = new AddressWatch({
+      clock: components.clock,
+      interfaces: listInterfaces,
+      record: () => this.#record,
+      onMoved: (record) => init.restart(this, movedFrom(this.#record, record)),
+    });
     const {
       clock,
       random,
@@ -158,7 +180,8 @@ export class Membership {
 
   /** Where managers can be asked: the own one first, which may not be reached where it advertises. */
   get managers(): readonly string[] {
-    const { listenAddr, managers } = this.#record;
+    const { listenAddr } = this.#record;
+    const managers = [this.#agent?.suggestedManager ?? [], this.#record.managers].flat();
     return this.manager ? [dialable(listenAddr), ...managers] : managers;
   }
 
@@ -167,12 +190,31 @@ export class Membership {
     return this.#refusal || this.#certificateProblem() || this.#supervisor.problem;
   }
 
-  /** Starts everything; resolves without waiting for the first session. */
-  async start(): Promise<void> {
+  /** Why the managers refuse this node; '' if they do not. */
+  get refusal(): string {
+    return this.#refusal;
+  }
+
+  /** Why this node and the others cannot reach each other; '' if they can. */
+  get connectionProblem(): string {
+    return connectionProblem(this.securityConfig, {
+      lostAddr: this.#addressWatch.isLost ? hostOf(this.#record.advertiseAddr) : '',
+      lastError: this.#agent?.connectionError ?? '',
+    });
+  }
+
+  /**
+   * Starts everything; resolves without waiting for the first session. `sessionId` is that of a running
+   * node whose address has changed. Throws SWM_CONFLICT on a clone.
+   */
+  async start(sessionId?: string): Promise<void> {
     const { clock, engine, logger, random } = this.#components;
     const err = this.#certificateProblem();
     if (err) logger.warn({ err }, 'invalid node certificate: cannot connect until it is renewed');
     this.#seed = await gossipKey(this.#init.stateDir, () => random.bytes(32));
+    this.#discovery = await this.#createDiscovery();
+    await this.#refuseClone({ isBooting: sessionId === undefined });
+    if (sessionId) extendSession(clock, this, sessionId);
     this.#components.netdriver.onEspNonce(() => this.refreshDescription());
     this.#components.netdriver.onHostChange(() => this.refreshDescription());
     this.#components.tunnels?.dialWith((nodeId, signal) => this.#dialTunnel(nodeId, signal));
@@ -182,7 +224,7 @@ export class Membership {
     await this.securityConfig.start();
     this.#validityCheck = checkWallClock(clock, () => this.securityConfig.renewIfInvalid());
     await this.#supervisor.start(this.#init.managerMode);
-    this.#agent = await this.#createAgent();
+    this.#agent = await this.#createAgent(sessionId);
     this.#unsubscribe = [
       this.#agent.onSession((state) => this.#onSession(state)),
       this.securityConfig.onChange(() => this.#onCertificate()),
@@ -191,6 +233,9 @@ export class Membership {
     if (err) this.#onCertificate();
     await this.#agent.start();
     engine.setSwarmAttacher(this.#agent.attacher);
+    if (this.#queue.closed) return;
+    this.#addressWatch.start();
+    this.#discovery?.start();
   }
 
   /** Resolves once the managers know this node and it runs what they assign; rejects when they refuse it. */
@@ -228,6 +273,8 @@ export class Membership {
 
   /** Leaves the swarm. What is on disk is the caller's to remove. */
   async leave(force: boolean): Promise<void> {
+    // Or the managers would take this machine's volumes for the original's when it joins.
+    if (this.#record.cloneOf) await this.#components.engine.volumes.stamps.disown();
     await this.#supervisor.leaveRaft(force).catch((error: unknown) => {
       if (!force) throw error;
       const details = { err: errorMessage(error) };
@@ -248,8 +295,53 @@ export class Membership {
     this.#describing?.cancel();
     this.#recalling?.cancel();
     this.#validityCheck?.cancel();
+    this.#addressWatch.stop();
+    this.#discovery?.stop();
     this.#components.engine.setSwarmAttacher(undefined);
     await Promise.all([this.#queue.close(), this.#supervisor.close()]);
+  }
+
+  async #createDiscovery(): Promise<Discovery | undefined> {
+    const { links } = this.#components;
+    if (!links) return undefined;
+    return new Discovery(
+      { ...this.#components, links },
+      {
+        node: this,
+        gossipKey: this.#seed,
+        gossipPort: this.#init.gossipPort,
+        peers: (await this.#members.load())?.gossipPeers ?? [],
+        onSettled: () => this.#queue.add(() => this.#forget('formerAddr')),
+        onOriginal: (cloneOf) => this.#init.restart(this, { ...this.#record, cloneOf }),
+        onClones: () => this.refreshDescription(),
+      },
+    );
+  }
+
+  /** Throws on a clone, before it can take part in gossip or Raft, or resume a task. */
+  async #refuseClone(options: { readonly isBooting: boolean }): Promise<void> {
+    const { clock, engine, logger, netdriver } = this.#components;
+    const { managerMode, takeover } = this.#init;
+    if (managerMode.type === 'bootstrap' || managerMode.type === 'join') return;
+    if (this.#record.cloneOf) await netdriver.setPeers([], []);
+    const original = await this.#discovery?.findOriginal(options);
+    if (this.#queue.closed) throw new SwarmError('SWM_UNAVAILABLE', 'the node is stopping');
+    if (original || !this.#record.cloneOf) takeover.reset();
+    if (original && original !== this.#record.cloneOf)
+      await this.#save({ ...this.#record, cloneOf: original });
+    if (!this.#record.cloneOf) return;
+    const isManager = this.role === NodeRole.MANAGER;
+    const hasState =
+      isManager || engine.volumes.stamps.inventory().some(({ stamp }) => stamp?.users.length);
+    if (!original && takeover.isDue(clock.monotonic(), { hasState })) {
+      takeover.reset();
+      return this.#forget('cloneOf');
+    }
+    // Isolated first, or peers would take its withdrawals and its goodbye for the original's.
+    await netdriver.setPeers([], []);
+    await sweepContainers({ engine, logger }, new Set());
+    await netdriver.leaveSwarm();
+    throw cloneError({ nodeId: this.nodeId, record: this.#record, isManager }, !!original);
   }
 
   async #joinGossip(): Promise<void> {
@@ -278,7 +370,7 @@ export class Membership {
     await netdriver.setPeers(members.gossipPeers, members.grantKeys);
   }
 
-  async #createAgent(): Promise<AgentApi> {
+  async #createAgent(sessionId: string | undefined): Promise<AgentApi> {
     const { engine, netdriver, clock, random, logger } = this.#components;
     return new Agent(
       {
@@ -292,6 +384,7 @@ export class Membership {
       },
       {
         nodeId: this.nodeId,
+        sessionId,
         description: this.#describe(),
         peers: this.#record.managers.map((addr) => ({ nodeId: '', addr })),
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
@@ -315,6 +408,7 @@ export class Membership {
       espNonce: this.#components.netdriver.espNonce,
       routes: this.#components.netdriver.hostRoutes,
       portsInUse: this.#components.netdriver.portsInUse,
+      clones: this.#discovery?.clones,
       wireguardKey: this.#components.netdriver.wireguardKey,
     };
     return describeNode(this.#components.systemInfo(), gossip, this.securityConfig);
@@ -340,6 +434,8 @@ export class Membership {
   }
 
   #onRefused(reason: string | undefined): void {
+    const cloneOf = originalIn(reason ?? '');
+    if (cloneOf) this.#init.restart(this, { ...this.#record, cloneOf });
     if (reason !== undefined) this.#refused.abort(new SwarmError('SWM_PERMISSION_DENIED', reason));
     const refusal = reason === undefined ? '' : `${reason}; ${REJOIN_HINT}`;
     if (refusal === this.#refusal) return;
@@ -359,7 +455,16 @@ export class Membership {
 
   async #remember(managers: readonly string[]): Promise<void> {
     if (managers.length === 0) return;
-    this.#record = { ...this.#record, managers };
+    await this.#save({ ...this.#record, managers });
+  }
+
+  #forget(field: 'cloneOf' | 'formerAddr'): Promise<void> {
+    const { [field]: _, ...record } = this.#record;
+    return this.#save(record);
+  }
+
+  async #save(record: NodeRecord): Promise<void> {
+    this.#record = record;
     await writeNodeRecord(this.#init.stateDir, this.#record);
   }
 }

@@ -26,6 +26,7 @@ export interface GossipAddresses {
 }
 
 interface HostNetwork {
+  readonly clones?: readonly string[] | undefined;
   readonly routes: readonly string[];
   readonly portsInUse: readonly string[];
 }
@@ -33,7 +34,7 @@ interface HostNetwork {
 /** What a node tells the managers of itself. */
 export function describeNode(
   system: SystemInfo,
-  { routes, portsInUse, ...gossip }: GossipAddresses & HostNetwork,
+  { routes, portsInUse, clones = [], ...gossip }: GossipAddresses & HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
   return {
@@ -59,6 +60,7 @@ export function describeNode(
     espNonce: gossip.espNonce,
     routes,
     portsInUse: [...portsInUse],
+    clones,
     wireguardKey: gossip.wireguardKey,
     featureLevel: FEATURE_LEVEL,
   };

@@ -15,7 +15,13 @@ export interface NodeRecord {
   /** Which interface has the advertised address; unset when none has, as behind address translation. */
   readonly advertiseInterface?: string;
   readonly dataPathAddr: string; // IP
+  /** The same for a data path address that is not the advertised one. */
+  readonly dataPathInterface?: string;
   readonly dataPathPort: number;
+  /** The IP address that the node advertised before, until the swarm has accepted the new one. */
+  readonly formerAddr?: string;
+  /** The IP address of the node that this machine is a clone of. */
+  readonly cloneOf?: string;
   /** host:port of managers, newest knowledge; whom to call after a restart. */
   readonly managers: readonly string[];
   /** Set while `init` runs. If the daemon dies before it answers, the next start removes this swarm. */
@@ -28,7 +34,10 @@ const NODE_FORMAT = new StoredFormat({
     advertiseAddr: is.string,
     advertiseInterface: is.optional(is.string),
     dataPathAddr: is.string,
+    dataPathInterface: is.optional(is.string),
     dataPathPort: is.number,
+    formerAddr: is.optional(is.string),
+    cloneOf: is.optional(is.string),
     managers: is.listOf(is.string),
     unfinished: is.optional(is.oneOf(true)),
   }),

@@ -11,7 +11,7 @@ import {
 } from '../machine/addresses.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
 import { type NodeRecord, writeNodeRecord } from './node-files.ts';
-import { followInterface } from './relocation.ts';
+import { followInterface, movedFrom } from './relocation.ts';
 
 /**
  * The record of a node that is to have these addresses. One that joins managers by IPv6 is of that family
@@ -37,7 +37,7 @@ export async function relocated(
   stored: NodeRecord,
   { stateDir, logger }: { readonly stateDir: string; readonly logger: Logger },
 ): Promise<NodeRecord> {
-  const record = followInterface(stored, listInterfaces());
+  const record = movedFrom(stored, followInterface(stored, listInterfaces()));
   if (isDeepStrictEqual(record, stored)) return stored;
   const [was, is] = [stored.advertiseAddr, record.advertiseAddr];
   if (was !== is) logger.warn({ was, is }, 'the address of this machine has changed');
@@ -47,7 +47,7 @@ export async function relocated(
   return record;
 }
 
-/** For `--force-new-cluster`: fields that the request omits keep their stored values. */
+/** For `--force-new-cluster` and `join` on a member: fields that the request omits keep their stored values. */
 export function amendedRecord(
   stored: NodeRecord,
   request: AddressRequest & { readonly dataPathPort: number },
@@ -60,7 +60,7 @@ export function amendedRecord(
   };
   const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
   requireSameAddressFamily(stored, record);
-  return record;
+  return movedFrom(stored, record);
 }
 
 /**

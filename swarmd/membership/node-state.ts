@@ -57,7 +57,11 @@ export class NodeState {
       nodeAddr: record ? (splitHostPort(record.advertiseAddr, 0)?.host ?? '') : '',
       localNodeState: this.#phase,
       role: this.#role(),
-      error: this.#error || membership?.problem || textOf(membership?.manager?.failure),
+      error:
+        this.#error ||
+        membership?.problem ||
+        textOf(membership?.manager?.failure) ||
+        (membership?.connectionProblem ?? ''),
       remoteManagers: this.#managers(),
       ...(versionWarnings.length > 0 ? { versionWarnings } : {}),
     };

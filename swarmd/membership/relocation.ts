@@ -1,4 +1,9 @@
-import { type InterfaceAddress, joinHostPort, splitHostPort } from '../machine/addresses.ts';
+import {
+  hostOf,
+  type InterfaceAddress,
+  joinHostPort,
+  splitHostPort,
+} from '../machine/addresses.ts';
 import type { NodeRecord } from './node-files.ts';
 
 /**
@@ -10,6 +15,34 @@ export function followInterface(
   record: NodeRecord,
   interfaces: readonly InterfaceAddress[],
 ): NodeRecord {
+  return followDataPath(followAdvertised(record, interfaces), interfaces);
+}
+
+export function hasSameAddresses(a: NodeRecord, b: NodeRecord): boolean {
+  return (
+    a.advertiseAddr === b.advertiseAddr &&
+    a.listenAddr === b.listenAddr &&
+    a.dataPathAddr === b.dataPathAddr
+  );
+}
+
+/** `next` with the address at which the swarm last knew the node: a clone finds its original there. */
+export function movedFrom(stored: NodeRecord, next: NodeRecord): NodeRecord {
+  const formerAddr = stored.formerAddr ?? hostOf(stored.advertiseAddr);
+  const { formerAddr: _, ...record } = next;
+  return formerAddr === hostOf(next.advertiseAddr) ? record : { ...record, formerAddr };
+}
+
+function followDataPath(record: NodeRecord, interfaces: readonly InterfaceAddress[]): NodeRecord {
+  const { dataPathAddr, dataPathInterface } = record;
+  if (dataPathAddr === hostOf(record.advertiseAddr)) return record;
+  const holder = interfaces.find(({ address }) => address === dataPathAddr);
+  if (holder) return { ...record, dataPathInterface: holder.ifname };
+  const successor = successorOf(dataPathAddr, dataPathInterface, interfaces);
+  return { ...record, dataPathAddr: successor ?? dataPathAddr };
+}
+
+function followAdvertised(record: NodeRecord, interfaces: readonly InterfaceAddress[]): NodeRecord {
   const host = splitHostPort(record.advertiseAddr, 0)?.host ?? '';
   const holder = interfaces.find(({ address }) => address === host);
   if (holder) return { ...record, advertiseInterface: holder.ifname };
@@ -29,7 +62,9 @@ function successorOf(
   interfaces: readonly InterfaceAddress[],
 ): string | undefined {
   const family = host.includes(':') ? 6 : 4;
-  const [only, ...others] = interfaces.filter(
+  // A DHCP client without a lease may assign itself a link-local address.
+  const routable = interfaces.filter(({ address }) => !address.startsWith('169.254.'));
+  const [only, ...others] = routable.filter(
     (entry) =>
       entry.ifname === ifname && entry.usable && !entry.isTemporary && entry.family === family,
   );

@@ -29,11 +29,11 @@ export class StartAttempts {
     this.#components = components;
   }
 
-  /** `membership` is that of the standing, and not started. */
-  begin(membership: Membership): void {
+  /** `membership` is that of the standing, and not started. For `sessionId`, see its `start`. */
+  begin(membership: Membership, sessionId?: string): void {
     if (this.#closed) return;
     const abort = new AbortController();
-    this.#inProgress = { abort, ended: this.#run(membership, abort.signal) };
+    this.#inProgress = { abort, ended: this.#run(membership, abort.signal, sessionId) };
   }
 
   /** Resolves when the present attempt is over; it may have succeeded. */
@@ -48,23 +48,24 @@ export class StartAttempts {
     this.#inProgress?.abort.abort();
   }
 
-  async #run(first: Membership, signal: AbortSignal): Promise<void> {
+  async #run(first: Membership, signal: AbortSignal, sessionId?: string): Promise<void> {
     const { clock, logger, status } = this.#components;
     let wasRemoved = false;
     let membership: Membership | undefined = first;
     while (membership) {
       try {
-        await membership.start();
+        await membership.start(sessionId);
         status.set('active');
         return;
       } catch (error) {
         await membership.stop().catch(() => undefined);
         if (signal.aborted || this.#components.isFinal(error)) return;
-        logger.error({ err: errorMessage(error) }, 'the node could not start');
+        const err = errorMessage(error);
+        if (err !== status.error) logger.error({ err }, 'the node could not start');
         // A manager that was removed has dropped its log: the next attempt joins again.
         const isRemoved: boolean = !wasRemoved && isSwarmError(error, 'SWM_NOT_MANAGER');
         wasRemoved ||= isRemoved;
-        if (!isRemoved) status.set('error', errorMessage(error));
+        if (!isRemoved) status.set('error', err);
       }
       await sleep(clock, RETRY_MS, signal).catch(() => undefined);
       membership = await this.#reloaded(membership, signal);

@@ -19,6 +19,8 @@ import type {
   SwarmNodeState,
   SystemInfo,
 } from '../api/node-api.ts';
+import { extendSession } from './addresses/extend-session.ts';
+import { connectTo, isTokenOf, repointedRecord } from './addresses/repoint.ts';
 import { Changes } from './changes.ts';
 import type { Membership, MembershipComponents } from './membership.ts';
 import { MembershipFactory } from './membership-factory.ts';
@@ -33,6 +35,7 @@ import {
 import { amendedRecord, managerAddr, nodeRecord, relocated } from './node-record.ts';
 import { NodeState } from './node-state.ts';
 import { recoverMembership } from './recovery.ts';
+import { hasSameAddresses } from './relocation.ts';
 import { StartAttempts } from './start-attempts.ts';
 
 /** As Docker: after this `join` answers, and goes on in the background. */
@@ -63,11 +66,18 @@ export class SwarmNode implements SwarmNodeApi {
       ...init,
       managers: () => this.#status.membership?.managers,
       onChange: () => this.#status.notify(),
+      restart: (membership, record) => {
+        if (membership !== this.#status.membership || this.#changes.isBusy) return;
+        this.#changes
+          .run(() => this.#restart(record))
+          .catch((error: unknown) => this.#status.set('error', errorMessage(error)));
+      },
     });
     this.#starts = new StartAttempts({
       ...components,
       status: this.#status,
-      reload: ({ record, unlockKey }) => this.#restore(record, unlockKey),
+      reload: async ({ record, unlockKey }) =>
+        this.#restore(await this.#relocated(record), unlockKey),
       isFinal: (error) => this.#isUnreadable(error),
     });
   }
@@ -152,7 +162,7 @@ export class SwarmNode implements SwarmNodeApi {
         logger.warn('the daemon exited during swarm initialization: removing the incomplete state');
         return await removeMembership(stateDir);
       }
-      const record = await relocated(stored, { stateDir, logger });
+      const record = await this.#relocated(stored);
       status.set('pending');
       status.membership = await this.#restore(record);
       if (status.membership) this.#starts.begin(status.membership);
@@ -234,6 +244,30 @@ export class SwarmNode implements SwarmNodeApi {
     });
   }
 
+  async repoint(request: JoinRequest): Promise<boolean> {
+    const status = this.#status;
+    const old = status.membership;
+    if (!old || request.remoteAddrs.length === 0 || !isTokenOf(old, request.joinToken))
+      return false;
+    // Its Raft log is behind what the original has acknowledged.
+    if (old.record.cloneOf && old.role === NodeRole.MANAGER)
+      throw new SwarmError('SWM_CONFLICT', status.error);
+    const remotes = request.remoteAddrs.map(managerAddr);
+    const { cloneOf: _, ...record } = repointedRecord(old.record, request);
+    const needsRestart = status.phase !== 'active' || !hasSameAddresses(record, old.record);
+    const isKnown = remotes.every((addr) => record.managers.includes(addr));
+    if (!needsRestart && isKnown && old.agent?.isConnected) return false;
+    await this.#changes.run(async (signal) => {
+      if (needsRestart) {
+        await this.#restart(record);
+        if (status.phase === 'pending') await this.#attempted(signal);
+      } else old.agent?.reconnect();
+      if (!status.membership) throw status.damage ?? unlockKeyNeeded();
+      await connectTo(this.#components.clock, status.membership, remotes, signal);
+    });
+    return true;
+  }
+
   /** Also ends an attempt to join that is under way. */
   async leave(force: boolean): Promise<void> {
     const reason = new SwarmError('SWM_UNAVAILABLE', 'cancelled by a request to leave the swarm');
@@ -260,7 +294,8 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#changes.run(async (signal) => {
       const status = this.#status;
       if (!status.locked) throw new SwarmError('SWM_CONFLICT', 'swarm is not locked');
-      const membership = await this.#restore(status.locked.record, parseUnlockKey(key));
+      const record = await this.#relocated(status.locked.record);
+      const membership = await this.#restore(record, parseUnlockKey(key));
       if (!membership)
         throw new SwarmError('SWM_INTERNAL', 'the certificate of this node is missing');
       status.open();
@@ -345,12 +380,38 @@ export class SwarmNode implements SwarmNodeApi {
     }
   }
 
-  /** Loads and starts the membership on disk again, after a change of it failed. */
-  async #goBackTo(record: NodeRecord, unlockKey: Uint8Array | undefined): Promise<void> {
+  #relocated(record: NodeRecord): Promise<NodeRecord> {
+    return relocated(record, { stateDir: this.#init.stateDir, logger: this.#components.logger });
+  }
+
+  /** Restarts gossip, the manager and the agent with another record. Containers keep running. */
+  async #restart(record: NodeRecord): Promise<void> {
+    const { clock, logger } = this.#components;
+    await this.#starts.end();
+    const old = this.#status.membership;
+    if (!old) return;
+    const [was, is] = [old.record.advertiseAddr, record.advertiseAddr];
+    if (was !== is) logger.warn({ was, is }, 'the address of this machine has changed');
+    const sessionId = record.cloneOf ? '' : (old.agent?.sessionId ?? '');
+    if (sessionId) extendSession(clock, old, sessionId);
+    this.#status.set('pending');
+    await old.stop();
+    await writeNodeRecord(this.#init.stateDir, record).catch((error: unknown) => {
+      logger.warn({ err: errorMessage(error) }, 'failed to store the address of this node');
+    });
+    await this.#resume(record, old.unlockKey, sessionId);
+  }
+
+  /** Loads and starts the membership on disk again. */
+  async #resume(
+    record: NodeRecord,
+    unlockKey: Uint8Array | undefined,
+    sessionId?: string,
+  ): Promise<void> {
     const status = this.#status;
     try {
       status.membership = await this.#restore(record, unlockKey);
-      if (status.membership) this.#starts.begin(status.membership);
+      if (status.membership) this.#starts.begin(status.membership, sessionId);
     } catch (error) {
       if (!this.#isUnreadable(error)) status.set('error', errorMessage(error));
     }
@@ -391,7 +452,7 @@ export class SwarmNode implements SwarmNodeApi {
       await membership.ready(signal);
     } catch (error) {
       await membership?.stop().catch(() => undefined);
-      await this.#goBackTo(old.record, (membership ?? old).unlockKey);
+      await this.#resume(old.record, (membership ?? old).unlockKey);
       throw error;
     }
     status.set('active');

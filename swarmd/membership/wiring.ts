@@ -10,7 +10,7 @@ import { SwarmNode } from './swarm-node.ts';
 export function createNode(
   context: DaemonContext,
   engine: Engine,
-  { netdriver, tunnels }: Network,
+  { netdriver, tunnels, links }: Network,
 ): SwarmNode {
   const { parts, metrics } = context;
   const { stateDir, gossipPort, clusterApi } = context.options;
@@ -22,6 +22,7 @@ export function createNode(
       engine,
       netdriver,
       tunnels,
+      links,
       acceptApiTunnel: apiTunnels.accept,
       systemInfo: () => ({ ...(context.machine as MachineInfo), ...engine.runtimeInfo() }),
       volumeCopier: leaderVolumeCopier({

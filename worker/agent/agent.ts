@@ -53,6 +53,8 @@ export interface AgentComponents {
 export interface AgentInit {
   readonly nodeId: string;
   readonly description: NodeDescription;
+  /** The session that this daemon had before its address changed. */
+  readonly sessionId?: string | undefined;
   /** Managers known from the last run, or from joining. */
   readonly peers: readonly Peer[];
   /** The manager of this node, while it has one: it is asked first. */
@@ -95,7 +97,10 @@ export class Agent implements AgentApi {
   #description: NodeDescription;
   #redescribe = new AbortController();
   #session: SessionState | undefined;
-  #sessionId = '';
+  #sessionId: string;
+  /** The manager of the present session or attempt. */
+  #target = '';
+  #connectionError = '';
   #heartbeatPeriodMs = 0;
   readonly #registrationTimeout = new RegistrationTimeout();
   #connection: ManagerConnection | undefined;
@@ -108,6 +113,7 @@ export class Agent implements AgentApi {
     this.#components = components;
     this.#init = init;
     this.#description = init.description;
+    this.#sessionId = init.sessionId ?? '';
     const { random, clock, db, logger, engine } = components;
     const onChange = init.onPeers ?? (() => undefined);
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
@@ -162,6 +168,37 @@ export class Agent implements AgentApi {
 
   get session(): SessionState | undefined {
     return this.#session;
+  }
+
+  get sessionId(): string {
+    return this.#sessionId;
+  }
+
+  get isConnected(): boolean {
+    return this.#connection !== undefined;
+  }
+
+  get connectionError(): string {
+    return this.#connectionError;
+  }
+
+  get suggestedManager(): string | undefined {
+    return this.#dialer.suggested;
+  }
+
+  suggestManager({ nodeId, addr }: Peer): void {
+    const known = this.#session?.managers.find(({ peer }) => peer?.nodeId === nodeId)?.peer?.addr;
+    const hasMoved = known === this.#target && known !== addr;
+    if (this.#connection && !hasMoved) return;
+    this.#dialer.suggest(addr);
+    // The connection to its former address would only time out.
+    if (hasMoved) this.reconnect();
+  }
+
+  reconnect(): void {
+    this.#connection = undefined;
+    this.#dialer.closeIdle();
+    this.#redescribe.abort(new Redescribed());
   }
 
   async start(): Promise<void> {
@@ -220,8 +257,7 @@ export class Agent implements AgentApi {
   describe(description: NodeDescription): void {
     if (isDeepStrictEqual(this.#description, description)) return;
     this.#description = description;
-    this.#dialer.closeIdle();
-    this.#redescribe.abort(new Redescribed());
+    this.reconnect();
   }
 
   async #keepSession(): Promise<void> {
@@ -247,6 +283,7 @@ export class Agent implements AgentApi {
         }
         if (attempt) this.#dialer.failed(attempt, error);
         if (isSwarmError(error, 'SWM_PERMISSION_DENIED')) this.#init.onRefused?.(error.message);
+        this.#connectionError = `${attempt ? `${attempt.addr}: ` : ''}${errorMessage(error)}`;
         this.#init.onSessionFailed?.();
         logger.info({ manager: attempt?.addr, err: errorMessage(error) }, 'session ended');
       }
@@ -257,6 +294,7 @@ export class Agent implements AgentApi {
   async #runSession(attempt: Attempt): Promise<never> {
     const { clock } = this.#components;
     const { addr, connection } = attempt;
+    this.#target = addr;
     this.#redescribe = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, this.#redescribe.signal]);
     const grantKey = grantKeyOfAll(this.#worker.liveTasks());
@@ -308,6 +346,7 @@ export class Agent implements AgentApi {
     const { addr, connection } = attempt;
     this.#sessionId = sessionId;
     this.#connection = connection;
+    this.#connectionError = '';
     this.#dialer.succeeded(attempt);
     this.#init.onRefused?.(undefined);
     this.#components.logger.info({ manager: addr }, 'session established');

@@ -46,6 +46,8 @@ export class ManagerDialer {
   #established: Attempt | undefined;
   #retryAt: string | undefined;
   #localFailed = false;
+  #suggested: string | undefined;
+  #wasSuggested = false;
   /** Whether the last failed attempt had completed its handshake. */
   #wasConnected = false;
 
@@ -68,7 +70,20 @@ export class ManagerDialer {
     return this.#take(fallback);
   }
 
+  /** An address that no session has confirmed yet. */
+  get suggested(): string | undefined {
+    return this.#suggested;
+  }
+
+  /** Every other attempt goes to `addr` until one succeeds, so a wrong address cannot cut the node off. */
+  suggest(addr: string): void {
+    this.#suggested = addr;
+  }
+
   succeeded(attempt: Attempt): void {
+    if (attempt.addr === this.#suggested) this.#components.remotes.add(attempt.addr);
+    this.#suggested = undefined;
+    this.#wasSuggested = false;
     this.#established = attempt;
     this.#localFailed = false;
     this.#wasConnected = false;
@@ -139,6 +154,8 @@ export class ManagerDialer {
   #choose(): string | undefined {
     const { localManager, remotes } = this.#components;
     const local = localManager();
-    return local && !this.#localFailed ? local : (remotes.choose() ?? local);
+    if (local && !this.#localFailed) return local;
+    this.#wasSuggested = this.#suggested !== undefined && !this.#wasSuggested;
+    return this.#wasSuggested ? this.#suggested : (remotes.choose() ?? local);
   }
 }

@@ -52,6 +52,13 @@ export class Remotes {
     return shares.at(-1)?.addr;
   }
 
+  /** Keeps an address that has served, although the leader may not list it. */
+  add(addr: string): void {
+    if (this.#weights.has(addr)) return;
+    this.#weights.set(addr, { nodeId: '', weight: 0 });
+    this.#onChange(this.peers());
+  }
+
   succeeded(addr: string): void {
     this.#failed.clear();
     this.#observe(addr, OBSERVATION);

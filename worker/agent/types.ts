@@ -1,6 +1,6 @@
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
-import type { NodeDescription, WeightedPeer } from '../../proto/gen/swarm/types.ts';
+import type { NodeDescription, Peer, WeightedPeer } from '../../proto/gen/swarm/types.ts';
 import type { SwarmAttacher } from '../engine/types.ts';
 
 /** What the agent learned from the leader, whenever any of it changed. */
@@ -31,6 +31,16 @@ export interface AgentApi {
   /** Resolves with the first session. */
   ready(signal?: AbortSignal): Promise<void>;
   readonly session: SessionState | undefined;
+  /** Of the latest session; '' before the first. */
+  readonly sessionId: string;
+  readonly isConnected: boolean;
+  /** Why the last attempt at a session failed; '' while there is one. */
+  readonly connectionError: string;
+  /** Tries this address too. `nodeId` is that of the node that says so, or '' for a user. */
+  suggestManager(manager: Peer): void;
+  readonly suggestedManager: string | undefined;
+  /** Ends the session, and registers again. */
+  reconnect(): void;
   onSession(listener: (state: SessionState) => void): () => void;
   /** Standalone containers get their addresses on swarm networks through this. */
   readonly attacher: SwarmAttacher;

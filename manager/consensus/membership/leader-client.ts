@@ -3,7 +3,9 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { fromServiceError } from '../../../common/grpc/errors.ts';
-import type { RaftMembershipServiceClient } from '../../../proto/gen/swarm/raft.ts';
+import { FEATURE_LEVEL } from '../../../common/version.ts';
+import { type RaftMembershipServiceClient, RaftService } from '../../../proto/gen/swarm/raft.ts';
+import { callUnary } from '../../rpc/unary.ts';
 import { HEALTH_TIMEOUT_MS } from '../constants.ts';
 import {
   type Dialer,
@@ -25,7 +27,8 @@ export function announceAddress(
   leader: ManagerAddress,
   self: { readonly raftId: number; readonly addr: string },
 ): Promise<void> {
-  return ask(components, leader, (client, ...call) => client.join(self, ...call));
+  const request = { ...self, featureLevel: FEATURE_LEVEL };
+  return ask(components, leader, (client, ...call) => client.join(request, ...call));
 }
 
 /** Asks the leader to remove the calling member. */
@@ -62,6 +65,29 @@ export async function checkHealth(
       hint: 'Join with an --advertise-addr that the other managers can reach.',
       cause: error,
     });
+  } finally {
+    client.close();
+  }
+}
+
+/** The addresses that the manager at `addr` has for `members`, by Raft id, including its own. */
+export async function askForAddresses(
+  components: RemoteComponents,
+  addr: string,
+  members: readonly { readonly raftId: number }[],
+): Promise<Map<number, string>> {
+  const client = raftClient(components, { nodeId: '', addr });
+  const options = { clock: components.clock, timeoutMs: HEALTH_TIMEOUT_MS };
+  try {
+    const { raftId: remoteId } = await callUnary(client, RaftService.health, {}, options);
+    const addresses = new Map<number, string>();
+    for (const { raftId } of members) {
+      const found = await callUnary(client, RaftService.resolveAddress, { raftId }, options).catch(
+        () => undefined,
+      );
+      if (found) addresses.set(raftId, found.addr);
+    }
+    return addresses.set(remoteId, addr);
   } finally {
     client.close();
   }

@@ -78,7 +78,7 @@ function consequences({ membership, nodeId }: BackupManifest, flags: RecoverFlag
     ),
     'changes made after the backup are lost; tasks still running on other nodes are reconciled',
     'the backup holds no volumes; tasks with local data start once the nodes have reported theirs',
-    'workers reconnect automatically if a manager is at an address they know; other workers must rejoin',
+    'workers reconnect automatically if a manager is at an address they know; on the others, run `swarmctl join` without leaving',
   ];
 }
 

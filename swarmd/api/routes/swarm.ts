@@ -31,7 +31,10 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
 
   app.post('/swarm/join', async (request, reply) => {
     const join = joinFromApi(await readJson(request));
-    if (node.state().localNodeState !== 'inactive') throw alreadyInSwarm();
+    if (node.state().localNodeState !== 'inactive') {
+      if (await node.repoint(join)) return reply.send();
+      throw alreadyInSwarm();
+    }
     if (join.remoteAddrs.length === 0) {
       throw invalid('at least 1 RemoteAddr is required to join');
     }

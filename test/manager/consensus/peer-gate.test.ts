@@ -121,3 +121,14 @@ test('a removed member hears that it is one, whatever else is known of it', asyn
   const refusal = { code: 'SWM_NOT_FOUND', message: 'member was removed' };
   await assert.rejects(peers.accept(removed, end), refusal);
 });
+
+test('a member is refused at a second address until the first is silent', async () => {
+  const { clock, peers, learn } = gate(async () => true);
+  learn();
+  await peers.accept({ ...sender, addr: 'first:2377' }, end);
+  peers.receive(sender.from, []);
+  const second = { ...sender, addr: 'second:2377' };
+  await assert.rejects(peers.accept(second, end), /connected from first:2377/);
+  await clock.advance(2_000);
+  await peers.accept(second, end);
+});

@@ -80,6 +80,7 @@ export const SYSTEM: SystemInfo = {
 
 /** A node whose engine, network driver and log broker are fakes; the store and control are real. */
 export class FakeNode implements SwarmNodeApi {
+  readonly repoint = async (): Promise<boolean> => false;
   readonly engine = new FakeEngine();
   readonly drivers = new FakeNetDriver();
   readonly netdriver = this.drivers.asNetDriver();

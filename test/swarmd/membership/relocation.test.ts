@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { InterfaceAddress } from '../../../swarmd/machine/addresses.ts';
+import { AddressWatch } from '../../../swarmd/membership/addresses/address-watch.ts';
+import {
+  TAKEOVER_AFTER_MS,
+  TakeoverTimer,
+} from '../../../swarmd/membership/addresses/clone-state.ts';
 import type { NodeRecord } from '../../../swarmd/membership/node-files.ts';
 import { followInterface } from '../../../swarmd/membership/relocation.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const at = (ifname: string, address: string, usable = true): InterfaceAddress => ({
   ifname,
@@ -65,4 +71,41 @@ test('it stays where it is when where it went cannot be told for sure', () => {
   ] as [NodeRecord, ...InterfaceAddress[]][]) {
     assert.deepEqual(followInterface(record, interfaces), record);
   }
+});
+
+test('a data path address follows its own interface', () => {
+  const eth0 = at('eth0', '10.1.0.5');
+  const noted = followInterface({ ...RECORD, dataPathAddr: '10.2.0.5' }, [
+    eth0,
+    at('eth1', '10.2.0.5'),
+  ]);
+  assert.equal(followInterface(noted, [eth0, at('eth1', '10.2.0.6')]).dataPathAddr, '10.2.0.6');
+});
+
+test('a running node waits for its next lease, and ignores a floating or link-local IP', async () => {
+  const clock = new VirtualClock();
+  const moves = new Set<string>();
+  let own = '10.1.0.5';
+  const watch = new AddressWatch({
+    clock,
+    interfaces: () => [at('eth0', '10.1.0.200'), at('eth0', own)],
+    record: () => RECORD,
+    onMoved: ({ advertiseAddr }) => moves.add(advertiseAddr),
+  });
+  watch.start();
+  own = '169.254.3.4';
+  await clock.advance(2_000);
+  assert.equal(watch.isLost, true);
+  own = '10.1.0.77';
+  await clock.advance(2_000);
+  assert.deepEqual([...moves], ['10.1.0.77:2377']);
+});
+
+test('only a clone without state replaces an original that stays silent', () => {
+  const timer = new TakeoverTimer();
+  assert.equal(timer.isDue(0, { hasState: false }), false);
+  assert.equal(timer.isDue(TAKEOVER_AFTER_MS, { hasState: true }), false);
+  assert.equal(timer.isDue(TAKEOVER_AFTER_MS, { hasState: false }), true);
+  timer.reset();
+  assert.equal(timer.isDue(TAKEOVER_AFTER_MS, { hasState: false }), false);
 });

@@ -181,6 +181,15 @@ export class StampTable {
     await this.#update(change.name, (stamp) => changedStamp(stamp, change));
   }
 
+  /** On a cloned machine: makes each local copy separate data, which no slot uses and no prune removes. */
+  async disown(): Promise<void> {
+    for (const { name, stamp } of this.inventory()) {
+      if (stamp?.isRemote) continue;
+      const entry: StampEntry = { stamp: this.#newStamp(), isRebuilt: true };
+      await this.#locks.run(name, () => this.#save(name, entry));
+    }
+  }
+
   /** Gives a move that is being committed time to end. */
   async settle(name: string, clock: Pick<Clock, 'setTimer'>, signal?: AbortSignal): Promise<void> {
     if (!isMoving(this.get(name))) return;
