@@ -3,33 +3,15 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { connect, createServer } from 'node:tls';
-import { createRootCa, RootCa } from '../../../manager/ca/root-ca.ts';
+import { createRootCa, type RootCa } from '../../../manager/ca/root-ca.ts';
 import { trustAnchors } from '../../../manager/ca/trust-anchors.ts';
-import {
-  createCertificateRequest,
-  generateKeyPair,
-  SIGNING_ALGORITHM,
-  x509,
-} from '../../../manager/ca/x509.ts';
+import { createCertificateRequest } from '../../../manager/ca/x509.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { LOOPBACK } from '../../support/loopback.ts';
+import { legacyRoot } from './legacy-root.ts';
 
 const HOUR = 3_600_000;
 const YEAR = 365 * 24 * HOUR;
-
-/** With the dates that 0.2.0 gave it. */
-async function legacyRoot(now: number, name = 'CN=swarm-ca'): Promise<RootCa> {
-  const { keys, privateKeyPem } = await generateKeyPair();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name,
-    keys,
-    signingAlgorithm: SIGNING_ALGORITHM,
-    notBefore: new Date(now - HOUR),
-    notAfter: new Date(now + 20 * YEAR),
-    extensions: [new x509.BasicConstraintsExtension(true, 1, true)],
-  });
-  return new RootCa(certificate.toString('pem'), privateKeyPem);
-}
 
 /** Connects, trusting `ca`, to a server whose certificate `root` issued at `now`. */
 async function handshake(

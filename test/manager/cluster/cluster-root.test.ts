@@ -10,6 +10,7 @@ import { CAConfig, ClusterSpec, type ExternalCA } from '../../../proto/gen/swarm
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { CfsslSigner } from '../../support/cfssl-signer.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
+import { legacyRoot } from '../ca/legacy-root.ts';
 import { type Bench, CLUSTER_ID, controlBench } from '../control-fixture.ts';
 
 type Change = Parameters<typeof CAConfig.fromPartial>[0];
@@ -121,7 +122,7 @@ test('a root that cannot be used is refused, with the reason', async () => {
   const { csrPem } = await createCertificateRequest();
   const identity = { nodeId: 'n', role: NodeRole.WORKER, clusterId: CLUSTER_ID };
   const leaf = await root.issue({ csrPem, identity, validityMs: 900 * DAY_MS, now: Date.now() });
-  const old = await createRootCa(Date.UTC(2026, 0, 1) - 20 * 365 * DAY_MS);
+  const old = await legacyRoot(Date.UTC(2026, 0, 1) - 20 * 365 * DAY_MS);
   const pem = (text: string) => Buffer.from(text);
   const { signingCaCert, signingCaKey } = pems(root);
   const cases: [Change, RegExp][] = [
@@ -133,6 +134,7 @@ test('a root that cannot be used is refused, with the reason', async () => {
     ],
     [{ signingCaCert: pem(leaf), signingCaKey }, /is not a CA certificate/],
     [{ ...pems(old) }, /CA certificate expires too soon/],
+    [pems(await legacyRoot(Date.UTC(2100, 0), 'CN=own')), /is not valid before/],
     [
       { signingCaCert, signingCaKey: pem('x') },
       /the signing CA key is not a PEM-encoded private key/,
