@@ -28,7 +28,10 @@ export type FindingKind =
   | 'data-left-behind'
   | 'seed-conflict'
   // Cron jobs.
+  | 'certificate-invalid'
+  | 'root-ca-invalid'
   | 'cron-clock-ahead'
+  | 'cron-legacy-schedule'
   | 'cron-run-failed'
   | 'cron-run-skipped'
   | 'cron-unreadable'

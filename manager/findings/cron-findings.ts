@@ -3,13 +3,18 @@ import { plural } from '../../common/text.ts';
 import { type JobRun, type Service, JobRun_State as State } from '../../proto/gen/swarm/objects.ts';
 import { cursorOf, isCursorAhead, nextRunOf, readCronSettings, runsOf } from '../cron/advance.ts';
 import { isActive } from '../cron/history.ts';
+import { legacyScheduleNote } from '../model/cron-day-rule.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 
 /** A cron job is judged by its run records: between runs it has no tasks, and is healthy. */
 export function cronFindings(context: Context, service: Service): Finding[] {
-  return [failedRunFinding(context, service) ?? [], scheduleFinding(context, service) ?? []].flat();
+  return [
+    failedRunFinding(context, service) ?? [],
+    scheduleFinding(context, service) ?? [],
+    dayRuleFinding(service) ?? [],
+  ].flat();
 }
 
 export function cronStatusOf(service: Service, waitingRun: number | undefined): string {
@@ -69,7 +74,7 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
       object,
       summary: `no run starts before ${timestamp(cursorOf(service))}, which a leader's clock has already shown`,
       details: [`this manager's clock shows ${timestamp(now)}`],
-      advice: `Correct the managers' clocks. To schedule from now on: "swarmctl service update --force ${object.name}".`,
+      advice: `Correct the managers' clocks. The job resumes within five minutes, or at once with "swarmctl service update --force ${object.name}".`,
     };
   }
   if (settings?.isSuspended) {
@@ -93,6 +98,14 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
     details: [],
     advice: `See "swarmctl job history ${object.name}". --overlap, --timeout and --catch-up decide what is skipped.`,
   };
+}
+
+function dayRuleFinding(service: Service): Finding | undefined {
+  const note = legacyScheduleNote(service);
+  const object = serviceRef(service);
+  return (
+    note && { kind: 'cron-legacy-schedule', severity: 'warning', object, details: [], ...note }
+  );
 }
 
 function stateName({ state }: JobRun): string {

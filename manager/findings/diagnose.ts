@@ -8,6 +8,7 @@ import { stateOf } from '../model/tasks.ts';
 import { nodeInfoOf } from '../scheduler/explain.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx } from '../store/types.ts';
+import { rootFindings } from './certificate-findings.ts';
 import type { Context, RaftView } from './context.ts';
 import { SWARM, serviceRef } from './describe.ts';
 import { ingressFindings } from './ingress-findings.ts';
@@ -56,7 +57,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
     nodes: [...tx.all('node')],
     services: [...tx.all('service')],
   }));
-  const findings: (readonly Finding[])[] = [];
+  const findings: (readonly Finding[])[] = [await pass.step(rootFindings)];
   findings.push(await pass.step((context) => ingressFindings(context, nodes, SWARM)));
   for (const node of nodes) {
     findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);

@@ -12,6 +12,7 @@ import { drainStatus } from '../maintenance/drain-steps.ts';
 import { isConntrackFull } from '../model/nodes.ts';
 import { mayBeRunning, stateOf } from '../model/tasks.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
+import { certificateFinding } from './certificate-findings.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, timestamp } from './describe.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
@@ -28,6 +29,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
     .filter((task) => task.serviceId !== '' && mayBeRunning(task));
   const info = context.nodes.get(node.id);
   const findings = [
+    certificateFinding(context, node) ?? [],
     stateFinding(node) ?? [],
     overlayFinding(context.tx, node) ?? [],
     cloneFinding(node) ?? [],
