@@ -10,7 +10,7 @@ const MISTAKES: readonly (readonly [markdown: string, error: RegExp])[] = [
   ['`swarmctl service crate web`', /unknown command 'crate'/],
   ['`swarmctl run -itz busybox`', /unknown option '-z'/],
   ['`swarmd --state /x`', /unknown option '--state'/],
-  ['`system df -v`', /unknown option '-v'/],
+  ['`system df -z`', /unknown option '-z'/],
   ['`service update --bad --image`', /unknown option '--bad'/],
   ['`user create --bad`', /unknown option '--bad'/],
   ['`npm run nothing`', /no script nothing/],
