@@ -44,12 +44,23 @@ export interface ResolverSockets {
   readonly tcp: ResolverSocket;
 }
 
+type Sender = Pick<RemoteInfo, 'address' | 'port'>;
+
+/** A UDP query that has been read, but not answered. */
+export interface PendingQuery {
+  readonly containerId: string;
+  readonly from: Sender;
+  readonly data: Buffer;
+}
+
 interface Components {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly kernel: Pick<Kernel, 'openSocket'>;
   readonly random: Random;
   readonly forwarder: Forwarder;
+  /** Records a query until the returned function is called. */
+  readonly journal?: (query: PendingQuery) => (() => void) | undefined;
 }
 
 /** The name server of one container, on sockets inside its namespace. */
@@ -111,6 +122,11 @@ export class Resolver {
     return { udpPort: udp.port, tcpPort: tcp.port };
   }
 
+  /** Answers a query that another process read from the same socket. */
+  replay({ data, from }: PendingQuery): void {
+    void this.#serveUdp(data, from);
+  }
+
   /** The sockets must go before the namespace can. */
   stop(): void {
     this.#stopListening();
@@ -148,9 +164,9 @@ export class Resolver {
     return { ...socket, inode: fstatSync(socket.fd).ino };
   }
 
-  async #serveUdp(query: Buffer, from: RemoteInfo): Promise<void> {
+  async #serveUdp(query: Buffer, from: Sender): Promise<void> {
     this.#pendingUdp += 1;
-    const reply = await this.#answer(query, 'udp');
+    const reply = await this.#answer(query, from);
     if (reply && this.#drainingFd !== undefined) sendUdp(this.#drainingFd, reply, from);
     else if (reply) this.#udp?.send(reply, from.port, from.address, () => {});
     this.#pendingUdp -= 1;
@@ -168,7 +184,7 @@ export class Resolver {
         if (isFull()) return connection.pause();
         received = received.subarray(2 + query.length);
         open += 1;
-        void this.#answer(query, 'tcp').then((reply) => {
+        void this.#answer(query).then((reply) => {
           open -= 1;
           if (connection.destroyed) return;
           if (reply) connection.write(withLength(reply));
@@ -202,22 +218,23 @@ export class Resolver {
     this.#rejections.add(this.#containerId, reason);
   }
 
-  /** Undefined for what is not a question. Never throws, whatever a container sends. */
-  async #answer(data: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
+  /** Undefined for what is not a question. Never throws, whatever a container sends. TCP has no `from`. */
+  async #answer(data: Buffer, from?: Sender): Promise<Buffer | undefined> {
     const query = parseQuery(data);
     if (!query) {
       this.#logDropped('malformed query');
       return undefined;
     }
     try {
-      return await this.#answerTo(query, data, transport);
+      return await this.#answerTo(query, data, from);
     } catch (error) {
       this.#logDropped(errorMessage(error));
       return encodeError(query, RCODE.SERVFAIL);
     }
   }
 
-  async #answerTo(query: Query, data: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer> {
+  async #answerTo(query: Query, data: Buffer, from?: Sender): Promise<Buffer> {
+    const transport = from ? 'udp' : 'tcp';
     const resolution = resolveQuery(query.question, {
       tables: this.#view.tables(),
       random: this.#components.random,
@@ -228,8 +245,10 @@ export class Resolver {
       return encode(query, resolution.answers);
     }
     const upstreams = this.#view.upstreams();
-    const question = { asker: this.#containerId, query: data, transport };
-    const result = await this.#components.forwarder.forward(question, upstreams);
+    const question = { asker: this.#containerId, query: data, transport } as const;
+    const forget =
+      from && this.#components.journal?.({ containerId: this.#containerId, from, data });
+    const result = await this.#components.forwarder.forward(question, upstreams).finally(forget);
     if (result.kind === 'busy') return encodeError(query, RCODE.REFUSED);
     if (result.kind === 'failed') return encodeError(query, RCODE.SERVFAIL);
     return transport === 'udp' ? fitForwarded(query, result.data) : result.data;

@@ -7,7 +7,7 @@ import type { Overlays } from '../overlay/overlays.ts';
 import type { Records } from '../records/records.ts';
 import type { Forwarder } from '../resolver/forwarder.ts';
 import type { HostResolvConf } from '../resolver/host-resolv-conf.ts';
-import { Resolver, type ResolverSockets } from '../resolver/resolver.ts';
+import { type PendingQuery, Resolver, type ResolverSockets } from '../resolver/resolver.ts';
 import type { HeldResolver } from '../resolver/standby/files.ts';
 import type { ResolverStandby } from '../resolver/standby/standby.ts';
 import { viewOf } from '../resolver/view.ts';
@@ -97,9 +97,13 @@ export class Resolvers {
   }
 
   #create(sandbox: Sandbox): Resolver {
-    const { hostResolvConf, names } = this.#components;
+    const { hostResolvConf, names, standby } = this.#components;
     const view = viewOf(() => askerOf(sandbox), names.sourceFor(sandbox), hostResolvConf);
-    return new Resolver(this.#components, { containerId: sandbox.id, netns: sandbox.netns, view });
+    const journal = (query: PendingQuery) => standby?.journal(query);
+    return new Resolver(
+      { ...this.#components, journal },
+      { containerId: sandbox.id, netns: sandbox.netns, view },
+    );
   }
 
   #held(): HeldResolver[] {

@@ -17,6 +17,7 @@ import { RESOLVER_ADDRESS } from '../resolv-conf.ts';
 import { Resolver } from '../resolver.ts';
 import { viewOf } from '../view.ts';
 import { type HeldResolver, type Manifest, StandbyFiles } from './files.ts';
+import { readQueryJournal } from './query-journal.ts';
 
 const SWEEP_MS = 2_000;
 
@@ -34,12 +35,14 @@ async function serve({ dns, resolvers }: Manifest): Promise<void> {
   const host = new HostResolvConf(base, { overrides: dns });
   const tables = new Map(files.readNames().map((network) => [network.id, networkTable(network)]));
   const tableOf = (networkId: string) => tables.get(networkId);
+  const pending = readQueryJournal(files.directory);
   for (const held of resolvers) {
     const { asker, containerId, sockets } = held;
     const view = viewOf(() => asker, tableOf, host);
     const server = new Resolver(components, { containerId, netns: asker.netns, view });
     servers.set(held, server);
     await server.start(sockets);
+    for (const query of pending) if (query.containerId === containerId) server.replay(query);
   }
 }
 

@@ -8,9 +8,10 @@ import { Coalescer } from '../../base/coalescer.ts';
 import { duplicateFrom, isInNamespace } from '../../kernel/sockets/shared-sockets.ts';
 import type { NetworkNames } from '../network-names.ts';
 import type { ResolvConf } from '../resolv-conf.ts';
-import type { ResolverSockets } from '../resolver.ts';
+import type { PendingQuery, ResolverSockets } from '../resolver.ts';
 import { type HeldResolver, type Manifest, StandbyFiles } from './files.ts';
 import { Holder, isRunning, terminate } from './holder.ts';
+import { QueryJournal } from './query-journal.ts';
 
 /** The pause between two updates grows with their cost, which bounds their share of a CPU. */
 const PAUSE_MS = { min: 50, perResolver: 0.5, perEndpoint: 0.2 } as const;
@@ -43,6 +44,7 @@ export class ResolverStandby {
   #predecessor: Manifest | undefined;
   #holder: Holder | undefined;
   #held: ReadonlySet<ResolverSockets> = new Set();
+  #journal: QueryJournal | undefined;
   #endpointCount = 0;
   #isRetrying = false;
   #lastError = '';
@@ -102,6 +104,11 @@ export class ResolverStandby {
     if (this.#source) void this.#nameUpdates.run();
   }
 
+  /** Has the standby resolver answer `query` if the daemon dies before calling the returned function. */
+  journal(query: PendingQuery): (() => void) | undefined {
+    return this.#journal?.add(query);
+  }
+
   /** Resolves when the standby resolver answers with the current names. */
   async handOver(): Promise<void> {
     if (!this.#source) return;
@@ -110,6 +117,7 @@ export class ResolverStandby {
     await Promise.all([this.#holderUpdates.stop(), this.#nameUpdates.stop()]);
     await this.#attempt((source) => this.#updateNames(source), last);
     await this.#attempt((source) => this.#updateHolder(source), last);
+    this.#journal?.close();
     if (!this.#holder) return;
     await endsWithin(this.#components.clock, ACTIVATION_TIMEOUT_MS, this.#holder.activate());
   }
@@ -131,6 +139,7 @@ export class ResolverStandby {
     } else {
       const isHeld = sockets.length === this.#held.size && sockets.every((s) => this.#held.has(s));
       this.#files.create();
+      this.#journal ??= new QueryJournal(this.#files.directory);
       next = old && isHeld ? old : this.#spawn(sockets);
       try {
         this.#files.writeManifest({ ...next.id, dns: this.#dns, resolvers });

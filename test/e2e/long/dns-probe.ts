@@ -1,5 +1,6 @@
-// Usage: dns-probe.ts upstream | dns-probe.ts TYPE:NAME...
-// As the upstream server, answers outside.test slowly. As a client, repeats its queries over UDP and TCP without
+// Usage: dns-probe.ts upstream | dns-probe.ts TYPE:NAME[:udp]...
+// As the upstream server, answers outside.test slowly, and ignores the first query for stalled.test.
+// As a client, repeats its queries over UDP and TCP without
 // retries. Each line on stdin is a command, `pause` or `report`, whose result is a line of JSON.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -22,7 +23,13 @@ async function reply({ id, questions = [] }: Packet): Promise<Packet> {
 }
 
 async function serve(): Promise<void> {
+  let hasStalled = false;
   const udp = createSocket('udp4', async (data, { address, port }) => {
+    if (data.includes('stalled') && !hasStalled) {
+      hasStalled = true;
+      process.stdout.write('stalled\n');
+      return;
+    }
     udp.send(packet.encode(await reply(packet.decode(data))), port, address);
   }).bind(53, '127.0.0.1');
   const tcp = createServer((socket) => {
@@ -32,7 +39,6 @@ async function serve(): Promise<void> {
     );
   }).listen(53, '127.0.0.1');
   await Promise.all([once(udp, 'listening'), once(tcp, 'listening')]);
-  process.stdout.write('listening\n');
 }
 
 type Transport = (query: Packet, signal: AbortSignal) => Promise<Packet & { rcode?: string }>;
@@ -65,7 +71,7 @@ async function ask(question: string, transport: Transport): Promise<void> {
         .join() || rcode,
     (error) => `${transport.name} ${error.code}`,
   );
-  outcomes.add(`${question} ${outcome}`);
+  outcomes.add(`${type}:${name} ${outcome}`);
 }
 
 /** Returns a function that stops the queries, after at least one of each. */
@@ -74,7 +80,11 @@ function startAsking(): () => Promise<unknown> {
   const repeat = async (question: string, transport: Transport) => {
     while (isRunning) await Promise.all([ask(question, transport), delay(INTERVAL_MS)]);
   };
-  const loops = questions.flatMap((one) => Object.values(transports).map((by) => repeat(one, by)));
+  const loops = questions.flatMap((one) =>
+    Object.values(transports)
+      .filter((by) => by.name === 'udp' || !one.endsWith(':udp'))
+      .map((by) => repeat(one, by)),
+  );
   return () => {
     isRunning = false;
     return Promise.all(loops);

@@ -42,7 +42,7 @@ async function tell(command: 'pause' | 'report'): Promise<string[]> {
 
 const assertNoneLost = async () => assert.deepEqual(await tell('report'), expected);
 
-/** A query that the daemon has read dies with it, and the probes do not retry. */
+/** Accepted TCP connections die with the daemon, and the probes do not retry. */
 async function kill(host: string): Promise<void> {
   await tell('pause');
   await lab.verb('kill', host);
@@ -116,6 +116,26 @@ test('a holder that is killed is replaced', { skip }, async () => {
   const pid = holder();
   await lab.exec(WORKER, 'kill', '-9', `${pid}`);
   await converges(async () => assert.notEqual(holder(), pid));
+});
+
+test('a query that the killed daemon was forwarding is answered', { skip }, async () => {
+  await tell('pause');
+  const id = await swarmctl(WORKER, 'inspect --format {{.Id}} on-worker-1');
+  const client = lab.talk(
+    WORKER,
+    'nsenter',
+    `--net=/run/netns/${id.slice(0, 12)}`,
+    ...PROBE,
+    'A:stalled.test:udp',
+  );
+  conversations.push(client);
+  client.send('report\n');
+  await conversations[lab.hosts.indexOf(WORKER)]?.says(/stalled/);
+  await lab.verb('kill', WORKER);
+  await converges(async () => assert.match(client.output, /]/));
+  client.end();
+  await lab.verb('restart', WORKER);
+  assert.deepEqual(JSON.parse(client.output), ['A:stalled.test NXDOMAIN']);
 });
 
 test('a crash loop without managers loses no lookup', { skip }, async () => {
