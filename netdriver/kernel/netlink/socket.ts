@@ -20,7 +20,7 @@ const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const SOCK_CLOEXEC = 0o2000000;
 /** Which part of the kernel a socket speaks to. */
-export const NETLINK = { ROUTE: 0, XFRM: 6, NETFILTER: 12, GENERIC: 16 } as const;
+export const NETLINK = { ROUTE: 0, SOCK_DIAG: 4, XFRM: 6, NETFILTER: 12, GENERIC: 16 } as const;
 const BATCH_BEGIN = 16;
 const BATCH_END = 17;
 const SOL_SOCKET = 1;

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { ipBytes, ipText } from '../netlink/message.ts';
 import type { Listener } from '../types.ts';
+import { tcpListeners } from './sock-diag.ts';
 
-const TABLES = ['tcp', 'tcp6', 'udp', 'udp6'] as const;
 /** Socket states in /proc/net: listening for TCP, unconnected for UDP. */
 const WAITING = { tcp: '0A', udp: '07' } as const;
 
@@ -15,10 +15,14 @@ const MAPPED = 'FFFF0000';
 
 /** The listening sockets of the current namespace. */
 export function listeners(): Listener[] {
-  return TABLES.flatMap((table) => {
+  return [...(tcpListeners() ?? readTables('tcp')), ...readTables('udp')];
+}
+
+function readTables(protocol: Listener['protocol']): Listener[] {
+  return [protocol, `${protocol}6`].flatMap((table) => {
     try {
       const path = `/proc/thread-self/net/${table}`;
-      return table.startsWith('tcp')
+      return protocol === 'tcp'
         ? parseListeners(readListeningRows(path), 'tcp')
         : parseListeners(readFileSync(path, 'utf8'), 'udp');
     } catch {
