@@ -16,7 +16,7 @@ export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './go
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';
 export { keepFromChildren, sendDatagram, unixSocketPath } from './kernel/sockets/unix-sockets.ts';
-export type { Kernel } from './kernel/types.ts';
+export type { Kernel, Listener } from './kernel/types.ts';
 export { NetDriver } from './net-driver.ts';
 export { RelayProcess } from './relay/relay-process.ts';
 export { ResolverStandby } from './resolver/standby/standby.ts';

@@ -15,6 +15,7 @@ import { removeLeftovers } from './drift/leftovers.ts';
 import { hostWarnings } from './host-warnings.ts';
 import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
+import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
@@ -270,6 +271,23 @@ export class NetDriver implements NetDriverApi {
     const isOpen = ({ address, port, protocol }: Listener) =>
       protocol === 'tcp' && ports.includes(port) && !isLoopback(address);
     return this.#components.kernel.listeners(netns).some(isOpen);
+  }
+
+  listeners(containerId: string): readonly Listener[] | undefined {
+    try {
+      const sockets = this.#components.kernel.listeners(this.#require(containerId).netns);
+      return sockets.filter(({ address }) => address !== RESOLVER_ADDRESS);
+    } catch {
+      return undefined; // The container has exited, and its namespace is gone.
+    }
+  }
+
+  setBackup(containerId: string, isBackup: boolean): void {
+    const sandbox = this.#sandboxes.get(containerId);
+    if (!sandbox || sandbox.isBackup === isBackup) return;
+    sandbox.isBackup = isBackup;
+    if (sandbox.serviceEnabled && !sandbox.serviceStarting)
+      this.#parts.announcer.announceAll(sandbox);
   }
 
   async enableService(containerId: string, { starting = false } = {}): Promise<void> {

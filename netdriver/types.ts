@@ -4,6 +4,7 @@ import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnostics/types.ts';
+import type { Listener } from './kernel/types.ts';
 
 export type { NetworkDriverName, NodePair, PortBinding, TracedNetwork };
 
@@ -296,6 +297,10 @@ export interface NetDriverApi {
   removeSandbox(containerId: string): Promise<void>;
   /** Whether the container accepts external TCP connections on one of these ports. */
   listens(containerId: string, ports: readonly number[]): boolean;
+  /** The container's listening sockets, without the embedded DNS server's. Undefined if unreadable. */
+  listeners(containerId: string): readonly Listener[] | undefined;
+  /** A backup gets connections only while no other task accepts them, even after `enableService`. */
+  setBackup(containerId: string, isBackup: boolean): void;
   /**
    * Starts sending service traffic to a running, healthy container. A `starting` container is in DNS, but
    * gets connections only while no other task accepts them.

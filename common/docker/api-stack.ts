@@ -193,6 +193,8 @@ export interface StackServiceStatus {
   readonly State: 'waiting' | 'pre-start' | 'updating' | 'ready' | 'failed' | 'removing';
   /** What it waits for, or why it failed. */
   readonly Message?: string;
+  /** Why a task of a ready service does not answer on a published port. */
+  readonly Warning?: string;
   /** Running tasks that have the wanted spec. */
   readonly UpToDate: number;
   readonly Desired: number;

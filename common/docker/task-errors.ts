@@ -1,10 +1,13 @@
 import { abbreviate } from '../abbreviate.ts';
+import { formatDuration } from './duration.ts';
 import { binarySize } from './units.ts';
 
 /** Task status texts that agents write and managers recognize. */
 
 const OOM_KILL = 'OOM kill';
 const UNHEALTHY = 'unhealthy container';
+const LISTEN_WAIT = 'waiting for a listener on';
+const LISTEN_TIMEOUT = 'not listening on';
 const SEED_CONFLICT = 'seed conflict';
 const SEED_PATHS_MAX = 500;
 const CHECK_OUTPUT_MAX = 500;
@@ -39,6 +42,23 @@ export function isUnhealthy(text: string): boolean {
 /** Any text that quotes `unhealthyText`, without the health check's output. */
 export function withoutCheckOutput(text: string): string {
   return text.replace(CHECK_OUTPUT, '$1');
+}
+
+/** `timeoutMs` is 0 for a wait without a deadline. */
+export function listenWaitText(ports: string, timeoutMs: number): string {
+  return `${LISTEN_WAIT} ${ports}${timeoutMs ? ` (timeout ${formatDuration(timeoutMs)})` : ''}`;
+}
+
+export function isListenWait(text: string): boolean {
+  return text.startsWith(LISTEN_WAIT);
+}
+
+export function listenTimeoutText(ports: string, timeoutMs: number): string {
+  return `${LISTEN_TIMEOUT} ${ports} after ${formatDuration(timeoutMs)}`;
+}
+
+export function isListenTimeout(text: string): boolean {
+  return text.startsWith(LISTEN_TIMEOUT);
 }
 
 export const SEED_CONFLICT_ADVICE =

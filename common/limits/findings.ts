@@ -7,6 +7,12 @@ export const FINDING_LIMITS = {
     subject: 'nodes that a node probes at a time, and reports as unreachable',
     max: 4,
   },
+  watchedPorts: { subject: 'published ports of a task that are checked for a listener', max: 32 },
+  watchedRange: { subject: 'consecutive target ports; a longer range is not checked', max: 4 },
+  portInterval: { subject: "time between checks of a task's ports", max: 10, unit: 'seconds' },
+  unpublishedPorts: { subject: 'unpublished listening ports that a task reports', max: 8 },
+  unpublishedChanges: { subject: 'reports in a row in which only those ports change', max: 5 },
+  listenTimeout: { subject: '`--update-listen-timeout`', max: 21_600, unit: 'seconds' },
   logTasks: { subject: 'tasks whose logs one response quotes', max: 10 },
   logLines: {
     subject: 'log lines quoted per task',

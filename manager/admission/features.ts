@@ -1,4 +1,5 @@
 import { hasSchedule } from '../../common/cron/labels.ts';
+import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
 import {
@@ -65,6 +66,9 @@ export const FEATURES: readonly Feature[] = [
     'service',
     'a default volume policy',
     ({ volumeDefaults }) => volumeDefaults !== undefined,
+  ),
+  feature(3, 'managers', 'service', 'a listen timeout', ({ spec }) =>
+    Boolean(spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]),
   ),
   feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),

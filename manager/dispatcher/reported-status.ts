@@ -34,7 +34,8 @@ export function reportedStatus({ taskId, status }: TaskStatusUpdate): TaskStatus
   if (timestamp && Number.isNaN(timestamp.getTime()))
     throw unusable(taskId, 'its timestamp is invalid');
   const { container, portStatus } = status;
-  const isShort = (container?.containerId.length ?? 0) <= 100 && portStatus === undefined;
+  const isShort =
+    (container?.containerId.length ?? 0) <= 100 && !portStatus && !container?.listening;
   if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }

@@ -11,6 +11,8 @@ import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
 
 /** Older managers would drop `ContainerStatus.ready`. */
 const READY_FEATURE_LEVEL = 2;
+/** The same for `ContainerStatus.listening`, from which `Task.listenWait` is derived. */
+const LISTENING_FEATURE_LEVEL = 3;
 
 export interface StatusQueueComponents {
   readonly store: Store;
@@ -80,12 +82,17 @@ export class StatusQueue {
     const appliedAt = new Date(this.#clock.now());
     // At most once per batch, because it scans the nodes.
     let storesReady: boolean | undefined;
+    let storesListening: boolean | undefined;
     this.#store
       .batch(reports.values(), (tx, report) => {
         let { container } = report.status;
         if (container?.ready) {
           storesReady ??= supportsLevel(tx, READY_FEATURE_LEVEL);
           if (!storesReady) container = { ...container, ready: undefined };
+        }
+        if (container?.listening) {
+          storesListening ??= supportsLevel(tx, LISTENING_FEATURE_LEVEL);
+          if (!storesListening) container = { ...container, listening: undefined };
         }
         const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });
@@ -106,6 +113,10 @@ function write(tx: WriteTx, { taskId, nodeId, status }: Report): void {
   const task = tx.get('task', taskId);
   if (task?.nodeId !== nodeId || !advances(task, status)) return;
   const { neverStarted, ...stored } = status;
+  // A port that opens or closes does not restart the task's uptime.
+  if (status.state === task.status?.state && status.message === task.status.message) {
+    stored.appliedAt = task.status.appliedAt ?? stored.appliedAt;
+  }
   tx.update('task', { ...task, status: stored });
   const wasStarting = stateOf(task) < TaskState.RUNNING;
   if (!wasStarting || status.state < TaskState.RUNNING) return;

@@ -5,6 +5,7 @@ import type { Cluster, Endpoint, Node, Service } from '../../proto/gen/swarm/obj
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { listenWaitFor } from '../model/listen-wait.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { slotKey } from '../model/slots.ts';
 import { byAge, isRunnable, stateSince } from '../model/tasks.ts';
@@ -116,6 +117,13 @@ export class Plan {
       now: new Date(view.wallTime),
       logicalTime: this.logicalTime,
       endpoint: this.#newEndpoint(),
+      listenWait: place.like
+        ? undefined
+        : listenWaitFor(service, {
+            slot: this.slots.get(slotKey(service, place)) ?? [],
+            tasks: view.tasks,
+            isMove: place.replaces !== undefined,
+          }),
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -220,6 +228,7 @@ function newTask(
     now: Date;
     logicalTime: number;
     endpoint: Endpoint;
+    listenWait: Task['listenWait'];
   },
 ): Task {
   const spec = init.like?.spec ?? service.spec?.task;
@@ -230,6 +239,7 @@ function newTask(
     spec,
     specVersion: (init.like ?? service).specVersion,
     endpoint: init.endpoint,
+    listenWait: init.listenWait,
     replaces: init.replaces,
     standby: init.standby || undefined,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,

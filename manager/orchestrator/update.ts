@@ -183,7 +183,7 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
         memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
       const start = memory.placement.deadlineStarts.get(created.id) ?? plan.watchedSince(created);
-      const deadline = start + PROGRESS_DEADLINE_MS;
+      const deadline = start + PROGRESS_DEADLINE_MS + (created.listenWait?.timeoutMs ?? 0);
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }

@@ -19,11 +19,17 @@ export function forNewConnections(
     return row.record.version < (latest.get(slotKey(row)) ?? 0);
   };
   const served = new Set(rows.filter(isOpen).map(({ record }) => record.serviceId));
+  // Tasks that never listen on their published ports stay `serviceStarting`, and serve other ports.
+  const isBackup = ({ owner, record }: EndpointEntry) =>
+    record.serviceStarting && !record.serviceDisabled && !record.unready && !silent.has(owner);
+  const backed = new Set(rows.filter(isBackup).map(({ record }) => record.serviceId));
   return rows.flatMap((row) => {
     const { owner, record } = row;
     if (record.unready) return [];
     const isSilent = silent.has(owner);
-    if (!served.has(record.serviceId) || (!isSilent && !isReplaced(row))) return [row];
+    const hasOther =
+      served.has(record.serviceId) || (record.serviceStarting && backed.has(record.serviceId));
+    if (!hasOther || (!isSilent && !isReplaced(row))) return [row];
     if (isSilent && isReplaced(row)) return [];
     return [{ ...row, record: { ...record, serviceDisabled: true } }];
   });

@@ -12,7 +12,7 @@ export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): E
     name: sandbox.config.containerName,
     aliases: [...aliases],
     serviceDisabled: service !== undefined && !sandbox.serviceEnabled,
-    serviceStarting: service !== undefined && sandbox.serviceStarting,
+    serviceStarting: service !== undefined && (sandbox.serviceStarting || sandbox.isBackup),
     unready: service !== undefined && !sandbox.wasReady,
     containerId: sandbox.id,
     hostname: sandbox.config.hostname,

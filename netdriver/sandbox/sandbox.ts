@@ -63,6 +63,8 @@ export class Sandbox {
   egress: DefaultGateway | undefined;
   serviceEnabled = false;
   serviceStarting = false;
+  /** The task does not listen on its published ports. It is announced as starting. */
+  isBackup = false;
   /** The task has been in its service's load balancers, and may be draining now. */
   wasReady = false;
   resolver: { server: Resolver; udpPort: number; tcpPort: number } | undefined;

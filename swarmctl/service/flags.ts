@@ -56,6 +56,7 @@ export interface CommonFlags extends HealthFlags, CronFlags {
   tty?: boolean;
   updateDelay?: number;
   updateFailureAction?: string;
+  updateListenTimeout?: number;
   updateMaxFailureRatio?: number;
   updateMonitor?: number;
   updateOrder?: string;
@@ -139,6 +140,11 @@ export function addCommonFlags(command: Command): Command {
 
 /** `--update-…` and `--rollback-…`. */
 export function addUpdateFlags(command: Command): Command {
+  command.option(
+    '--update-listen-timeout <duration>',
+    'time for a new task to listen on the published ports that the old one served; 0 for no wait (default: 2m30s, more after a slow start)',
+    parseDuration,
+  );
   for (const kind of ['update', 'rollback']) {
     command
       .option(

@@ -6,6 +6,8 @@ import type {
   TaskTemplate,
   UpdateConfig,
 } from '../../common/docker/api-types.ts';
+import { formatDuration } from '../../common/docker/duration.ts';
+import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import { CliError } from '../cli-error.ts';
 import { healthcheckOf } from '../options/health.ts';
@@ -26,13 +28,17 @@ export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): Service
     ...spec,
     TaskTemplate: taskTemplate(spec.TaskTemplate, flags),
     ...compact({
-      Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags) }),
+      Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags), ...listenTimeoutLabel(flags) }),
       Mode: scaledMode(spec.Mode, flags),
       UpdateConfig: update,
       RollbackConfig: rollback,
       EndpointSpec: orUndefined(endpoint),
     }),
   };
+}
+
+function listenTimeoutLabel({ updateListenTimeout: ns }: CommonFlags): Record<string, string> {
+  return ns === undefined ? {} : { [LISTEN_TIMEOUT_LABEL]: formatDuration(Math.ceil(ns / 1e6)) };
 }
 
 function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {

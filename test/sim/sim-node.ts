@@ -86,6 +86,8 @@ export class SimNode {
       {
         engine: slow(this.volumes.api(), clock),
         netdriver: {
+          listeners: () => undefined,
+          setBackup: () => undefined,
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,

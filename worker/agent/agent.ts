@@ -17,6 +17,7 @@ import { claimedVolumes } from './claimed-volumes.ts';
 import type { Dial, ManagerConnection } from './connection.ts';
 import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
+import { PortPoller } from './container/port-poller.ts';
 import { sweepContainers } from './container/sweep.ts';
 import { TaskVolumes } from './container/task-volumes.ts';
 import { controllerFor } from './controller-for.ts';
@@ -40,7 +41,13 @@ export interface AgentComponents {
   readonly engine: EngineApi;
   readonly netdriver: Pick<
     NetDriverApi,
-    'enableService' | 'disableService' | 'renewGrant' | 'readGrantsFrom' | 'setDataPathPort'
+    | 'enableService'
+    | 'listeners'
+    | 'setBackup'
+    | 'disableService'
+    | 'renewGrant'
+    | 'readGrantsFrom'
+    | 'setDataPathPort'
   >;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
@@ -88,6 +95,7 @@ export class Agent implements AgentApi {
   readonly #worker: Worker;
   readonly #logs: LogPublisher;
   readonly #puller: ImagePuller;
+  readonly #poller: PortPoller;
   readonly #devices: ReservedDevices;
   readonly #volumeReporter: VolumeReporter;
   readonly #volumes: TaskVolumes;
@@ -125,6 +133,7 @@ export class Agent implements AgentApi {
     });
     this.#reporter = new Reporter({ ...components, isStarting: () => this.#worker.isStarting });
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
+    this.#poller = new PortPoller(clock);
     this.#devices = new ReservedDevices(engine);
     this.#volumeReporter = new VolumeReporter(components);
     this.#volumes = new TaskVolumes({
@@ -430,6 +439,7 @@ export class Agent implements AgentApi {
       ...this.#components,
       puller: this.#puller,
       devices: this.#devices,
+      poller: this.#poller,
       dependencies: this.#worker.assigned,
       volumes: this.#volumes,
       node: () => ({ id: nodeId, description: this.#description }),

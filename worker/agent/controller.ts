@@ -2,17 +2,17 @@ import type { ContainerStatus, PortStatus } from '../../proto/gen/swarm/types.ts
 
 export type StartOutcome = 'running' | 'complete';
 
+/** Reports the task's listening ports, and a new status message if one is given. */
+export type Report = (message?: string) => void;
+
 /** Runs one task. Operations come one at a time; an aborted one rejects with the signal's reason. */
 export interface Controller {
   /** Makes all that is needed to start, and tells in words how far it is. Idempotent. */
   prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void>;
   /** Resolves when the task is ready (healthy, if it has a check), or has exited with 0. Idempotent. */
-  start(signal: AbortSignal): Promise<StartOutcome>;
-  /**
-   * Resolves when the task ended well; rejects with `TaskExitError` when it did not. `report` sets the
-   * status message of the running task.
-   */
-  wait(signal: AbortSignal, report: (message: string) => void): Promise<void>;
+  start(signal: AbortSignal, report: Report): Promise<StartOutcome>;
+  /** Resolves when the task ended well; rejects with `TaskExitError` when it did not. */
+  wait(signal: AbortSignal, report: Report): Promise<void>;
   /** Ends it, gently first. Idempotent. */
   shutdown(signal: AbortSignal): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */

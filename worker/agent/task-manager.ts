@@ -123,8 +123,8 @@ export class TaskManager {
 
   #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
     const { controller } = this.#components;
-    if (operation === 'wait') {
-      return (signal) => controller.wait(signal, (message) => this.#setMessage(message));
+    if (operation === 'start' || operation === 'wait') {
+      return (signal) => controller[operation](signal, (message) => this.#refresh(message));
     }
     if (operation !== 'prepare') return (signal) => controller[operation](signal);
     this.#toldAt = this.#components.clock.monotonic();
@@ -136,12 +136,18 @@ export class TaskManager {
     const now = this.#components.clock.monotonic();
     if (signal.aborted || now - this.#toldAt < PROGRESS_MS) return;
     this.#toldAt = now;
-    this.#setMessage(preparingMessage(progress));
+    this.#refresh(preparingMessage(progress));
   }
 
-  #setMessage(message: string): void {
-    if (message === this.#status.message) return;
-    this.#status = { ...this.#status, message };
+  #refresh(message: string = this.#status.message): void {
+    const { container } = this.#status;
+    const listening = container && this.#components.controller.status()?.container.listening;
+    if (message === this.#status.message && listening === container?.listening) return;
+    this.#status = {
+      ...this.#status,
+      message,
+      container: container && { ...container, listening },
+    };
     this.#components.report(this.#task.id, this.#status);
   }
 

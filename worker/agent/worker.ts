@@ -160,7 +160,7 @@ export class Worker {
     let controller: Controller;
     let problem: unknown;
     try {
-      controller = this.#components.controllerFor(task);
+      controller = this.#components.controllerFor({ ...task, status });
     } catch (error) {
       controller = brokenController;
       problem = error;

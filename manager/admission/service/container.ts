@@ -7,6 +7,7 @@ import {
 } from '../../../common/docker/container-names.ts';
 import { durationMs } from '../../../common/docker/duration.ts';
 import { isReference } from '../../../common/docker/image-reference.ts';
+import { LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
 import { REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
 import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
@@ -78,7 +79,7 @@ export function* containerWarnings(spec: ContainerSpec): Iterable<string> {
   if (!disable && Object.values(label).some(Boolean)) {
     yield 'SELinuxContext is ignored: nodes set no SELinux labels';
   }
-  for (const key of [CRON_LABELS.schedule, REBALANCE_LABEL]) {
+  for (const key of [CRON_LABELS.schedule, REBALANCE_LABEL, LISTEN_TIMEOUT_LABEL]) {
     if (spec.labels[key] === undefined) continue;
     yield `The container label ${key} is ignored: set it as a service label (deploy.labels in a stack file)`;
   }

@@ -1,4 +1,5 @@
 import { checkAlias } from '../../../common/docker/container-names.ts';
+import { checkListenTimeout, LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { invalid } from '../../../common/errors.ts';
 import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
@@ -45,6 +46,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* attempt(() => validateCron(spec));
   const rebalance = spec.annotations?.labels[REBALANCE_LABEL];
   yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');
+  yield* attempt(checkListenTimeout, spec.annotations?.labels[LISTEN_TIMEOUT_LABEL]);
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
   yield* networkModeViolations(spec);

@@ -51,6 +51,8 @@ const agents: Agent[] = [];
 const counts = { connected: 0, sessions: 0, started: 0, stopped: 0 };
 
 const netdriver: AgentComponents['netdriver'] = {
+  listeners: () => undefined,
+  setBackup: () => undefined,
   enableService: async () => void counts.started++,
   disableService: async () => void counts.stopped++,
   setDataPathPort: async () => undefined,

@@ -206,6 +206,22 @@ describe('what nodes announce', () => {
     assert.deepEqual(await world.backends(), ['10.0.1.3 0', '10.0.1.4 1']);
   });
 
+  test('gets no connections on a silent node, although no task listens on a published port', async () => {
+    const world = new World();
+    for (const [slot, owner] of [honest, testNodeId(3)].entries()) {
+      const task = { service: { ...service, taskName: `web.${slot + 1}.id` } };
+      const grant = world.run(owner, `10.0.1.${slot + 3}`, task);
+      world.put(
+        owner,
+        'endpoints',
+        EndpointRecord.encode(record({ grant, serviceStarting: true })).finish(),
+      );
+    }
+    assert.deepEqual(await world.backends(), ['10.0.1.3 1', '10.0.1.4 1']);
+    world.dead.add(testNodeId(3));
+    assert.deepEqual(await world.backends(), ['10.0.1.3 1', '10.0.1.4 0']);
+  });
+
   test('keeps its name while its node is silent, unless another has it too', async () => {
     const world = new World();
     const standalone = (owner: string, address: string, name: string) => {

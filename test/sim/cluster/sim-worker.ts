@@ -134,6 +134,8 @@ export class SimWorker {
       {
         engine: this.engine.api(process),
         netdriver: {
+          listeners: () => undefined,
+          setBackup: () => undefined,
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,

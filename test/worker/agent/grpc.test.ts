@@ -34,6 +34,8 @@ test('dispatcher and agent meet over gRPC, and again after the server was away',
   const engine = new FakeEngine();
   engine.images = { busybox: { local: true } };
   const netdriver = {
+    listeners: () => undefined,
+    setBackup: () => undefined,
     enableService: async () => {},
     disableService: async () => {},
     setDataPathPort: async () => undefined,

@@ -3,6 +3,7 @@ import { grantKeyOf } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../../manager/logbroker/log-broker.ts';
+import type { Listener } from '../../../netdriver/index.ts';
 import { NodeDescription, type Peer, type TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
 import { type Harness, harness } from '../../manager/dispatcher/harness.ts';
@@ -30,6 +31,10 @@ export class AgentWorld {
   agent: Agent;
   dispatcher: Dispatcher;
   readonly broker: LogBroker;
+  /** The listening sockets of every container. */
+  sockets: readonly Listener[] | undefined;
+  socketReads = 0;
+  isBackup = false;
   enableError: Error | undefined;
   #cut = new AbortController();
 
@@ -98,6 +103,13 @@ export class AgentWorld {
       {
         engine: this.engine.api(),
         netdriver: {
+          listeners: () => {
+            this.socketReads++;
+            return this.sockets;
+          },
+          setBackup: (_id, isBackup) => {
+            this.isBackup = isBackup;
+          },
           enableService: async (id) => {
             this.netCalls.push(`enable ${this.engine.containers.get(id)?.taskId}`);
             if (this.enableError) throw this.enableError;

@@ -13,6 +13,7 @@ import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import {
   type Controller,
+  type Report,
   type StartOutcome,
   TaskExitError,
   TemporaryError,
@@ -24,12 +25,16 @@ import { type Dependencies, injectedFiles } from './files.ts';
 import { healthOf, UnhealthyError, watchHealth } from './health.ts';
 import type { ImagePuller } from './image-puller.ts';
 import { portStatus } from './port-status.ts';
+import { ListenTimeoutError, PortWatch, type PortWatchComponents } from './port-watch.ts';
 import { type TaskNode, taskName, templateScope } from './task-context.ts';
 import type { TaskVolumes } from './task-volumes.ts';
 
-export interface ContainerControllerComponents {
+export interface ContainerControllerComponents extends PortWatchComponents {
   readonly engine: EngineApi;
-  readonly netdriver: Pick<NetDriverApi, 'enableService' | 'disableService'>;
+  readonly netdriver: Pick<
+    NetDriverApi,
+    'enableService' | 'disableService' | 'listeners' | 'setBackup'
+  >;
   readonly puller: ImagePuller;
   readonly devices: ReservedDevices;
   readonly dependencies: Dependencies;
@@ -44,6 +49,7 @@ export class ContainerController implements Controller {
   readonly #components: ContainerControllerComponents;
   readonly #task: Task;
   readonly #spec: ContainerSpec;
+  readonly #ports: PortWatch;
   #containerId = '';
   #localOnlyImageBytes = 0;
   #isListening = false;
@@ -56,6 +62,7 @@ export class ContainerController implements Controller {
     this.#components = components;
     this.#task = init.task;
     this.#spec = init.spec;
+    this.#ports = new PortWatch(components, init.task, () => this.#find());
   }
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
@@ -90,8 +97,8 @@ export class ContainerController implements Controller {
     );
   }
 
-  async start(signal: AbortSignal): Promise<StartOutcome> {
-    const { devices, engine } = this.#components;
+  async start(signal: AbortSignal, report: Report): Promise<StartOutcome> {
+    const { devices } = this.#components;
     const container = this.#require();
     const localOnlyImageBytes = this.#localOnlyBytes();
     if (container.state.status === 'created') {
@@ -104,20 +111,20 @@ export class ContainerController implements Controller {
         });
       });
     }
+    await this.#untilReady(container.id, signal, report);
     this.#localOnlyImageBytes = await localOnlyImageBytes;
-    if (healthOf(engine, container.id) !== 'none') await this.#untilHealthy(container.id, signal);
-    else this.#isListening = await unlessAborted(engine.serves(container.id), signal);
     if (await this.#enableService(container.id)) return 'running';
     // An exited task must not pass through RUNNING: a start-first update would stop its predecessor.
     await this.wait(signal, () => {});
     return 'complete';
   }
 
-  async wait(signal: AbortSignal, report: (message: string) => void): Promise<void> {
+  async wait(signal: AbortSignal, report: Report): Promise<void> {
     const { engine } = this.#components;
     const container = this.#require();
     const done = new AbortController();
     const ended = AbortSignal.any([done.signal, signal]);
+    this.#ports.follow(ended, report);
     if (container.seedConflicts) report(seedConflictText(container.seedConflicts));
     const oomKill = oomKillText(this.#task.spec?.resources?.limits?.memoryBytes ?? 0);
     // The victim may be a child process, which the container survives.
@@ -170,6 +177,7 @@ export class ContainerController implements Controller {
         pid,
         exitCode: status === 'running' ? 0 : exitCode,
         homemadeImageBytes: this.#localOnlyImageBytes,
+        ...(this.#ports.status && { listening: this.#ports.status }),
         ...(isReady ? { ready: true } : {}),
       },
       ports: portStatus(this.#task, container),
@@ -200,6 +208,33 @@ export class ContainerController implements Controller {
     // Other nodes can have it by its digest alone.
     if (!image.includes('@')) return 0;
     return this.#components.engine.images.localOnlyBytes(image).catch(() => 0);
+  }
+
+  /** Also resolves when the container exits. The wait for ports begins once the health check passes. */
+  async #untilReady(id: string, signal: AbortSignal, report: Report): Promise<void> {
+    const { engine } = this.#components;
+    const done = new AbortController();
+    const ended = AbortSignal.any([done.signal, signal]);
+    const hasCheck = healthOf(engine, id) !== 'none';
+    try {
+      this.#ports.follow(ended);
+      if (hasCheck) await this.#untilHealthy(id, signal);
+      if (this.#task.listenWait) {
+        await Promise.race([
+          this.#ports.untilOpen(ended, report),
+          engine.wait(id, 'not-running', ended),
+        ]);
+      }
+      if (!hasCheck) this.#isListening = await unlessAborted(engine.serves(id), signal);
+      if (this.#ports.status?.closed.length) this.#ports.sample();
+    } catch (error) {
+      // A port that opens during the grace period must not count.
+      done.abort(error);
+      if (error instanceof ListenTimeoutError) await this.#stop(this.#require(), signal);
+      throw error;
+    } finally {
+      done.abort(new Error('the start has ended'));
+    }
   }
 
   async #untilHealthy(id: string, signal: AbortSignal): Promise<void> {

@@ -1,0 +1,94 @@
+// The ports on which a new task must listen before it counts as running.
+import {
+  LISTEN_TIMEOUT_LABEL,
+  LISTEN_TIMEOUT_MAX_MS,
+  parseListenTimeout,
+} from '../../common/docker/listen-timeout.ts';
+import { isListenTimeout } from '../../common/docker/task-errors.ts';
+import { openedPorts, targetOf, watchedPorts } from '../../common/net/listening.ts';
+import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { ListenStatus } from '../../proto/gen/swarm/types.ts';
+import { isDirty } from './dirty.ts';
+import { isRunnable, isRunning } from './tasks.ts';
+
+const DEFAULT_TIMEOUT_MS = 150_000;
+/** The default timeout is at least this multiple of the predecessor's startup time. */
+const STARTUP_FACTOR = 2;
+
+/** By the tasks of a service, which one plan would otherwise search for each of its new slots. */
+const listeningReplicas = new WeakMap<readonly Task[], Task | undefined>();
+
+export interface Succession {
+  /** The earlier tasks of the new task's slot, oldest first. */
+  readonly slot: readonly Task[];
+  /** All tasks of the service. */
+  readonly tasks: readonly Task[];
+  /** The new task replaces a running one in a drain or a rebalance. */
+  readonly isMove: boolean;
+}
+
+/** Undefined if the task's agent has reported nothing. */
+export function listenStatusOf(task: Task): ListenStatus | undefined {
+  return task.status?.container?.listening;
+}
+
+/** The ports of the task's wait that it has not opened. */
+export function awaitedPorts(task: Task): string[] {
+  const opened = openedPorts(listenStatusOf(task));
+  return task.listenWait?.ports.filter((port) => !opened.includes(port)) ?? [];
+}
+
+/**
+ * A restart after a crash gets no wait, and one after a timeout no deadline: neither protects a
+ * working task, and a deadline would interrupt a long recovery or migration again and again.
+ */
+export function listenWaitFor(service: Service, succession: Succession): ListenWait | undefined {
+  if (watchedPorts(service.spec?.endpoint).length === 0) return undefined;
+  const configuredMs = parseListenTimeout(service.spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]);
+  const old = predecessorOf(succession);
+  if (!old || configuredMs === 0) return undefined;
+  const inherited = awaitedPorts(old).length > 0 ? old.listenWait : undefined;
+  const isRestart = !succession.isMove && !isDirty(service, old, undefined);
+  if (isRestart && !inherited) return undefined;
+  const ports = currentTargets(service, old, inherited?.ports ?? openedPorts(listenStatusOf(old)));
+  if (ports.length === 0) return undefined;
+  const startupMs = (inherited ?? listenStatusOf(old))?.startupMs ?? 0;
+  const hasTimedOut = inherited?.timeoutMs === 0 || isListenTimeout(old.status?.err ?? '');
+  const timeoutMs = isRestart && hasTimedOut ? 0 : (configuredMs ?? defaultTimeoutMs(startupMs));
+  return { ports, timeoutMs, startupMs };
+}
+
+function defaultTimeoutMs(startupMs: number): number {
+  const scaledMs = STARTUP_FACTOR * Math.ceil(startupMs / 1_000) * 1_000;
+  return Math.min(Math.max(DEFAULT_TIMEOUT_MS, scaledMs), LISTEN_TIMEOUT_MAX_MS);
+}
+
+/** Another replica stands in if the slot is new, or its task has not listened yet. */
+function predecessorOf({ slot, tasks }: Succession): Task | undefined {
+  const last = slot.findLast((task) => task.listenWait ?? listenStatusOf(task));
+  if (last && (last.listenWait || hasListened(last))) return last;
+  if (!listeningReplicas.has(tasks)) {
+    const replica = tasks.find((task) => isRunnable(task) && isRunning(task) && hasListened(task));
+    listeningReplicas.set(tasks, replica);
+  }
+  return listeningReplicas.get(tasks);
+}
+
+function hasListened(task: Task): boolean {
+  return openedPorts(listenStatusOf(task)).length > 0;
+}
+
+/** Follows `targets` of an old task by their published ports too, so that a wrong new target counts. */
+function currentTargets({ spec }: Service, old: Task, targets: readonly string[]): string[] {
+  const served = watchedPorts(old.endpoint?.spec).filter(
+    (port) => port.publishedPort !== 0 && targets.includes(targetOf(port)),
+  );
+  const ports = watchedPorts(spec?.endpoint).filter(
+    (port) =>
+      targets.includes(targetOf(port)) ||
+      served.some(
+        (was) => was.publishedPort === port.publishedPort && was.protocol === port.protocol,
+      ),
+  );
+  return [...new Set(ports.map(targetOf))];
+}
