@@ -2,6 +2,7 @@
 
 /** Stable: receivers match on these. docs/guides/alerts.md describes each. */
 export type AlertKind =
+  | 'not-serving'
   | 'crash-loop'
   | 'below-replicas'
   | 'update-failed'

@@ -7,11 +7,18 @@ export type FindingKind =
   | 'unallocated'
   | 'no-eligible-node'
   | 'over-limit'
+  | 'no-replicas'
   // Tasks that are not running yet, or may not be.
   | 'starting'
   | 'slow-start'
+  | 'awaiting-port'
   | 'task-state-unknown'
+  // Tasks that run, and do not answer.
+  | 'not-listening'
+  | 'port-closed'
+  | 'task-paused'
   // Tasks that ended.
+  | 'listen-timeout'
   | 'task-failed'
   | 'crash-loop'
   | 'task-rejected'
@@ -66,6 +73,15 @@ export const START_BLOCKERS: readonly FindingKind[] = [
   'volume-held',
 ];
 
+/** The kinds that keep a running task from answering on a published port. */
+export const SERVING_FAULTS: readonly FindingKind[] = [
+  'not-listening',
+  'port-closed',
+  'task-paused',
+  'overlay-unreachable',
+  'conntrack-full',
+];
+
 /** Most severe first. An error does not end by itself; a warning may; info is intended or transient. */
 export const SEVERITIES = ['error', 'warning', 'info'] as const;
 export type Severity = (typeof SEVERITIES)[number];
@@ -97,6 +113,8 @@ export interface Finding {
   readonly kind: FindingKind;
   readonly severity: Severity;
   readonly object: ObjectRef;
+  /** `Diagnosis.serving` of the service: it tells an outage from a problem that clients do not see. */
+  readonly serving?: boolean;
   /** RFC 3339; absent if the store does not record it. */
   readonly since?: string | undefined;
   /** One line. */
@@ -116,6 +134,8 @@ export interface Diagnosis {
   readonly object: ObjectRef;
   /** The object's state in a few words: `2/3 tasks running`. */
   readonly status: string;
+  /** Whether a service answers. Absent for other objects, and if nothing is meant to run. */
+  readonly serving?: boolean;
   /** Most severe first. Empty for a healthy object. */
   readonly findings: readonly Finding[];
   /** The number of findings beyond the limit of one response. */

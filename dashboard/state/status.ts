@@ -62,12 +62,20 @@ export function isRollingOut({ update }: ServiceRow): boolean {
 export function serviceStatus(service: ServiceRow, findings: readonly Finding[]): Status {
   const { running, desired, update } = service;
   const [worst] = findings;
-  if (worst && worst.severity !== 'info') return findingStatus(worst);
+  if (worst && worst.severity !== 'info') {
+    const status = findingStatus(worst);
+    // Red is for an outage, not for a failed update whose old tasks answer.
+    return worst.serving === undefined
+      ? status
+      : { ...status, tone: worst.serving ? 'warn' : 'bad' };
+  }
   if (isRollingOut(service)) {
     return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
   }
   if (desired === 0) return { tone: 'idle', label: 'no replicas' };
-  return running < desired ? { tone: 'busy', label: 'starting' } : { tone: 'ok', label: 'healthy' };
+  return running < desired || worst?.serving === false
+    ? { tone: 'busy', label: 'starting' }
+    : { tone: 'ok', label: 'healthy' };
 }
 
 export function hasEnded({ state }: TaskRow): boolean {

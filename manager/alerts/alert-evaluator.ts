@@ -13,6 +13,8 @@ import {
   type Key,
   keysFor,
 } from '../controller/controller.ts';
+import { isConntrackFull } from '../model/nodes.ts';
+import { serviceIdsOf } from '../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { allTargets, type Condition, conditionsOf, type Target } from './conditions.ts';
 import { HoldDown } from './hold-down.ts';
@@ -109,6 +111,10 @@ function keyOf({ type, id }: Target): Key {
 }
 
 function affectedBy({ kind, object }: StoreChange, tx: ReadTx): Key[] {
+  if (kind === 'node' && (isConntrackFull(object) || object.unreachablePeers?.ids.length)) {
+    const ids = [...serviceIdsOf(tx.find('task', { nodeId: object.id }))].filter(Boolean);
+    return [{ kind, id: object.id }, ...ids.map((id) => keyOf({ type: 'service', id }))];
+  }
   if (kind === 'task') return object.serviceId ? [{ kind: 'service', id: object.serviceId }] : [];
   if (kind === 'service' || kind === 'node') return [{ kind, id: object.id }];
   if (kind === 'alert') return [keyOf(subjectOf(object))];

@@ -1,4 +1,5 @@
 // Which alert conditions hold for an object right now. Hold-down times are applied by `HoldDown`.
+
 import type { AlertKind, AlertSubject, Problem } from '../../common/alerts.ts';
 import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
 import {
@@ -18,6 +19,7 @@ import type { Context } from '../findings/context.ts';
 import { cronFindings } from '../findings/cron-findings.ts';
 import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
 import { leftDataProblems } from '../findings/left-data.ts';
+import { servingProblems } from '../findings/serving-problems.ts';
 import type { SlotProblem } from '../findings/slot-problem.ts';
 import { slotProblem, slotsOf } from '../findings/slot-problems.ts';
 import { updateFinding } from '../findings/update-findings.ts';
@@ -25,6 +27,7 @@ import { waitingRun } from '../findings/waiting-runs.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
+import { publishesPorts, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -47,6 +50,9 @@ type IsFiring = (kind: AlertKind) => boolean;
 type Found = Omit<Condition, 'object' | 'advice'> & { readonly advice?: string };
 
 const NODE_DOWN_MS = 30_000;
+const NOT_SERVING_MS = 30_000;
+/** Covers a server that is slow to open its port. */
+const NOT_LISTENING_MS = 3 * 60_000;
 const DISK_MS = 60_000;
 const CRASH_LOOP_MS = 60_000;
 /** Covers the reports of both nodes after a move or a recovery. */
@@ -59,6 +65,7 @@ const ROLLED_BACK_MS = 60_000;
 
 /** How long a condition must be gone before its alert ends. */
 export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
+  'not-serving': 30_000,
   'crash-loop': 60_000,
   'below-replicas': 60_000,
   'update-failed': 0,
@@ -151,7 +158,7 @@ function deployFailed(stack: Stack, isFiring: IsFiring): Found | undefined {
 function updateFailed(context: Context, service: Service, isFiring: IsFiring): Found | undefined {
   const { state, completedAt } = service.updateStatus ?? {};
   const isRolledBack = state === UpdateState.ROLLBACK_COMPLETED;
-  if (isRolledBack && context.now - (completedAt?.getTime() ?? 0) > ROLLED_BACK_MS)
+  if (isRolledBack && Math.abs(context.now - (completedAt?.getTime() ?? 0)) > ROLLED_BACK_MS)
     return undefined;
   const finding = updateFinding(context, service);
   if (!finding) return undefined;
@@ -229,20 +236,29 @@ function remedyOf(problem: SlotProblem | undefined): Pick<Found, 'advice'> {
 }
 
 function slotConditions(context: Context, service: Service, isFiring: IsFiring): Found[] {
+  const serving = servingOf(context.tx, service);
+  const problems = servingProblems(context, service, serving).filter(
+    ({ task }) => !serving.tasks.has(task),
+  );
+  const faults = new Map(problems.map((problem) => [problem.task, problem]));
   const missing = new Map<string, number>();
   let loop: SlotProblem | undefined;
   let cause: SlotProblem | undefined;
   let [slots, running] = [0, 0];
   for (const slot of slotsOf(context, service)) {
-    const problem = slotProblem(context, service, slot);
+    let problem = slotProblem(context, service, slot);
     const [first] = slot;
     if (!first || (!problem && !slot.some(isRunnable))) continue;
     slots++;
     if (problem?.isCrashLoop) loop ??= problem;
-    if (slot.some((task) => isRunnable(task) && isRunning(task))) {
+    if (problem) problems.push(problem);
+    const up = slot.filter((task) => isRunnable(task) && isRunning(task));
+    // `not-serving` reports the faults of a service that is down.
+    if (up.some((task) => !serving.serves || !faults.has(task))) {
       running++;
       continue;
     }
+    if (up[0]) problem = faults.get(up[0]);
     if (problem?.kind === 'task-stopped') continue;
     // A crash loop has its own alert, but does not end one that began before it.
     if (problem?.isCrashLoop && !isFiring('below-replicas')) continue;
@@ -253,13 +269,31 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
   const desired = replicasOf(service.spec) ?? slots;
   if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
   const found: Found[] = [];
+  if (serving.serves === false && publishesPorts(service))
+    found.push(notServing(context, problems));
   if (loop) {
     const summary = `${describe(context, loop)}, and keeps restarting`;
     found.push({ kind: 'crash-loop', summary, causes: after(CRASH_LOOP_MS), expires: true });
   }
   if (running < desired && missing.size > 0) {
-    const summary = `${running}/${desired} tasks running${cause ? `: ${describe(context, cause)}` : ''}`;
+    const summary = `${running}/${desired} tasks ${faults.size > 0 && serving.serves ? 'serving' : 'running'}${cause ? `: ${describe(context, cause)}` : ''}`;
     found.push({ kind: 'below-replicas', summary, causes: missing, ...remedyOf(cause) });
   }
   return found;
+}
+
+function notServing(context: Context, problems: readonly SlotProblem[]): Found {
+  const cause = problems.find(({ severity }) => severity === 'error') ?? problems[0];
+  return {
+    kind: 'not-serving',
+    summary: `its published ports do not answer${cause ? `: ${describe(context, cause)}` : ''}`,
+    causes: after(notServingMs(cause)),
+    // A node's fault ends without a change to the service.
+    expires: true,
+  };
+}
+
+function notServingMs(cause: SlotProblem | undefined): number {
+  if (cause?.kind === 'not-listening' || cause?.kind === 'awaiting-port') return NOT_LISTENING_MS;
+  return !cause || cause.severity === 'error' ? NOT_SERVING_MS : SLOT_STARTING_MS;
 }

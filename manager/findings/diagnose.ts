@@ -17,6 +17,7 @@ import { quorumFinding } from './manager-findings.ts';
 import { diagnoseNode } from './node-findings.ts';
 import type { Target } from './resolve-target.ts';
 import { diagnoseService, needsNodes } from './service-findings.ts';
+import { servingProblems } from './serving-problems.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 import { diagnoseTask, taskFindings } from './task-findings.ts';
 
@@ -93,7 +94,7 @@ function findingsOnNode(context: Context, serviceId: string, node: Node): Findin
   if (!service) return [];
   const problems = slotsOf(context, service)
     .flatMap((slot) => slotProblem(context, service, slot) ?? [])
-    .concat(leftDataProblems(context, service))
+    .concat(leftDataProblems(context, service), servingProblems(context, service))
     .filter(({ task }) => task.nodeId === node.id);
   return taskFindings(context, serviceRef(service), problems);
 }

@@ -1,10 +1,11 @@
-import { isOomKill, isUnhealthy } from '../../common/docker/task-errors.ts';
+import { isListenTimeout, isOomKill, isUnhealthy } from '../../common/docker/task-errors.ts';
 import type { FindingKind } from '../../common/findings.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { splitRemedy } from './describe.ts';
+import { awaitedPortAdvice } from './port-advice.ts';
 
 /** Why a task ended by itself. */
 export interface FailureCause {
@@ -61,6 +62,14 @@ export function failureCause(task: Task, service: string): FailureCause {
       text: 'ran out of memory',
       details: [error],
       advice: oomAdvice(task, service),
+    };
+  }
+  if (isListenTimeout(error)) {
+    return {
+      kind: 'listen-timeout',
+      text: 'did not listen on a published port in time',
+      details: [error],
+      advice: awaitedPortAdvice(task, service),
     };
   }
   if (isUnhealthy(error)) {

@@ -6,7 +6,8 @@ import { suggestAttribute, unknownAttributes } from '../model/unknown-attributes
 import { filterContext } from '../scheduler/context.ts';
 import { explainTask } from '../scheduler/schedule.ts';
 import type { Context } from './context.ts';
-import { listOf } from './describe.ts';
+import { listOf, serviceRef } from './describe.ts';
+import { shortagesOf } from './shortages.ts';
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
 const LINES_PER_FILTER = 3;
@@ -46,15 +47,16 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
 
 /**
  * Each node's first failing filter for `tasks`, which share a spec. Tasks of a global service are
- * checked against their own nodes only.
+ * checked against their own nodes only. The lacking resources are added to `summary`.
  */
 export function explainPending(
   context: Context,
   tasks: readonly Task[],
-): { details: string[]; advice: string } {
+  summary: string,
+): { summary: string; details: string[]; advice: string } {
   const { tx, nodes } = context;
   const [task] = tasks;
-  if (!task) return { details: [], advice: '' };
+  if (!task) return { summary, details: [], advice: '' };
   const candidates = task.nodeId
     ? tasks.flatMap(({ nodeId }) => nodes.get(nodeId) ?? [])
     : [...nodes.values()];
@@ -62,7 +64,22 @@ export function explainPending(
   const { rejections } = explainTask(candidates, task, filters);
   const byFilter = largestFirst(groupBy(rejections, ({ filter }) => filter));
   const details = byFilter.flatMap((group) => filterLines(context, group));
-  return { details, advice: adviceFor(task, byFilter) };
+  const full = rejections.filter(({ filter }) => filter === 'Resource');
+  const shortages = shortagesOf(
+    tasks,
+    full.flatMap(({ nodeId }) => nodes.get(nodeId) ?? []),
+  );
+  const service = tx.get('service', task.serviceId);
+  const flags = shortages.map(({ flag }) => flag).join(' ');
+  const command =
+    service && flags
+      ? ` If the tasks need less: "swarmctl service update ${flags} ${serviceRef(service).name}".`
+      : '';
+  return {
+    summary: [summary, ...shortages.map(({ text }) => text)].join('; '),
+    details,
+    advice: `${adviceFor(task, byFilter)}${command}`,
+  };
 }
 
 function filterLines({ tx }: Context, rejections: readonly NodeRejection[]): string[] {

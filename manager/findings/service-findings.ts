@@ -2,8 +2,9 @@ import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { plural } from '../../common/text.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { isGlobal, isJob } from '../model/modes.ts';
+import { isGlobal, isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
+import { publishesPorts, type Serving, servingOf } from '../model/serving.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -12,6 +13,8 @@ import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
 import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
+import { servingProblems } from './serving-problems.ts';
+import type { SlotProblem } from './slot-problem.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
@@ -23,17 +26,51 @@ type Slots = readonly (readonly Task[])[];
 export function diagnoseService(context: Context, service: Service): Omit<Diagnosis, 'omitted'> {
   const object = serviceRef(service);
   const slots = slotsOf(context, service);
-  const problems = slots.flatMap((slot) => slotProblem(context, service, slot) ?? []);
+  const serving = servingOf(context.tx, service);
+  const problems = slots.flatMap((slot) => {
+    const problem = slotProblem(context, service, slot);
+    return problem ? besidePredecessor(problem, slot, serving) : [];
+  });
   const findings = [
     updateFinding(context, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
+    noReplicasFinding(service) ?? [],
     taskFindings(context, object, problems),
+    taskFindings(context, object, servingProblems(context, service, serving)),
     taskFindings(context, object, leftDataProblems(context, service)),
     nextRunFinding(context, service) ?? [],
     moveFindings(context, service),
     cronFindings(context, service),
   ].flat();
-  return { object, status: statusOf(context, service, slots), findings };
+  const verdict = serving.serves === undefined ? {} : { serving: serving.serves };
+  const status = statusOf(context, service, slots);
+  return { object, status, ...verdict, findings: findings.map((one) => ({ ...one, ...verdict })) };
+}
+
+/** A new task's failure is no outage while the task that it is to replace answers. */
+function besidePredecessor(
+  problem: SlotProblem,
+  slot: readonly Task[],
+  { tasks }: Serving,
+): SlotProblem {
+  // A wait for data needs a person's decision.
+  if (problem.severity !== 'error' || problem.kind === 'volume-unavailable') return problem;
+  if (!slot.slice(0, slot.indexOf(problem.task)).some((task) => tasks.has(task))) return problem;
+  const details = [...problem.details, 'The previous task still serves.'];
+  return { ...problem, severity: 'warning', details };
+}
+
+function noReplicasFinding(service: Service): Finding | undefined {
+  if (replicasOf(service.spec) !== 0 || !publishesPorts(service)) return undefined;
+  const object = serviceRef(service);
+  return {
+    kind: 'no-replicas',
+    severity: 'info',
+    object,
+    summary: 'the service is scaled to 0, so nothing answers on its published ports',
+    details: [],
+    advice: `To start it: "swarmctl service scale ${object.name}=1".`,
+  };
 }
 
 /** Whether `diagnoseService` may read `Context.nodes`. */
@@ -73,7 +110,7 @@ function missingTasksFinding(
     if ([...nodes.values()].some(({ node }) => acceptsTasks(service, node))) return undefined;
     const task = { ...Task.fromPartial({ serviceId: service.id }), spec: spec?.task };
     const summary = 'no node is eligible for this global service';
-    return { ...base, kind: 'no-eligible-node', summary, ...explainPending(context, [task]) };
+    return { ...base, kind: 'no-eligible-node', ...explainPending(context, [task], summary) };
   }
   const missing = wantedTasks(service, slots) - slots.length;
   if (missing <= 0 || !spec || !isFrozen(tx, spec)) return undefined;

@@ -95,7 +95,8 @@ function failureProblem(
   const [first, last] = [failures[0], failures.at(-1)];
   if (!first || !last) return undefined;
   const isRunning = stateOf(current) === TaskState.RUNNING;
-  const uptime = isRunning ? now - stateSince(current) : 0;
+  // A start in the future was dated by a clock that has been corrected since.
+  const uptime = isRunning ? Math.abs(now - stateSince(current)) : 0;
   if (uptime >= STABLE_MS) return undefined;
   const problem = { ...endedProblem(service, last), since: stateSince(first) };
   const isLoop = failures.length > 1;

@@ -17,6 +17,7 @@ import {
 } from './describe.ts';
 import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
+import { servingProblems } from './serving-problems.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { endedProblem, slotProblem, slotsOf } from './slot-problems.ts';
 
@@ -35,7 +36,7 @@ export function taskFindings(
     const finding = groupFinding(context, object, group);
     if (finding.kind !== 'unschedulable' || explained++ >= EXPLAINED_GROUPS) return finding;
     const tasks = group.map(({ task }) => task);
-    return { ...finding, ...explainPending(context, tasks) };
+    return { ...finding, ...explainPending(context, tasks, finding.summary) };
   });
 }
 
@@ -67,7 +68,10 @@ export function diagnoseTask(context: Context, task: Task): Omit<Diagnosis, 'omi
   const object = taskRef(tx, task);
   const node = task.nodeId ? ` on ${nodeName(tx, task.nodeId)}` : '';
   const problem = taskProblem(context, task);
-  const findings = problem ? taskFindings(context, object, [problem]) : [];
+  const service = tx.get('service', task.serviceId);
+  const faults = service ? servingProblems(context, service) : [];
+  const problems = faults.filter((fault) => fault.task.id === task.id).concat(problem ?? []);
+  const findings = taskFindings(context, object, problems);
   return { object, status: `${stateName(task)}${node}`, findings };
 }
 

@@ -1,13 +1,16 @@
+import { isListenWait } from '../../common/docker/task-errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
 import { holdAgainst } from '../model/volumes/holds.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
 import type { Context } from './context.ts';
-import { createdAt, splitRemedy, stateName } from './describe.ts';
+import { createdAt, serviceRef, splitRemedy, stateName } from './describe.ts';
+import { awaitedPortAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
 const SLOW_START_MS = 30_000;
+const SLOW_LISTEN_MS = 10_000;
 
 /** A task that the allocator or the scheduler has refused. */
 export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
@@ -45,11 +48,23 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
     : { ...problem, text: `cannot be scheduled: ${error}` };
 }
 
-export function startProblem({ now }: Context, task: Task): SlotProblem {
+export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
   const since = createdAt(task);
   const isSlow = now - since >= SLOW_START_MS;
   const { text, advice } = startPhase(task);
   const message = task.status?.message ?? '';
+  const service = tx.get('service', task.serviceId);
+  if (service && isListenWait(message)) {
+    return {
+      kind: 'awaiting-port',
+      severity: now - since >= SLOW_LISTEN_MS ? 'warning' : 'info',
+      task,
+      since,
+      text: `not running yet: ${message}`,
+      details: [],
+      advice: awaitedPortAdvice(task, serviceRef(service).name),
+    };
+  }
   const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
   return {
     kind: isSlow ? 'slow-start' : 'starting',
@@ -71,9 +86,12 @@ function startPhase(task: Task): { text: string; advice: string } {
     };
   }
   if (state === TaskState.STARTING) {
+    const publishesPorts = Boolean(task.endpoint?.spec?.ports.length);
     const container = task.status?.container?.containerId.slice(0, 12);
     return {
-      text: 'waiting for the health check to pass',
+      text: publishesPorts
+        ? 'waiting for the health check to pass, or for a published port to open'
+        : 'waiting for the health check to pass',
       advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
     };
   }

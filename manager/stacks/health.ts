@@ -1,3 +1,4 @@
+import { isListenWait } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
@@ -6,6 +7,7 @@ import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
 import { isExhausted } from '../model/restart-policy.ts';
+import { faultText, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
 import { containerOf } from '../model/specs.ts';
 import {
@@ -32,6 +34,8 @@ const CRASH_LOOP_EXITS = 3;
 export interface Health {
   readonly state: 'updating' | 'ready' | 'failed';
   readonly message?: string | undefined;
+  /** Why a task of a ready service does not answer. It does not fail a rollout. */
+  readonly warning?: string;
   readonly upToDate: number;
   readonly desired: number;
   readonly failedTask?: string | undefined;
@@ -123,6 +127,11 @@ function serviceHealth(
   if (isUp && changesAt === undefined) {
     const split = splitData(tx, running);
     if (split) return { ...counts, state: 'failed', message: split };
+    const [fault] = servingOf(tx, service).faults;
+    if (fault) {
+      const warning = faultText(fault);
+      return { ...counts, state: 'ready', message: warning, warning };
+    }
     const hasCompleted = running.length === 0;
     const message = hasCompleted && completed.length > 0 ? 'completed' : undefined;
     return { ...counts, state: 'ready', message, hasCompleted };
@@ -204,6 +213,8 @@ function waitingFor(
   if (unplaced) return { state: 'updating', message: unplaced.status?.err, isUnplaced: true };
   const task = tasks.findLast((one) => isRunnable(one) && stateOf(one) < TaskState.RUNNING);
   if (!task) return { state: 'updating' };
+  const { message = '' } = task.status ?? {};
+  if (isListenWait(message)) return { state: 'updating', message };
   const exited = tasks.findLast((one) => one.slot === task.slot && endedByItself(one));
   if (exited && task.desiredState === TaskState.READY) {
     return { state: 'updating', message: `restarting: ${exitOf(exited)}` };

@@ -109,7 +109,7 @@ function addFailure(rows: Map<string, Row>, { key, name, message, taskId }: Stac
 }
 
 function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServiceStatus {
-  const { state, message, upToDate, desired, failedTask } = progress;
+  const { state, message, upToDate, desired, failedTask, warning } = progress;
   const id = findByName(tx, 'service', name)?.id;
   return {
     Key: key,
@@ -117,6 +117,7 @@ function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServic
     ...(id ? { ID: id } : {}),
     State: state,
     ...(message ? { Message: message } : {}),
+    ...(warning ? { Warning: warning } : {}),
     UpToDate: upToDate,
     Desired: desired,
     ...(failedTask ? { FailedTask: failedTask } : {}),

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Diagnosis } from '../../common/findings.ts';
+import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { diagnosisLines } from '../output/findings.ts';
@@ -24,7 +24,7 @@ export function register(program: Command, context: Context): void {
     .action((object: string | undefined, flags: WhyFlags) => why(context, object, flags));
 }
 
-/** Exits with 1 if a finding is an error. */
+/** Exits with 1 if a finding is an error, or a service that is not just starting does not serve. */
 async function why(
   context: Context,
   object: string | undefined,
@@ -35,9 +35,13 @@ async function why(
   }
   if (object === '') throw new CliError('the name is empty: omit it to check the whole swarm');
   const diagnosis = await context.api.get<Diagnosis>('/findings', { object, type, tail });
-  if (diagnosis.findings.some(({ severity }) => severity === 'error')) context.exit.code = 1;
+  if (diagnosis.findings.some(isFailure)) context.exit.code = 1;
   print(
     context,
     format ? JSON.stringify(diagnosis) : diagnosisLines(diagnosis, Date.now()).join('\n'),
   );
+}
+
+function isFailure({ severity, serving }: Finding): boolean {
+  return severity === 'error' || (severity === 'warning' && serving === false);
 }

@@ -4,11 +4,12 @@ import { escapeLine } from './text-output.ts';
 import { wrapped } from './wrap.ts';
 
 export function diagnosisLines(
-  { object, status, findings, omitted }: Diagnosis,
+  { object, status, serving, findings, omitted }: Diagnosis,
   now: number,
 ): string[] {
-  const verdict = findings.length === 0 ? ' is healthy' : '';
-  const lines = [escapeLine(`${title(object)}${verdict}: ${status}`)];
+  const verdict = findings.length === 0 && serving !== false ? ' is healthy' : '';
+  const note = verdict || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
+  const lines = [escapeLine(`${title(object)}${verdict}: ${status}${note}`)];
   for (const finding of findings) {
     const isOwn = finding.object.type === object.type && finding.object.id === object.id;
     lines.push('', ...findingLines(finding, now, { named: !isOwn }));

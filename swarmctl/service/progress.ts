@@ -9,6 +9,13 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
+import {
+  checkNotRolledBack,
+  checkServing,
+  listenWaitLines,
+  throwIfNeverListening,
+  updateError,
+} from './serving.ts';
 import { StartWatch } from './start-watch.ts';
 import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
@@ -27,11 +34,13 @@ interface Count {
 /**
  * Follows a service until it has what its spec asks for and kept it for `verifyPeriodMs`.
  * Throws when its update is paused, a task's data stays unavailable, or a job has failed for good.
+ * With the service from `before` an update, it also throws when that update is rolled back.
  */
 export async function waitUntilConverged(
   context: Context,
   serviceId: string,
   options: { readonly quiet?: boolean } = {},
+  before?: ServiceObject,
 ): Promise<void> {
   const screen = new Lines(context, options);
   const arrivals = new PreparingLines(context);
@@ -46,9 +55,10 @@ export async function waitUntilConverged(
     const tasks = await upToDateTasks(context, serviceId);
     const nodes = await context.api.get<NodeObject[]>('/nodes');
     const listedMs = performance.now() - began;
-    throwIfPaused(service);
     const { Message } = service.UpdateStatus ?? {};
     if (hasKeptTasks(Message)) throw new CliError(`service ${Message}`);
+    await throwIfPaused(context, service);
+    throwIfNeverListening(service, tasks);
     if (service.Spec.TaskTemplate?.ContainerSpec?.Mounts?.length) await watch.check(began);
     const volumeLines = volumeWaitLines(tasks);
     const preparing = arrivals.next(service, tasks, nodes);
@@ -65,13 +75,15 @@ export async function waitUntilConverged(
       );
       if (count === undefined || count.done !== count.wanted) {
         const failed = convergedAt === undefined ? [] : ['verify: Detected task failure'];
-        screen.show([overall, ...volumeLines, ...preparing, ...failed]);
+        screen.show([overall, ...volumeLines, ...preparing, ...listenWaitLines(tasks), ...failed]);
         convergedAt = undefined;
       } else {
         convergedAt ??= performance.now();
         const left = convergedAt + verifyPeriodMs(service, tasks) - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
+          if (before) await checkNotRolledBack(context, before, service);
           screen.show([overall, `verify: Service ${serviceId} converged`]);
+          if (service.Spec.EndpointSpec?.Ports?.length) await checkServing(context, serviceId);
           return printNotes(context, service, tasks);
         }
         const seconds = Math.ceil(left / 1000);
@@ -117,12 +129,12 @@ function waitingReason(tasks: readonly TaskObject[]): string {
   return waiting.at(-1)?.Status.Err ?? '';
 }
 
-function throwIfPaused({ UpdateStatus }: ServiceObject): void {
+async function throwIfPaused(context: Context, { ID, UpdateStatus }: ServiceObject): Promise<void> {
   if (UpdateStatus?.State === 'paused') {
-    throw new CliError(`service update paused: ${UpdateStatus.Message}`);
+    throw await updateError(context, ID, `service update paused: ${UpdateStatus.Message}`);
   }
   if (UpdateStatus?.State === 'rollback_paused') {
-    throw new CliError(`service rollback paused: ${UpdateStatus.Message}`);
+    throw await updateError(context, ID, `service rollback paused: ${UpdateStatus.Message}`);
   }
 }
 

@@ -1,6 +1,7 @@
-import { type Diagnosis, type Finding, START_BLOCKERS } from '../../common/findings.ts';
+import { START_BLOCKERS } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
-import { type ApiClient, ApiError } from '../client.ts';
+import type { ApiClient } from '../client.ts';
+import { describeFinding, serviceFindings } from './findings.ts';
 
 const POLL_MS = 3_000;
 /** Long enough for a daemon's restart, after which a task finds its data by itself. */
@@ -23,7 +24,7 @@ export class StartWatch {
   async check(now: number): Promise<string | undefined> {
     if (now - this.#polledAt < POLL_MS) return undefined;
     this.#polledAt = now;
-    const blockers = (await this.#findings()).filter(
+    const blockers = (await serviceFindings(this.#api, this.#serviceId)).filter(
       ({ kind, task }) => task && START_BLOCKERS.includes(kind),
     );
     const unavailable = blockers.find(
@@ -33,24 +34,9 @@ export class StartWatch {
     this.#unavailableSince = unavailable && since;
     if (unavailable && now - since >= DATA_TIMEOUT_MS) {
       throw new CliError(
-        `${describe(unavailable)}\nNothing was cancelled: the task starts once its data is available.`,
+        `${describeFinding(unavailable)}\nNothing was cancelled: the task starts once its data is available.`,
       );
     }
-    return blockers[0] && describe(blockers[0]);
+    return blockers[0] && describeFinding(blockers[0]);
   }
-
-  async #findings(): Promise<readonly Finding[]> {
-    try {
-      const query = { object: this.#serviceId, type: 'service' };
-      return (await this.#api.get<Diagnosis>('/findings', query)).findings;
-    } catch (error) {
-      // Docker and earlier releases lack the route.
-      if (error instanceof ApiError) return [];
-      throw error;
-    }
-  }
-}
-
-function describe({ summary, advice }: Finding): string {
-  return `${summary}\n${advice}`.trim();
 }

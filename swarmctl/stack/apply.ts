@@ -5,6 +5,7 @@ import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { checkServing } from '../service/serving.ts';
 import { revisionsOf } from './api.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
 import { dataLines, planLines } from './plan-lines.ts';
@@ -59,16 +60,21 @@ export async function followPlan(
     if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);
     return;
   }
-  await waitUntilHealthy(context, name, Revision, flags);
-  say(`Stack ${name} is healthy at revision ${Revision}.`);
+  const stack = await waitUntilDeployed(context, name, Revision, flags);
+  const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
+  for (const id of faulty) await checkServing(context, id);
+  say(
+    `Stack ${name} is ${faulty.length > 0 ? 'deployed with warnings' : 'healthy'} at revision ${Revision}.`,
+  );
 }
 
-async function waitUntilHealthy(
+/** Resolves with the stack, unless a later revision has replaced this one. */
+async function waitUntilDeployed(
   context: Context,
   name: string,
   revision: number,
   flags: ApplyFlags,
-): Promise<void> {
+): Promise<StackObject | undefined> {
   const screen = new Lines(context, flags);
   const rows = context.isTerminal ? (context.out.raw.rows || DEFAULT_ROWS) - 2 : undefined;
   const failures = new Map<string, Promise<Failure>>();
@@ -76,7 +82,7 @@ async function waitUntilHealthy(
   let followed = revision;
   for await (const stack of watchStack(context, name, revision)) {
     if (stack.Revision > followed) {
-      if (await endedWell(context, stack, revision, followed)) return;
+      if (await endedWell(context, stack, revision, followed)) break;
       followed = stack.Revision;
     }
     for (const service of stack.Services) {
@@ -88,13 +94,14 @@ async function waitUntilHealthy(
     const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
     if (hasProgress) screen.show([...heading, ...progressLines(stack, rows)]);
     if (isUnderWay(stack)) continue;
-    if (stack.State !== 'failed' && followed === revision) return;
+    if (stack.State !== 'failed' && followed === revision) return stack;
     for (const failure of failures.values()) {
       context.err.write(`\n${(await failureLines(context, await failure)).join('\n')}\n`);
     }
     if (failures.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
     throw new CliError(`\n${escapeLine(await verdict(context, stack, revision))}`);
   }
+  return undefined;
 }
 
 /** The stack has moved on. False if that is the automatic rollback of `revision`; throws if another deploy took over. */

@@ -173,7 +173,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   });
   printWarnings(context, answer);
   print(context, name);
-  if (!flags.detach) await waitUntilConverged(context, service.ID, flags);
+  if (!flags.detach) await waitUntilConverged(context, service.ID, flags, service);
 }
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {

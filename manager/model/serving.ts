@@ -1,0 +1,96 @@
+// Whether a service serves. Exit codes, `why`, alerts, stacks and the dashboard all ask `servingOf`.
+import { isListening } from '../../common/net/listening.ts';
+import { isIngressPort } from '../../common/net/published-ports.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import type { ReadTx } from '../store/types.ts';
+import { listenStatusOf } from './listen-wait.ts';
+import { isJob, replicasOf } from './modes.ts';
+import { isConntrackFull, isDown } from './nodes.ts';
+import { byAge, isRunnable, isRunning, stateOf } from './tasks.ts';
+import { unreachablePeersOf } from './unreachable-peers.ts';
+
+/** Why a running task does not answer on a published port. Each is also a kind of finding. */
+export type FaultKind =
+  | 'not-listening'
+  | 'port-closed'
+  | 'task-paused'
+  | 'overlay-unreachable'
+  | 'conntrack-full';
+
+export interface Fault {
+  readonly kind: FaultKind;
+  readonly task: Task;
+}
+
+export interface Serving {
+  /** Undefined if nothing is meant to run: a job, no replicas, or tasks that have completed. */
+  readonly serves: boolean | undefined;
+  /** The tasks that answer, whatever their spec. */
+  readonly tasks: ReadonlySet<Task>;
+  /** A task with a spare port, which it never opened, is both here and in `tasks`. */
+  readonly faults: readonly Fault[];
+}
+
+/**
+ * One answering task is enough, because load balancers avoid those that do not listen. They do not
+ * avoid a node that drops packets. A task whose agent reports no ports is taken to listen.
+ */
+export function servingOf(tx: ReadTx, service: Service): Serving {
+  const tasks = new Set<Task>();
+  const faults: Fault[] = [];
+  const all = tx.find('task', { serviceId: service.id });
+  if (isJob(service) || replicasOf(service.spec) === 0 || hasCompleted(all)) {
+    return { serves: undefined, tasks, faults };
+  }
+  let dropsPackets = false;
+  for (const task of all) {
+    if (!isRunnable(task) || !isRunning(task) || isDown(tx.get('node', task.nodeId))) continue;
+    const status = listenStatusOf(task);
+    const onPath = pathFault(tx, task);
+    if (onPath) faults.push({ task, kind: onPath });
+    if (status?.isPaused) faults.push({ task, kind: 'task-paused' });
+    else if (status?.closed.length) {
+      faults.push({ task, kind: status.lost.length > 0 ? 'port-closed' : 'not-listening' });
+    }
+    if (status && !isListening(status)) continue;
+    if (onPath) dropsPackets = true;
+    else tasks.add(task);
+  }
+  return { serves: tasks.size > 0 && !dropsPackets, tasks, faults };
+}
+
+export function publishesPorts({ spec }: Service): boolean {
+  return (spec?.endpoint?.ports.length ?? 0) > 0;
+}
+
+/** Follows the name of one task, or of several. */
+export function faultText({ kind, task }: Fault): string {
+  const { closed = [], lost = [] } = listenStatusOf(task) ?? {};
+  switch (kind) {
+    case 'not-listening':
+      return `not listening on ${closed.join(', ')}`;
+    case 'port-closed':
+      return `no longer listening on ${lost.join(', ')}`;
+    case 'task-paused':
+      return 'paused';
+    case 'overlay-unreachable':
+      return 'not reachable from every node: overlay traffic is dropped';
+    case 'conntrack-full':
+      return "not reachable: the node's conntrack table is full";
+  }
+}
+
+function pathFault(tx: ReadTx, task: Task): FaultKind | undefined {
+  const ports = task.endpoint?.spec?.ports ?? [];
+  const node = tx.get('node', task.nodeId);
+  if (!node || ports.length === 0) return undefined;
+  if (isConntrackFull(node)) return 'conntrack-full';
+  const isCutOff = unreachablePeersOf(tx, node).length > 0 && ports.some(isIngressPort);
+  return isCutOff ? 'overlay-unreachable' : undefined;
+}
+
+function hasCompleted(tasks: readonly Task[]): boolean {
+  const last = tasks.some(isRunnable) ? undefined : tasks.toSorted(byAge).at(-1);
+  return last !== undefined && stateOf(last) === TaskState.COMPLETE;
+}

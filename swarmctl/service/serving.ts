@@ -1,0 +1,72 @@
+import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { isListenTimeout, isListenWait } from '../../common/docker/task-errors.ts';
+import { SERVING_FAULTS } from '../../common/findings.ts';
+import { CliError } from '../cli-error.ts';
+import type { Context } from '../context.ts';
+import { escapeLine } from '../output/text-output.ts';
+import { describeFinding, serviceFindings } from './findings.ts';
+
+/**
+ * Reports the running tasks that do not answer, and throws if the service does not serve. A port
+ * that was never open only warns: nothing tells a wrong port from a server that is still starting.
+ */
+export async function checkServing(context: Context, serviceId: string): Promise<void> {
+  const findings = await serviceFindings(context.api, serviceId);
+  const faults = findings.filter(({ kind }) => SERVING_FAULTS.includes(kind));
+  const fatal = faults.find(({ kind, serving }) => serving === false && kind !== 'not-listening');
+  if (fatal)
+    throw new CliError(`service ${fatal.object.name} is not serving: ${describeFinding(fatal)}`);
+  for (const { summary, advice } of faults) {
+    context.err.write(`WARNING: ${escapeLine(summary)}\n${escapeLine(advice)}\n`);
+  }
+}
+
+/** Throws if the managers have rolled back the update that followed `before`. */
+export async function checkNotRolledBack(
+  context: Context,
+  before: ServiceObject,
+  { ID, UpdateStatus }: ServiceObject,
+): Promise<void> {
+  if (!UpdateStatus?.State?.startsWith('rollback_')) return;
+  if (UpdateStatus.StartedAt === before.UpdateStatus?.StartedAt) return;
+  throw await updateError(context, ID, 'service update rolled back');
+}
+
+/** `message`, with the cause of the failed update, whether the service still serves, and the remedy. */
+export async function updateError(
+  context: Context,
+  serviceId: string,
+  message: string,
+): Promise<CliError> {
+  const findings = await serviceFindings(context.api, serviceId);
+  const found = findings.find(
+    ({ kind }) => kind === 'update-paused' || kind === 'update-rolled-back',
+  );
+  if (!found) return new CliError(message);
+  const { summary, details, serving, advice } = found;
+  const verdict = serving === undefined ? '' : `The service is ${serving ? '' : 'not '}serving.`;
+  const causes = [summary, ...details].filter((line) => !message.includes(line));
+  return new CliError(
+    [message, ...causes, verdict, advice].filter(Boolean).map(escapeLine).join('\n'),
+  );
+}
+
+/** What the starting tasks wait for, as a line of progress. */
+export function listenWaitLines(tasks: readonly TaskObject[]): string[] {
+  const task = tasks.find(awaitsPort);
+  return task ? [`  ${task.Status.Message}`] : [];
+}
+
+/** An update that tolerates failures completes, while the restarts of its tasks wait without a deadline. */
+export function throwIfNeverListening(
+  { UpdateStatus }: ServiceObject,
+  tasks: readonly TaskObject[],
+): void {
+  if (UpdateStatus?.State !== 'completed' || !tasks.some(awaitsPort)) return;
+  const failed = tasks.find(({ Status }) => isListenTimeout(Status.Err ?? ''));
+  if (failed) throw new CliError(`service update failed: a task was ${failed.Status.Err}`);
+}
+
+function awaitsPort({ Status }: TaskObject): boolean {
+  return Status.State === 'starting' && isListenWait(Status.Message ?? '');
+}
