@@ -171,3 +171,18 @@ test('the leader has metrics of its controllers, and no key keeps failing', { sk
     assert.doesNotMatch(text, /^swarm_controller_failing_keys\S* [1-9]/m);
   });
 });
+
+test('names resolve while the daemon is dead', { skip }, async (t) => {
+  const onWorker = (line: string) => lab.swarmctl(WORKER, ...line.split(' '));
+  await onWorker('network create --subnet 172.30.0.0/24 names');
+  const id = await onWorker(`run -d --name me --network names --ip 172.30.0.9 ${BUSYBOX} sleep 1d`);
+  await converges(() => lab.exec(WORKER, 'grep', '172.30.0.9', '/run/swarm/resolver/names.json'));
+  await lab.verb('kill', WORKER);
+  t.after(async () => {
+    await lab.verb('restart', WORKER);
+    await onWorker('rm -f me');
+    await onWorker('network rm names');
+  });
+  const lookup = `dns.setServers(['127.0.0.11']); dns.resolve4('me', (e, [ip] = []) => console.log(e ?? ip))`;
+  assert.equal(await lab.inNamespace(WORKER, id.slice(0, 12), 'node', '-e', lookup), '172.30.0.9');
+});

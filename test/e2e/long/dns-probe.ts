@@ -1,7 +1,7 @@
 // Usage: dns-probe.ts upstream | dns-probe.ts TYPE:NAME[:udp]...
 // As the upstream server, answers outside.test slowly, and ignores the first query for stalled.test.
-// As a client, repeats its queries over UDP and TCP without
-// retries. Each line on stdin is a command, `pause` or `report`, whose result is a line of JSON.
+// As a client, repeats its queries over UDP and TCP without retries.
+// Each line on stdin is a command, `pause` or `report`, whose result is a line of JSON.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
