@@ -55,7 +55,7 @@ export async function lookUpImage(context: Context, image: string): Promise<Look
       return { found, error };
     } catch (onNodes) {
       // A denial is a 404 too, but the nodes may pull with the service's stored login.
-      const isUnknown = isNotFound(cause) && !error.includes('pull access denied');
+      const isUnknown = isNotFound(cause) && error.includes('manifest unknown');
       return { error, isMissing: isUnknown && isNotFound(onNodes) };
     }
   }

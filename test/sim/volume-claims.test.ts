@@ -218,7 +218,9 @@ test('a slot with volumes on two nodes says so', async () => {
   await create({ volumes: ['a'], node: 'n1' });
   await update({ volumes: ['b'], node: 'n2' });
   await update({ volumes: ['a', 'b'] });
-  assert.match(place(), /^volume a is on n1, but volume b is on n2: .*move n2\/b --to n1/);
+  const standby = plane.store.view((tx) => [...tx.all('task')]).find((task) => task.standby);
+  assert.equal(place(), 'n2');
+  assert.match(standby?.status?.err ?? '', /^volume a is on n1, but volume b is on n2: .*move n2\/b --to n1/);
 });
 
 test('nothing is claimed before the last manager is upgraded; then running tasks are', async () => {

@@ -262,6 +262,14 @@ test('an image that cannot be resolved is a warning of one line', async () => {
   );
 });
 
+test('a tag that neither the registry nor a node has is refused', async () => {
+  const json = { message: 'manifest for nginx:latest not found: manifest unknown' };
+  serve({ 'GET /distribution/nginx:latest/json': { status: 404, json } });
+  const { code, stderr } = await deploy('--detach');
+  assert.match(stderr, /nginx:latest does not exist.*--resolve-image never/);
+  assert.equal(code, 1);
+});
+
 test('progress does not call a task that waits for its start ready', () => {
   const service = { Key: 'a', Name: 'app_a', UpToDate: 0, Desired: 1 };
   const Services = [{ ...service, State: 'updating', Message: 'ready' } as const];
