@@ -25,14 +25,13 @@ import {
   grpcDial,
   LevelTaskDb,
   type SessionState,
-  sweepContainers,
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
 import { diskUsageSampler } from '../machine/disk-space.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
 import { AddressWatch } from './addresses/address-watch.ts';
-import { cloneError, type TakeoverTimer } from './addresses/clone-state.ts';
+import { refuseClone, type TakeoverTimer } from './addresses/clone-state.ts';
 import { connectionProblem } from './addresses/connection-problem.ts';
 import { Discovery } from './addresses/discovery.ts';
 import { extendSession } from './addresses/extend-session.ts';
@@ -311,37 +310,25 @@ export class Membership {
         gossipKey: this.#seed,
         gossipPort: this.#init.gossipPort,
         peers: (await this.#members.load())?.gossipPeers ?? [],
-        onSettled: () => this.#queue.add(() => this.#forget('formerAddr')),
+        onSettled: () => this.#queue.add(() => this.#forgetFormerAddr()),
         onOriginal: (cloneOf) => this.#init.restart(this, { ...this.#record, cloneOf }),
         onClones: () => this.refreshDescription(),
       },
     );
   }
 
-  /** Throws on a clone, before it can take part in gossip or Raft, or resume a task. */
   async #refuseClone(options: { readonly isBooting: boolean }): Promise<void> {
-    const { clock, engine, logger, netdriver } = this.#components;
     const { managerMode, takeover } = this.#init;
     if (managerMode.type === 'bootstrap' || managerMode.type === 'join') return;
-    if (this.#record.cloneOf) await netdriver.setPeers([], []);
-    const original = await this.#discovery?.findOriginal(options);
-    if (this.#queue.closed) throw new SwarmError('SWM_UNAVAILABLE', 'the node is stopping');
-    if (original || !this.#record.cloneOf) takeover.reset();
-    if (original && original !== this.#record.cloneOf)
-      await this.#save({ ...this.#record, cloneOf: original });
-    if (!this.#record.cloneOf) return;
-    const isManager = this.role === NodeRole.MANAGER;
-    const hasState =
-      isManager || engine.volumes.stamps.inventory().some(({ stamp }) => stamp?.users.length);
-    if (!original && takeover.isDue(clock.monotonic(), { hasState })) {
-      takeover.reset();
-      return this.#forget('cloneOf');
-    }
-    // Isolated first, or peers would take its withdrawals and its goodbye for the original's.
-    await netdriver.setPeers([], []);
-    await sweepContainers({ engine, logger }, new Set());
-    await netdriver.leaveSwarm();
-    throw cloneError({ nodeId: this.nodeId, record: this.#record, isManager }, !!original);
+    const findOriginal = async (): Promise<string | undefined> => {
+      const original = await this.#discovery?.findOriginal(options);
+      if (this.#queue.closed) throw new SwarmError('SWM_UNAVAILABLE', 'the node is stopping');
+      return original;
+    };
+    await refuseClone(
+      { ...this.#components, takeover, findOriginal, save: (record) => this.#save(record) },
+      { nodeId: this.nodeId, record: this.#record, isManager: this.role === NodeRole.MANAGER },
+    );
   }
 
   async #joinGossip(): Promise<void> {
@@ -458,8 +445,8 @@ export class Membership {
     await this.#save({ ...this.#record, managers });
   }
 
-  #forget(field: 'cloneOf' | 'formerAddr'): Promise<void> {
-    const { [field]: _, ...record } = this.#record;
+  #forgetFormerAddr(): Promise<void> {
+    const { formerAddr: _, ...record } = this.#record;
     return this.#save(record);
   }
 

@@ -420,6 +420,7 @@ export class SwarmNode implements SwarmNodeApi {
   /** Locked or damaged, it has no agent: the containers of its tasks are ended from outside. */
   async #leaveUnopened(): Promise<void> {
     const { engine, logger, netdriver } = this.#components;
+    if (this.#status.locked?.record.cloneOf) await engine.volumes.stamps.disown();
     await sweepContainers({ engine, logger }, new Set());
     await netdriver.leaveSwarm();
     this.#status.open();

@@ -1,5 +1,9 @@
+import type { Clock } from '../../../common/async/clock.ts';
 import { CLONE_REMEDY, clonedNode } from '../../../common/cloned-node.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { NetDriverApi } from '../../../netdriver/index.ts';
+import { type EngineApi, sweepContainers } from '../../../worker/index.ts';
 import { hostOf } from '../../machine/addresses.ts';
 import type { NodeRecord } from '../node-files.ts';
 
@@ -12,11 +16,41 @@ export interface Clone {
   readonly isManager: boolean;
 }
 
+export interface CloneComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly engine: EngineApi;
+  readonly netdriver: NetDriverApi;
+  readonly takeover: TakeoverTimer;
+  readonly findOriginal: () => Promise<string | undefined>;
+  readonly save: (record: NodeRecord) => Promise<void>;
+}
+
+/** On a clone: removes its tasks and overlays, and throws SWM_CONFLICT. Call before every start. */
+export async function refuseClone(components: CloneComponents, node: Clone): Promise<void> {
+  const { clock, engine, netdriver, takeover, save } = components;
+  const { cloneOf: known, ...record } = node.record;
+  if (known) await netdriver.setPeers([], []);
+  const original = await components.findOriginal();
+  if (original || !known) takeover.reset();
+  const cloneOf = original ?? known;
+  if (!cloneOf) return;
+  if (cloneOf !== known) await save({ ...record, cloneOf });
+  const hasState =
+    node.isManager || engine.volumes.stamps.inventory().some(({ stamp }) => stamp?.users.length);
+  if (!original && takeover.isDue(clock.monotonic(), { hasState })) {
+    takeover.reset();
+    return save(record);
+  }
+  // Isolated first, or peers would take its withdrawals and its goodbye for the original's.
+  await netdriver.setPeers([], []);
+  await sweepContainers(components, new Set());
+  await netdriver.leaveSwarm();
+  throw cloneError({ ...node, record: { ...record, cloneOf } }, original !== undefined);
+}
+
 /** Why a clone does not start, and its remedies. */
-export function cloneError(
-  { nodeId, record, isManager }: Clone,
-  isOriginalUp: boolean,
-): SwarmError {
+function cloneError({ nodeId, record, isManager }: Clone, isOriginalUp: boolean): SwarmError {
   const { message } = clonedNode(nodeId, hostOf(record.advertiseAddr), record.cloneOf ?? '');
   const takeover = isManager
     ? 'If it was the only manager and is gone for good, run "swarmctl init --force-new-cluster" here instead.'
