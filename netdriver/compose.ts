@@ -161,7 +161,7 @@ export function compose(
     hostResolvConf,
     sandboxes: () => sandboxes.values(),
   });
-  const wiring = new Wiring({ ...wired, resolvers });
+  const wiring = new Wiring({ ...wired, firewall, resolvers });
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };
   const routeReport = new RouteReport(wired);
   const pathRoutes = new PathRoutes({ ...components, file: pathRoutesFile(init.stateDir) });

@@ -60,6 +60,7 @@ export class NetDriver implements NetDriverApi {
     for (const state of running) await this.#adopt(state);
     await this.#parts.overlays.adoptAttachments(assigned);
     await this.#parts.resolvers.takeOver();
+    await this.#followIngress();
     await this.#parts.firewall.release();
     const inUse = [...this.#sandboxes.values()].map((sandbox) => sandbox.netns);
     await removeLeftovers(
@@ -183,7 +184,17 @@ export class NetDriver implements NetDriverApi {
       ];
     });
     await this.#parts.attachmentsFile.save({ attachments: converted });
-    await this.#parts.overlays.setAttachments(converted);
+    await this.#parts.overlays.setAttachments(converted).finally(() => this.#followIngress());
+  }
+
+  async #followIngress(): Promise<void> {
+    if ((this.#parts.overlays.ingress?.network.subnets.length ?? 0) < 2) return;
+    for (const sandbox of [...this.#sandboxes.values()].filter(({ ingress }) => ingress)) {
+      await this.#parts.wiring.followIngress(sandbox).catch((error) => {
+        const fields = { containerId: sandbox.id, error: errorMessage(error) };
+        this.#components.logger.error(fields, 'cannot route the added ingress subnets');
+      });
+    }
   }
 
   async createSandbox(config: SandboxConfig): Promise<SandboxInfo> {
@@ -212,6 +223,7 @@ export class NetDriver implements NetDriverApi {
     const sandbox = this.#require(containerId);
     const endpoint = await this.#parts.wiring.connect(sandbox, this.#asHere(ipv4Only(config)));
     const { network, taskId = '' } = config;
+    if (network.ingress) await this.#parts.wiring.followIngress(sandbox);
     this.#parts.names.invalidate(network.id);
     // The grant in `config` may have been renewed since it was read, even during the wiring.
     this.#parts.announcer.announce(sandbox, sandbox.endpoints.get(network.id) ?? endpoint);

@@ -1,3 +1,4 @@
+import { RETURN_MARK } from '../base/return-routes.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { TABLE } from '../base/names.ts';
 import {
@@ -109,6 +110,7 @@ export function baseRuleset(plan: FamilyPlan, family: Family, hasPorts: boolean)
         ],
       },
       ...(hasPorts ? { clamp: clampChain(plan.mtu - HEADERS[family]) } : {}),
+      ...(hasPorts ? returnChains(plan, family) : {}),
       ...refusals(),
       postrouting: {
         hook: rule`type nat hook postrouting priority srcnat; policy accept;`,
@@ -233,6 +235,23 @@ function lowBits(bits: number, family: Family): RuleText {
   return family === 'ip'
     ? rule`0.0.${bits >> 8}.${bits & 0xff}`
     : rule`::${word(bits.toString(16))}`;
+}
+
+/** Replies go back to the host, even if the client's address lies in one of this namespace's subnets. */
+function returnChains(plan: FamilyPlan, family: Family): Record<string, NftChain> {
+  const { address, ip } = FAMILIES[family];
+  const mark = rule`meta mark set ${RETURN_MARK}`;
+  return {
+    return_forwarded: {
+      hook: rule`type filter hook prerouting priority mangle; policy accept;`,
+      rules: [rule`iifname ${NETWORK_DEVICE} ct direction reply ${mark}`],
+    },
+    // The relay's replies, resets and ICMP errors.
+    return_local: {
+      hook: rule`type route hook output priority mangle; policy accept;`,
+      rules: [rule`ct direction reply ct original ${ip} daddr != ${address(plan.address)} ${mark}`],
+    },
+  };
 }
 
 /**

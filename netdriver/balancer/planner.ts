@@ -24,6 +24,8 @@ interface Components {
 }
 
 export interface PlannerInit extends Omit<BalancerPlanInit, 'hideClients'> {
+  /** False for a backend in a subnet that this node has not heard of yet. */
+  readonly isRoutable?: (ipv4: string) => boolean;
   readonly ipv6Of: (ipv4: string) => string | undefined;
 }
 
@@ -144,7 +146,8 @@ export class BalancerPlanner {
   }
 
   #plan(rows: readonly EndpointEntry[]): BalancerPlan {
-    return planBalancer(rows, { ...this.#init, hideClients: this.#hideClients });
+    const routable = rows.filter(({ record }) => this.#init.isRoutable?.(record.endpointIp) ?? true);
+    return planBalancer(routable, { ...this.#init, hideClients: this.#hideClients });
   }
 
   #withIpv6(plan: BalancerPlan, rows: readonly EndpointEntry[]): BalancerPlan {

@@ -1,7 +1,7 @@
 // Adapts common/net/cidr.ts to the network driver, which keeps IPv4 addresses as text and as
 // unsigned 32-bit numbers. Anything that is not IPv4 throws a RangeError.
 import * as cidr from '../../common/net/cidr.ts';
-import { parseIpv4 } from '../../common/net/ipv4.ts';
+import { formatIpv4, parseIpv4 } from '../../common/net/ipv4.ts';
 
 export { formatIpv4 as formatIp, isIpv4 as isIp } from '../../common/net/ipv4.ts';
 
@@ -51,6 +51,11 @@ export function overlaps(a: string, b: string): boolean {
 /** The address of a CIDR text. */
 export function ipOf(text: string): string {
   return text.split('/')[0] ?? '';
+}
+
+/** What the kernel treats as local once an interface has `text`: the address, and for IPv4 its broadcast. */
+export function localAddressesOf(text: string): string[] {
+  return text.includes(':') ? [ipOf(text)] : [ipOf(text), formatIpv4(bounds(parseCidr(text)).last)];
 }
 
 export function prefixOf(text: string): number {

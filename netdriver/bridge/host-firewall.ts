@@ -1,3 +1,5 @@
+import { returnPathOps } from './return-path.ts';
+import { isDeepStrictEqual } from 'node:util';
 import { isIP } from 'node:net';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
@@ -8,10 +10,10 @@ import { TABLE } from '../base/names.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import type { Family } from '../kernel/nftables/rule-text.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
-import { HOST, type Kernel, type Link, type NamespaceState } from '../kernel/types.ts';
+import { HOST, isKernelError, type Kernel, type Link, type NamespaceState } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { foreignBridges } from './forward-policy.ts';
-import { type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
+import { bridgesOf, type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
 import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from './port-blocks.ts';
 import { MAPS, portsPart } from './port-rules.ts';
@@ -22,6 +24,8 @@ const BRIDGE_SYSCTLS = {
   'net.bridge.bridge-nf-call-iptables': '0',
   [IPV6_BRIDGE_FILTER]: '0',
 } as const;
+
+const UNROUTABLE = ['ENETDOWN', 'ENETUNREACH', 'EHOSTUNREACH', 'EINVAL', 'EOPNOTSUPP', 'EAFNOSUPPORT'];
 
 type Forwarding = Pick<IpForwarding, 'prepare' | 'restricted'>;
 
@@ -41,6 +45,10 @@ export class HostFirewall {
   /** Of the rules of iptables when they last were right. */
   #forwardingDigest = '';
   #held = false;
+  readonly #routing = new KeyedLock();
+  #ingressAddresses: readonly string[] = [];
+  /** By container. */
+  readonly #replyOnly = new Map<string, readonly string[]>();
 
   constructor(components: { kernel: Kernel; forwarding: Forwarding }) {
     this.#ipForwarding = components.forwarding;
@@ -56,6 +64,7 @@ export class HostFirewall {
   async release(): Promise<void> {
     this.#held = false;
     await this.#write();
+    await this.#syncReturnPath();
     for (const family of TABLE_FAMILIES) {
       if (!this.#needsTable(family)) await this.#kernel.removeNftTable(HOST, `${family} ${TABLE}`);
     }
@@ -71,6 +80,7 @@ export class HostFirewall {
     await this.prepareForwarding();
     this.#kernel.setSysctls(HOST, sysctls);
     await this.#write();
+    await this.#syncReturnPath();
     await this.#acceptForwarding();
   }
 
@@ -82,6 +92,20 @@ export class HostFirewall {
   async removeBridge(device: string): Promise<void> {
     if (!this.#bridges.delete(device)) return;
     await this.#forwarding.run(HOST, () => this.#kernel.acceptForwarding(HOST, [device], false));
+    await this.#syncReturnPath();
+    await this.#write();
+  }
+
+  /** See `HostState`. They take effect with the next published port. */
+  setIngressAddresses(addresses: readonly string[]): void {
+    this.#ingressAddresses = addresses;
+  }
+
+  /** Drops the connections that a container opens from these addresses; none lifts that. */
+  async setReplyOnly(containerId: string, addresses: readonly string[]): Promise<void> {
+    if (isDeepStrictEqual(this.#replyOnly.get(containerId) ?? [], addresses)) return;
+    if (addresses.length > 0) this.#replyOnly.set(containerId, addresses);
+    else this.#replyOnly.delete(containerId);
     await this.#write();
   }
 
@@ -106,11 +130,28 @@ export class HostFirewall {
     if (!this.#held) await this.#forgetFlows(old, next);
   }
 
-  /** Call after the host's addresses or links may have changed. */
+  /** Call after the host's addresses, links or routes may have changed. */
   async follow(): Promise<void> {
     const { ip, ip6 } = this.#ipForwarding.restricted;
     this.#dirtyBlocks.add(this.#onDevices);
     if (ip || ip6 || this.#onDevices.size > 0) await this.#write();
+    if (this.#bridges.size > 0) await this.#syncReturnPath();
+  }
+
+  #syncReturnPath(): Promise<void> {
+    return this.#routing.run(HOST, async () => {
+      if (this.#held) return;
+      const state = this.#kernel.state(HOST);
+      const ops = TABLE_FAMILIES.flatMap((family) =>
+        returnPathOps(bridgesOf(this, family), family, family === 'ip' ? state : state.ipv6),
+      );
+      for (const op of ops) {
+        // An uplink may just have gone down, which must not fail a container. `follow` tries again.
+        await this.#kernel.tryApply(HOST, [op]).catch((error) => {
+          if (!isKernelError(error, ...UNROUTABLE)) throw error;
+        });
+      }
+    });
   }
 
   /** An address, or those that the interface of this name has now. */
@@ -190,7 +231,8 @@ export class HostFirewall {
     const rulesetOf = (family: Family) => {
       const filled = MAPS.map(({ name }) => name).filter((name) => this.#filled[family].has(name));
       const state = { bridges: this.bridges, filledMaps: new Set(filled), filtersBridges, policy };
-      return hostRuleset(state, family);
+      const replyOnly = [...this.#replyOnly.values()].flat();
+return hostRuleset({ ...state, replyOnly, ingressAddresses: this.#ingressAddresses }, family);
     };
     const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
     await this.#tables.set(...needed.map(rulesetOf));

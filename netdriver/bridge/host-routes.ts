@@ -1,3 +1,4 @@
+import { RETURN_TABLE } from '../base/return-routes.ts';
 import { LOCAL_TABLE, type Route } from '../kernel/types.ts';
 
 /** Shorter prefixes are ways to everywhere: VPNs split the default route into two or more. */
@@ -7,7 +8,7 @@ const SHORTEST = { ipv4: 8, ipv6: 7 } as const;
 export function prefixesElsewhere(routes: readonly Route[], ours: ReadonlySet<string>): string[] {
   const elsewhere = routes.filter(
     ({ to, dev, table }) =>
-      table !== LOCAL_TABLE &&
+      table !== LOCAL_TABLE && table !== RETURN_TABLE &&
       !ours.has(dev) &&
       prefixLength(to) >= SHORTEST[to.includes(':') ? 'ipv6' : 'ipv4'],
   );

@@ -1,5 +1,6 @@
+import { IS_EXTERNAL, returnPathChain } from './return-path.ts';
 import { HOST_SIDE, HOST_SIDE_IPV6 } from '../base/host-side.ts';
-import { TABLE } from '../base/names.ts';
+import { GATEWAY_NETWORK, TABLE } from '../base/names.ts';
 import {
   device,
   FAMILIES,
@@ -34,6 +35,10 @@ export interface HostState {
   /** Rules for IPv6 see packets inside bridges too (br_netfilter), as other software may need it. */
   readonly filtersBridges?: boolean;
   readonly policy?: ForwardPolicy;
+  /** The ingress sandbox's own addresses. It would drop a client that has one, so those are masqueraded. */
+  readonly ingressAddresses?: readonly string[];
+  /** The gateway bridge addresses of containers that may only reply. */
+  readonly replyOnly?: readonly string[];
 }
 
 /**
@@ -43,6 +48,13 @@ export interface HostState {
 export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
   const bridges = bridgesOf(state, family);
   const refusesLoopback = family === 'ip6' && state.filtersBridges;
+  const { address, ip } = FAMILIES[family];
+  const ofFamily = (all: readonly string[] = []) =>
+    all.filter((one) => one.includes(':') === (family === 'ip6')).map(address);
+  const denials = ofFamily(state.replyOnly).map(
+    (source) => rule`${ip} saddr ${source} iifname @bridges ct direction original drop`,
+  );
+  const denialHook = rule`type filter hook prerouting priority mangle; policy accept;`;
   const published = portRules(state.filledMaps, family);
   return {
     family,
@@ -73,8 +85,10 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
         ],
       },
       ...(refusesLoopback ? { loopback: loopbackRefusal(published.matches) } : {}),
+      ...(denials.length > 0 ? { replies_only: { hook: denialHook, rules: denials } } : {}),
+      return_path: returnPathChain(bridges, family),
       forward: forwardChain(bridges, family, state.policy),
-      postrouting: postroutingChain(bridges, family),
+      postrouting: postroutingChain(bridges, family, ofFamily(state.ingressAddresses)),
     },
   };
 }
@@ -91,7 +105,7 @@ function loopbackRefusal(published: readonly RuleText[]): NftChain {
 }
 
 /** The bridges that have a family, with the subnets of that family. */
-function bridgesOf({ bridges }: HostState, family: Family): readonly HostBridge[] {
+export function bridgesOf({ bridges }: Pick<HostState, 'bridges'>, family: Family): readonly HostBridge[] {
   if (family === 'ip') return bridges;
   return bridges.flatMap((bridge) => (bridge.ipv6 ? [{ ...bridge, subnet: bridge.ipv6 }] : []));
 }
@@ -123,8 +137,14 @@ function forwardChain(
  * Out of the bridge with the host's address. Into it, only what the host itself or a container of
  * the same bridge sends to a published port is masked: the answer would take another way back.
  */
-function postroutingChain(bridges: readonly HostBridge[], family: Family): NftChain {
+function postroutingChain(bridges: readonly HostBridge[], family: Family, ingressAddresses: readonly RuleText[]): NftChain {
   const { address, ip, subnet } = FAMILIES[family];
+  const gateway = rule`oifname ${device(GATEWAY_NETWORK)} ct status dnat`;
+  const clients = bridges.some((bridge) => bridge.device === GATEWAY_NETWORK) ? [
+    ...ingressAddresses.map((own) => rule`${ip} saddr ${own} ${gateway} masquerade`),
+    // Sandboxes on the gateway bridge route replies by connection, so these clients keep their addresses.
+    rule`${IS_EXTERNAL} ${gateway} accept`,
+  ] : [];
   const rules = bridges.flatMap((bridge) => {
     if (bridge.internal || !bridge.subnet) return [];
     const [name, inside] = [device(bridge.device), subnet(bridge.subnet)];
@@ -136,5 +156,5 @@ function postroutingChain(bridges: readonly HostBridge[], family: Family): NftCh
       rule`oifname ${name} ct status dnat ${ip} saddr ${inside} masquerade`,
     ];
   });
-  return { hook: rule`type nat hook postrouting priority srcnat; policy accept;`, rules };
+  return { hook: rule`type nat hook postrouting priority srcnat; policy accept;`, rules: [...clients, ...rules] };
 }

@@ -1,10 +1,11 @@
+import { returnRouteOps } from '../base/return-routes.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../common/logger.ts';
 import type { PublishedPort, ServicePlans } from '../balancer/types.ts';
 import { Contributions } from '../base/contributions.ts';
-import { ipv6For } from '../base/dual-stack.ts';
+import { addressesOf, ipv6For } from '../base/dual-stack.ts';
 import { hostSideIpv6Of, isHostSide } from '../base/host-side.ts';
-import { ipOf } from '../base/ipv4.ts';
+import { ipOf, localAddressesOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import { configureOps, defaultRouteOps } from '../bridge/bridges.ts';
@@ -70,28 +71,31 @@ export class IngressGate {
     return [
       { op: 'set-link', name: DEVICE, mtu: this.#endpoint.mtu },
       ...configureOps(this.#endpoint, { ...this.#endpoint, ifname: DEVICE }),
-      ...defaultRouteOps(this.#endpoint, DEVICE),
+      ...routeOps(this.#endpoint),
     ];
   }
 
-  async open(netns: Netns): Promise<void> {
+  /** `addresses` (CIDR) are the sandbox's on the ingress network. */
+  async open(netns: Netns, addresses: readonly string[]): Promise<void> {
     const { gateway, kernel } = this.#components;
     // Open: where br_netfilter is on, a container's packet to a port of its own host is switched
     // straight from its port of the bridge to this one.
     const target = { netns, ifname: DEVICE, open: true };
     const endpoint = await gateway.attach(OWNER, 'ingress-sbox', target);
-    await kernel.apply(netns, defaultRouteOps(endpoint, DEVICE));
+    await kernel.apply(netns, routeOps(endpoint));
     this.#endpoint = endpoint;
+ this.#reportAddresses(endpoint, addresses);
   }
 
   /** Takes over a gate that an earlier life opened; false when there is none. */
-  async adopt(netns: Netns): Promise<boolean> {
+  async adopt(netns: Netns, addresses: readonly string[]): Promise<boolean> {
     const endpoint = await this.#components.gateway.adopt(OWNER, 'ingress-sbox', {
       netns,
       open: true,
     });
     this.#endpoint = endpoint;
     if (endpoint) {
+this.#reportAddresses(endpoint, addresses);
       this.#setPorts(OWNER, await this.#publishedBefore());
       await this.#write();
     }
@@ -123,12 +127,18 @@ export class IngressGate {
     await this.#write();
     this.stop();
     this.#endpoint = undefined;
+this.#components.firewall.setIngressAddresses([]);
     await this.#components.gateway.detach(OWNER);
   }
 
   /** Lets the sockets go, and leaves the rules as they are. */
   stop(): void {
     this.#holder.releaseAll();
+  }
+
+  #reportAddresses(endpoint: GatewayEndpoint, others: readonly string[]): void {
+    const all = [...addressesOf(endpoint, endpoint.address), ...others];
+    this.#components.firewall.setIngressAddresses(all.flatMap(localAddressesOf));
   }
 
   /** Of both families, where the bridge has them. */
@@ -240,6 +250,11 @@ export class IngressGate {
     }
     return ports;
   }
+}
+
+function routeOps(endpoint: GatewayEndpoint): LinkOp[] {
+  const routes = defaultRouteOps(endpoint, DEVICE);
+  return [...routes, ...returnRouteOps(routes)];
 }
 
 function portsBetween(first: number, last: number): number[] {

@@ -63,7 +63,9 @@ export type LinkOp =
   | { op: 'add-address'; dev: string; address: string }
   | { op: 'del-address'; dev: string; address: string }
   /** Routes in `LOCAL_TABLE` deliver locally, and coexist with other routes to the same destination. */
-  | { op: 'set-route'; to: string; via?: string; dev?: string; table?: number; mtu?: number }
+  | { op: 'set-route'; to: string; via?: string; dev?: string; table?: number; mtu?: number;
+/** `via` is reachable on `dev`, even outside its subnets. */
+onlink?: boolean }
   | { op: 'del-route'; to: string; via?: string; dev?: string; table?: number }
   /** A permanent entry; replaces an existing one. */
   | { op: 'set-neighbour'; dev: string; ip: string; mac: string }
@@ -75,8 +77,8 @@ export type LinkOp =
   | { op: 'set-fdb'; dev: string; mac: string; vtep: string }
   | { op: 'del-fdb'; dev: string; mac: string; vtep: string }
   /** A rule applies to one family, by default IPv4. */
-  | { op: 'add-rule'; mark: number; table: number; priority: number; isIpv6?: boolean }
-  | { op: 'del-rule'; mark: number; table: number; priority: number; isIpv6?: boolean };
+  | ({ op: 'add-rule'; isIpv6?: boolean } & PolicyRule)
+  | ({ op: 'del-rule'; isIpv6?: boolean } & PolicyRule);
 
 /** The kernel's `local` routing table. */
 export const LOCAL_TABLE = 255;
@@ -136,6 +138,10 @@ export interface Route {
 
 export interface PolicyRule {
   readonly mark: number;
+  /** The bits of the mark that are compared; all by default. Not read back from the kernel. */
+  readonly mask?: number;
+  /** Matches only packets from this interface. */
+  readonly iif?: string;
   readonly table: number;
   readonly priority: number;
 }

@@ -41,7 +41,8 @@ export class Balancers {
     const sandbox = this.#newBalancer(overlay.network, attachment);
     const [own = ''] = addressesOf(network, address);
     if (!sandbox.adopt(own)) return;
-    if (network.ingress && !(await this.#components.gate.adopt(sandbox.netns))) {
+    const addresses = addressesOf(overlay.network, address);
+    if (network.ingress && !(await this.#components.gate.adopt(sandbox.netns, addresses))) {
       await sandbox.remove();
       return;
     }
@@ -96,7 +97,8 @@ export class Balancers {
       for (const end of [endpoint, ...balancerInterfaces(network, endpoint)]) {
         await overlay.devices.attach(end);
       }
-      if (network.ingress) await this.#components.gate.open(sandbox.netns);
+const addresses = addressesOf(network, attachment.address);
+      if (network.ingress) await this.#components.gate.open(sandbox.netns, addresses);
       overlay.balancer = { sandbox, endpoint };
       overlay.add(endpoint);
     });

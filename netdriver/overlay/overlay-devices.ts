@@ -62,7 +62,7 @@ interface Components {
 export class OverlayDevices {
   readonly #components: Components;
   readonly #kernel: Kernel;
-  readonly #network: NetworkConfig;
+  #network: NetworkConfig;
   readonly netns: Netns;
   readonly peers: PeerTable;
   #security: PortSecurity;
@@ -103,6 +103,13 @@ export class OverlayDevices {
     // An earlier version may have left IPv6 off, and then no neighbours could be set.
     this.#kernel.setSysctls(this.netns, sysctlsOf(this.#network));
     this.peers.adopt();
+  }
+
+  /** Takes added subnets of the ingress network, which need no devices. `repairRules` admits their senders. */
+  enlarge(network: NetworkConfig): void {
+    this.#network = network;
+    this.peers.enlarge(network);
+    this.#security.enlarge(network);
   }
 
   /** `repair` makes them again. */

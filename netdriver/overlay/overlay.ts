@@ -15,7 +15,7 @@ import type { NetworkConfig, SwarmIdentity } from '../types.ts';
 import { balancerEntry } from './balancer-endpoint.ts';
 import type { OverlayDevices } from './overlay-devices.ts';
 import { locatePeers } from './peers.ts';
-import type { LocalEndpoint } from './plan.ts';
+import { type LocalEndpoint, subnetIndexOf } from './plan.ts';
 
 export interface OverlayBalancer {
   readonly sandbox: LoadBalancer;
@@ -31,7 +31,7 @@ interface Components {
 
 /** One overlay network that is present on this node. */
 export class Overlay {
-  readonly network: NetworkConfig;
+  network: NetworkConfig;
   readonly devices: OverlayDevices;
   readonly endpoints = new Map<string, LocalEndpoint>();
   balancer: OverlayBalancer | undefined;
@@ -88,6 +88,14 @@ export class Overlay {
     if (!this.#identity || !this.#settled) return;
     await this.#records.verify(this.network.id);
     this.#dirtyPeers.add([...this.#entries.keys('peers'), ...this.devices.peers.addresses()]);
+    this.#planner?.replan();
+  }
+
+  /** Takes added subnets, and has the next sync plan the endpoints that were ignored without them. */
+  enlarge(subnets: NetworkConfig['subnets']): void {
+    this.network = { ...this.network, subnets };
+    this.devices.enlarge(this.network);
+    this.#dirtyPeers.add(this.#entries.keys('peers'));
     this.#planner?.replan();
   }
 
@@ -172,6 +180,7 @@ export class Overlay {
         mtu: overlayMtu(this.network),
         ingress: this.network.ingress,
         nodeId,
+        isRoutable: (ip) => !this.network.ingress || subnetIndexOf(this.network, ip) >= 0,
         ipv6Of: (ip) => ipv6For(this.network, ip),
       },
     );

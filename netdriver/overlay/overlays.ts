@@ -8,7 +8,7 @@ import { carriesIpv6 } from '../../common/net/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { Coalescer } from '../base/coalescer.ts';
-import { meshNetwork } from '../base/dual-stack.ts';
+import { hasIpv6, meshNetwork } from '../base/dual-stack.ts';
 import { ipOf, isIp } from '../base/ipv4.ts';
 import { overlayNetns, WIREGUARD_NETNS } from '../base/names.ts';
 import type { GossipApi } from '../gossip/types.ts';
@@ -25,7 +25,7 @@ import { DroppedFrames } from './dropped-frames.ts';
 import type { Esp } from './esp.ts';
 import { Overlay } from './overlay.ts';
 import { OverlayDevices } from './overlay-devices.ts';
-import { type LocalEndpoint, outerPort, subnetIndexOf, vxlanPort } from './plan.ts';
+import { isEnlarged, type LocalEndpoint, outerPort, subnetIndexOf, vxlanPort } from './plan.ts';
 import type { Wireguard } from './wireguard.ts';
 
 const DEFAULT_VXLAN_PORT = 4789;
@@ -202,6 +202,7 @@ export class Overlays {
   adopt(network: NetworkConfig, endpoint: LocalEndpoint): Promise<void> {
     return this.#lock.run(network.id, () => {
       const overlay = this.#present.get(network.id) ?? this.#adoptOverlay(network);
+      this.#enlarge(overlay, network);
       overlay.devices.adoptEndpoint(endpoint);
       overlay.add(endpoint);
     });
@@ -216,7 +217,9 @@ export class Overlays {
       const isThere = this.#components.kernel.hasNetns(overlayNetns(network.id));
       if (network.ingress && isThere && !this.#present.has(network.id)) this.#adoptOverlay(network);
       const overlay = this.#present.get(network.id);
-      if (overlay) await this.#balancers.adopt(overlay, attachment);
+      if (!overlay) continue;
+this.#enlarge(overlay, network);
+await this.#balancers.adopt(overlay, attachment);
     }
   }
 
@@ -301,6 +304,11 @@ export class Overlays {
 
   async #ensure(network: NetworkConfig): Promise<Overlay> {
     const present = this.#present.get(network.id);
+    if (present && this.#enlarge(present, network)) {
+      await present.devices.repairRules();
+      await this.#balancers.repair(present);
+      void this.refresh(network.id);
+    }
     if (present) return present;
     const port = this.dataPathPort;
     await this.#protect(network);
@@ -319,6 +327,13 @@ export class Overlays {
     if (encryption === 'wireguard') return wireguard.protect(name);
     if (encryption === 'esp') await esp.protect(name);
     return [];
+  }
+
+  /** Each endpoint carries a copy of its network, and the newest counts. Returns whether it added subnets. */
+  #enlarge(overlay: Overlay, network: NetworkConfig): boolean {
+    if (!isEnlarged(overlay.network, network)) return false;
+    overlay.enlarge(meshNetwork(network, hasIpv6(overlay.network)).subnets);
+    return true;
   }
 
   #adoptOverlay(network: NetworkConfig): Overlay {

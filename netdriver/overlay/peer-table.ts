@@ -8,7 +8,7 @@ import { deviceNames, subnetIndexOf } from './plan.ts';
 /** The neighbour and FDB entries of an overlay's remote endpoints. Calls must not overlap. */
 export class PeerTable {
   readonly #kernel: Kernel;
-  readonly #network: NetworkConfig;
+  #network: NetworkConfig;
   readonly #netns: Netns;
   /** The desired VTEP of each remote address. */
   readonly #vteps = new Map<string, string>();
@@ -23,6 +23,10 @@ export class PeerTable {
     this.#network = init.network;
     this.#netns = init.netns;
   }
+
+  enlarge(network: NetworkConfig): void {
+ this.#network = network;
+}
 
   addresses(): Iterable<string> {
     return this.#vteps.keys();

@@ -5,7 +5,7 @@ import { eachOf, inChunks } from '../base/steps.ts';
 import type { LinkOp, PeerEntries } from '../kernel/types.ts';
 import type { PeerEntry } from '../records/endpoint.ts';
 import type { NetworkConfig } from '../types.ts';
-import { deviceNames, subnetIndexOf } from './plan.ts';
+import { deviceNames, segmentIndexOf, segmentsOf, subnetIndexOf, type Topology } from './plan.ts';
 
 /** Forwarding state by device, as sets: `ip mac` and `mac vtep`. */
 export interface PeerState {
@@ -42,16 +42,16 @@ export function locatePeers(
 
 /** What the VXLAN devices need to reach these addresses, each at its VTEP. */
 export function peerState(
-  network: Pick<NetworkConfig, 'subnets'>,
+  network: Topology,
   vteps: Iterable<readonly [ip: string, vtep: string]>,
 ): PeerState {
   const neighbours = new Set<string>();
   const fdb = new Set<string>();
   for (const [ip, vtep] of vteps) {
     const mac = macOf(ip);
-    const { bridge, vxlan } = deviceNames(subnetIndexOf(network, ip));
+    const { bridge, vxlan } = deviceNames(segmentIndexOf(network, ip));
     // The bridge leads from one subnet to another, and believes no answer that comes by VXLAN.
-    const asking = network.subnets.length > 1 ? [vxlan, bridge] : [vxlan];
+    const asking = segmentsOf(network).length > 1 ? [vxlan, bridge] : [vxlan];
     for (const address of addressesOf(network, ip)) {
       for (const dev of asking) neighbours.add(`${dev} ${ipOf(address)} ${mac}`);
     }
@@ -62,7 +62,7 @@ export function peerState(
 
 /** The operations from the entries of some devices, by name, to the state for `vteps`. */
 export function* peerDifferences(
-  network: Pick<NetworkConfig, 'subnets'>,
+  network: Topology,
   present: ReadonlyMap<string, PeerEntries>,
   vteps: ReadonlyMap<string, string>,
 ): Steps<LinkOp[]> {

@@ -59,7 +59,27 @@ export function outerPort(encryption: Encryption | undefined, dataPathPort: numb
   return dataPathPort + (encryption === 'esp' ? 1 : 3);
 }
 
-/** Devices of the n-th subnet of a network. */
+/** What determines the devices of a network. */
+export type Topology = Pick<NetworkConfig, 'subnets'> & { readonly ingress?: boolean };
+
+/**
+ * A segment is a bridge with its VXLAN device. Each subnet has one, but those of the ingress network share the
+ * first: tasks identify the entry node by its MAC address, which routing would replace.
+ */
+export function segmentsOf({ ingress, subnets }: Topology): readonly SubnetConfig[] {
+  return ingress ? subnets.slice(0, 1) : subnets;
+}
+
+export function segmentIndexOf(network: Topology, ip: string): number {
+  return network.ingress ? 0 : subnetIndexOf(network, ip);
+}
+
+/** Subnets are only ever appended, so the longer list is the newer. */
+export function isEnlarged(old: Topology, next: Topology): boolean {
+  return next.subnets.length > old.subnets.length;
+}
+
+/** Devices of the n-th segment of a network. */
 export function deviceNames(index: number): { bridge: string; vxlan: string } {
   return { bridge: `br${index}`, vxlan: `vxlan${index}` };
 }
@@ -71,7 +91,7 @@ export function subnetIndexOf(network: Pick<NetworkConfig, 'subnets'>, ip: strin
 
 /** Inside the overlay's namespace, before the VXLAN devices come. */
 export function bridgeOps(network: NetworkConfig): LinkOp[] {
-  return network.subnets.flatMap((subnet, index): LinkOp[] => {
+  return segmentsOf(network).flatMap((subnet, index): LinkOp[] => {
     const { bridge } = deviceNames(index);
     const gateway = `${ipOf(subnet.gateway)}/${prefixOf(subnet.subnet)}`;
     return [
@@ -93,7 +113,7 @@ function ipv6Gateway({ ipv6 }: SubnetConfig, dev: string): LinkOp[] {
 
 /** In `vxlanNetns`, so that the UDP sockets stay there. */
 export function vxlanOps(network: NetworkConfig, netns: Netns, port: number): VxlanOp[] {
-  return network.subnets.map((subnet, index) => ({
+  return segmentsOf(network).map((subnet, index) => ({
     op: 'add-vxlan',
     name: deviceNames(index).vxlan,
     netns,
@@ -106,7 +126,7 @@ export function vxlanOps(network: NetworkConfig, netns: Netns, port: number): Vx
 
 /** Inside the overlay's namespace, once all devices are there. */
 export function joinBridgeOps(network: NetworkConfig): LinkOp[] {
-  return network.subnets.map((_, index) => {
+  return segmentsOf(network).map((_, index) => {
     const { bridge, vxlan } = deviceNames(index);
     const port = { master: bridge, isolated: false, up: true };
     return { op: 'set-link', name: vxlan, mtu: overlayMtu(network), ...port };
@@ -115,7 +135,7 @@ export function joinBridgeOps(network: NetworkConfig): LinkOp[] {
 
 /** Inside the overlay's namespace; the container's end is still down afterwards. */
 export function attachOps(network: NetworkConfig, endpoint: LocalEndpoint): LinkOp[] {
-  const index = subnetIndexOf(network, ipOf(endpoint.address));
+  const index = segmentIndexOf(network, ipOf(endpoint.address));
   return [
     {
       op: 'add-veth',
@@ -136,7 +156,7 @@ export function portOps(network: NetworkConfig, ports: readonly Link[]): LinkOp[
   });
 }
 
-/** Inside the container's namespace: the other subnets of the network lie behind the gateway. */
+/** Inside the container's namespace: the other segments of the network lie behind the gateway. */
 export function configureOps(
   network: NetworkConfig,
   { address, mac, ifname, isBare }: Pick<LocalEndpoint, 'address' | 'mac' | 'ifname' | 'isBare'>,
@@ -152,7 +172,7 @@ export function configureOps(
     ...network.subnets
       .filter((_, index) => index !== own)
       .flatMap(routesTo)
-      .map(({ to, via }): LinkOp => ({ op: 'set-route', to, via, dev: ifname })),
+      .map(({ to, via }): LinkOp => ({ op: 'set-route', to, ...(network.ingress ? {} : { via }), dev: ifname })),
   ];
 }
 

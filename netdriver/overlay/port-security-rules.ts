@@ -15,7 +15,7 @@ import {
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
-import { deviceNames, type LocalEndpoint } from './plan.ts';
+import { deviceNames, type LocalEndpoint, segmentsOf } from './plan.ts';
 
 /** Questions for neighbours and routers, answers, and better advice. */
 const NEIGHBOUR_DISCOVERY = rule`icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert, nd-redirect }`;
@@ -34,8 +34,8 @@ export function portSecurityRules(
   ports: ReadonlyMap<string, LocalEndpoint>,
 ): Ruleset {
   const chains = new Map<string, NftChain>([
-    ...network.subnets.map(
-      (subnet, index) => [deviceNames(index).vxlan, { rules: tunnelRules(subnet) }] as const,
+    ...segmentsOf(network).map(
+      (subnet, index) => [deviceNames(index).vxlan, { rules: tunnelRules(network.ingress ? network.subnets : [subnet]) }] as const,
     ),
     ...[...ports].map(
       ([port, endpoint]) => [port, { rules: endpointRules(network, endpoint) }] as const,
@@ -80,11 +80,14 @@ export function portSecurityRules(
  * For what comes out of a VXLAN device. Its own answers for the containers of other nodes do too, and they
  * alone are for the device itself: nobody knows its hardware address.
  */
-function tunnelRules({ subnet }: SubnetConfig): RuleText[] {
-  const { first, last } = bounds(parseCidr(subnet));
-  const [lowest, highest] = [first, last].map((ip) => hardwareAddress(macOf(formatIp(ip))));
+function tunnelRules(subnets: readonly SubnetConfig[]): RuleText[] {
+  const outside = subnets.map(({ subnet }) => {
+    const { first, last } = bounds(parseCidr(subnet));
+    const [lowest, highest] = [first, last].map((ip) => hardwareAddress(macOf(formatIp(ip))));
+    return rule`ether saddr != ${lowest!}-${highest!}`;
+  });
   return [
-    rule`ether saddr != ${lowest!}-${highest!} ${DROP}`,
+    rule`${joined(outside, ' ')} ${DROP}`,
     rule`ether saddr @local ${DROP}`,
     rule`meta pkttype host accept`,
     rule`ether type arp ${DROP}`,

@@ -30,7 +30,7 @@ interface Init {
  */
 export class PortSecurity {
   readonly #kernel: Kernel;
-  readonly #init: Init;
+  #init: Init;
   readonly #rules: TableWriter;
   readonly #endpoints = new Map<string, LocalEndpoint>();
   /** By its name, whom a port is held to. */
@@ -50,6 +50,11 @@ export class PortSecurity {
       () => sleep(components.clock, REST_MS),
     );
   }
+
+  /** Takes effect with the next write or `repair`. */
+  enlarge(network: NetworkConfig): void {
+ this.#init = { ...this.#init, network };
+}
 
   add(endpoint: LocalEndpoint): void {
     this.adopt(endpoint);

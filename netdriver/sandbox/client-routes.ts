@@ -1,3 +1,4 @@
+import { subnetIndexOf } from '../overlay/plan.ts';
 import { CLIENT_ADDRESS_NODES_MAX } from '../balancer/planner.ts';
 import { ipv6For } from '../base/dual-stack.ts';
 import { formatIp, parseIp } from '../base/ipv4.ts';
@@ -57,6 +58,8 @@ export function clientRoutesIn(rules: readonly PolicyRule[]): Set<string> {
 }
 
 function familiesOf(ip: string, { config, ifname: dev, ordered }: IngressDevice) {
+  // Gossip can tell of a node in an added subnet before the managers tell of the subnet.
+  if (subnetIndexOf(config.network, ip) < 0) return [];
   const table = parseIp(ip);
   const rule = { mark: ordered ? table : swapBytes(table), table, priority: RULE_PRIORITY };
   const ipv6 = ipv6For(config.network, ip);

@@ -1,3 +1,5 @@
+import { returnRouteOps } from '../base/return-routes.ts';
+import { contains, ipOf } from '../base/ipv4.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
@@ -24,6 +26,7 @@ export function sandboxPlan(
   const { egress, ingress, clientRoutes } = sandbox;
   const { ordered, isThere } = init;
   const wired = [...sandbox.endpoints.values()].filter(({ ifname }) => ifname && isThere(ifname));
+  const returns = returnPlan(sandbox, isThere);
   return {
     ops: [
       ...wired.flatMap((endpoint) => {
@@ -50,8 +53,21 @@ export function sandboxPlan(
       ...(ingress && isThere(ingress.ifname)
         ? clientRouteOps(new Set(), clientRoutes, { ...ingress, ordered }).additions
         : []),
+...returns.ops,
     ],
-    sysctls: ingress ? ingressSysctls(ingress.ifname) : {},
+    sysctls: { ...(ingress && ingressSysctls(ingress.ifname)), ...returns.sysctls },
+  };
+}
+
+/** The routes for replies to clients of host ports; see `replyChains`. */
+export function returnPlan(sandbox: Sandbox, isThere: (ifname: string) => boolean): NamespacePlan {
+  const { egress } = sandbox;
+  const isWired = egress && isThere(egress.ifname) && isThere((egress.ipv6 ?? egress).ifname);
+  if (!sandbox.needsReturnRoutes || !isWired) return { ops: [], sysctls: {} };
+  return {
+    ops: returnRouteOps(defaultRoutes(sandbox, egress)),
+    // Loose mode, which overrides a strict `all`.
+    sysctls: { [`net/ipv4/conf/${egress.ifname}/rp_filter`]: '2' },
   };
 }
 
@@ -69,6 +85,7 @@ export function ingressSysctls(ifname: string): Record<string, string> {
  * family each are a way together. Priorities of the endpoints count before all that.
  */
 export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | undefined {
+  if (sandbox.isInternal) return replyGateway(sandbox);
   const outward = [...sandbox.endpoints.values()]
     .filter(({ config, ifname }) => ifname !== '' && !config.network.internal)
     .sort((a, b) => priorityOf(b) - priorityOf(a));
@@ -85,6 +102,20 @@ export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | und
   if (!beside) return egress;
   const { config: other, ...ipv6 } = beside;
   return { ...egress, ipv6: { ...ipv6, subnets: other.network.subnets } };
+}
+
+/**
+ * An internal container needs a default route to reply on published ports. Host ports need the gateway
+ * bridge; otherwise the route points at the ingress network's gateway, which leads nowhere. As in Docker, a
+ * standalone container on internal networks publishes nothing.
+ */
+function replyGateway({ endpoints, ingress, ports }: Sandbox): DefaultGateway | 'gateway' | undefined {
+  const isTask = [...endpoints.values()].some(({ config }) => config.taskId || config.service);
+  if (isTask && ports.length > 0) return 'gateway';
+  if (!ingress) return undefined;
+  const { config, ...device } = ingress;
+  const subnets = config.network.subnets.filter(({ subnet }) => contains(subnet, ipOf(device.address)));
+  return { ...device, networkId: config.network.id, subnets, gateway: ipOf(subnets[0]?.gateway ?? '') };
 }
 
 function priorityOf({ config }: SandboxEndpoint): number {

@@ -1,6 +1,7 @@
+import { datagramRules, type SourceRoute } from './datagram-rules.ts';
+import { interfacesOf, replyChains } from './reply-rules.ts';
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import { endpointIpv6, ipv6For } from '../base/dual-stack.ts';
-import { contains, ipOf } from '../base/ipv4.ts';
+import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
 import {
   address,
@@ -31,29 +32,39 @@ interface IngressRulesInput {
   readonly subnet: string;
   /** The container's address on its way outside, '' without one. */
   readonly outside: string;
+  /** The container's routes besides `subnet` and the default one. */
+  readonly routes?: readonly SourceRoute[];
   readonly ports: readonly GossipPort[];
 }
 
 /** The tables of a container as it is wired; none when it needs no rules. */
-export function sandboxRulesets({
-  resolver,
-  ingress,
-  egress,
-}: Pick<Sandbox, 'resolver' | 'ingress' | 'egress'>): Ruleset[] {
-  if (!ingress) return resolver ? [sandboxRuleset({ resolver })] : [];
-  const { network, service } = ingress.config;
-  const common = { ifname: ingress.ifname, ports: service?.ingressPorts ?? [] };
-  const [ip, outside] = [ipOf(ingress.address), ipOf(egress?.address ?? '')];
-  const { subnet = '', ipv6 } = network.subnets.find((one) => contains(one.subnet, ip)) ?? {};
-  const own = { ...common, ip, subnet, outside };
-  const table = sandboxRuleset({ ...(resolver ? { resolver } : {}), ingress: own });
-  if (!ipv6) return [table];
-  const ipv6Addresses = {
-    ip: ipv6For(network, ip) ?? '',
-    subnet: ipv6.subnet,
-    outside: (egress && endpointIpv6(egress, egress)) ?? '',
+export function sandboxRulesets(sandbox: Sandbox): Ruleset[] {
+  return (['ip', 'ip6'] as const).flatMap((family) => {
+    const resolver = family === 'ip' ? sandbox.resolver : undefined;
+    const ingress = ingressInput(sandbox, family);
+    const table = sandboxRuleset({ ...(resolver && { resolver }), ...(ingress && { ingress }) }, family);
+    const chains = { ...table.chains, ...replyChains(sandbox, family) };
+    return Object.keys(chains).length > 0 ? [{ ...table, chains }] : [];
+  });
+}
+
+function ingressInput(sandbox: Sandbox, family: Family): IngressRulesInput | undefined {
+  const { egress, ingress } = sandbox;
+  if (!ingress) return undefined;
+  const all = interfacesOf(sandbox, family);
+  const own = all.find(({ ifname }) => ifname === ingress.ifname);
+  const [first, ...added] = own?.routes ?? [];
+  if (!first) return undefined;
+  const uplink = all.find(({ ifname }) => ifname === egress?.ifname);
+  const others = all.filter((one) => one !== own && one !== uplink);
+  return {
+    ifname: ingress.ifname,
+    ip: first.source,
+    subnet: first.subnet,
+    outside: ipOf(uplink?.cidr ?? ''),
+    routes: [...added, ...others.flatMap(({ routes }) => routes)],
+    ports: ingress.config.service?.ingressPorts ?? [],
   };
-  return [table, sandboxRuleset({ ingress: { ...common, ...ipv6Addresses } }, 'ip6')];
 }
 
 /** The table of one family inside a container's namespace. */
@@ -98,7 +109,7 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   const output = rule`oifname ${device(ingress.ifname)}`;
   const ip = address(ingress.ip);
   const ports = publishedRanges(ingress.ports);
-  const datagrams = ingress.outside ? datagramRules(ingress, family) : undefined;
+  const datagrams = ingress.outside ? ingressDatagrams(ingress, family) : undefined;
   const transports = rule`meta l4proto { tcp, udp, sctp }`;
   return {
     ingress_redirect: {
@@ -141,52 +152,15 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   };
 }
 
-/**
- * A server of UDP or SCTP that listens on every address leaves it to the kernel which one it answers
- * from. For clients outside that is the address of the way outside, and the connection tracker would
- * not know the answer again. So their datagrams are led to that address. Clients that the node hides
- * are neighbours on the ingress network, and answered from there.
- *
- * A server may also listen on the ingress address alone: where nobody is found at the other, the
- * datagram gets the ingress address back, and so does the answer on its way to the tracker.
- */
-function datagramRules(
-  ingress: IngressRulesInput,
-  family: Family,
-): {
-  redirect: RuleText[];
-  chains: Record<string, NftChain>;
-} {
-  const { address, ip: header, socket, subnet } = FAMILIES[family];
-  const ip = address(ingress.ip);
-  const outside = address(ingress.outside);
-  const neighbours = subnet(ingress.subnet);
-  const input = device(ingress.ifname);
-  const isHeard = rule`socket transparent <= 1`;
-  return {
-    redirect: publishedRanges(
-      ingress.ports.filter(({ protocol }) => protocolName(protocol) !== 'tcp'),
-    ).map(({ transport, published, target }) => {
-      const match = rule`iifname ${input} ${header} daddr ${ip} ${header} saddr != ${neighbours}`;
-      return rule`${match} ${transport} dport ${published} dnat to ${socket(ingress.outside, target)}`;
-    }),
-    chains: {
-      ingress_listener: {
-        hook: rule`type filter hook input priority filter - 1; policy accept;`,
-        rules: [
-          rule`iifname != ${input} accept`,
-          rule`${header} daddr != ${outside} accept`,
-          rule`${isHeard} accept`,
-          rule`${header} daddr set ${ip} ${isHeard} accept`,
-          rule`${header} daddr set ${outside}`,
-        ],
-      },
-      ingress_speaker: {
-        hook: rule`type filter hook output priority raw; policy accept;`,
-        rules: [
-          rule`${header} saddr ${ip} ${header} daddr != ${neighbours} meta l4proto udp ${header} saddr set ${outside}`,
-        ],
-      },
-    },
-  };
+function ingressDatagrams(ingress: IngressRulesInput, family: Family): ReturnType<typeof datagramRules> {
+  const { ifname, ip, outside, subnet } = ingress;
+  const ports = publishedRanges(
+    ingress.ports.filter(({ protocol }) => protocolName(protocol) !== 'tcp'),
+  ).map(({ transport, published, target }) => ({ match: rule`${transport} dport ${published}`, target }));
+  const routes = [
+    { subnet, source: ip },
+    ...(ports.length > 0 ? (ingress.routes ?? []) : []),
+    { subnet: family === 'ip' ? '0.0.0.0/0' : '::/0', source: outside },
+  ];
+  return datagramRules({ name: 'ingress', ifname, ip, routes, ports }, family);
 }

@@ -38,7 +38,7 @@ export interface SandboxEndpoint {
 
 /** Which way the container's default route goes. */
 export interface DefaultGateway {
-  /** The bridge network it uses; undefined for the gateway bridge. */
+  /** The network it uses; undefined for the gateway bridge. */
   readonly networkId: string | undefined;
   readonly ifname: string;
   /** CIDR. */
@@ -114,9 +114,15 @@ export class Sandbox {
     );
   }
 
-  /** Behind internal networks only, nothing outside can be asked. */
+  /** It has host ports, and routes that could divert the replies to their clients. */
+  get needsReturnRoutes(): boolean {
+    const { egress, endpoints, ports } = this;
+    return egress !== undefined && ports.length > 0 && (!egress.networkId || endpoints.size > 1);
+  }
+
+  /** All its networks besides the ingress are internal: it has no egress, and no forwarded DNS. */
   get isInternal(): boolean {
-    const wired = [...this.endpoints.values()].filter(({ ifname }) => ifname !== '');
+    const wired = [...this.endpoints.values()].filter(({ config, ifname }) => ifname !== '' && !config.network.ingress);
     return wired.length > 0 && wired.every(({ config }) => config.network.internal);
   }
 

@@ -1,9 +1,11 @@
+import { configureOps, isEnlarged } from '../overlay/plan.ts';
+import type { HostFirewall } from '../bridge/host-firewall.ts';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { endpointIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
+import { endpointIpv6, hasIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
@@ -24,7 +26,7 @@ import { overlayEndpoint, withAllocation } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
-import { defaultRoutes, ingressSysctls, sandboxPlan, wantedEgress } from './sandbox-plan.ts';
+import { defaultRoutes, ingressSysctls, returnPlan, sandboxPlan, wantedEgress } from './sandbox-plan.ts';
 import { sandboxRulesets } from './sandbox-rules.ts';
 
 /** As Docker sets them: programs bind low ports and ping without privileges. */
@@ -41,6 +43,7 @@ interface Components {
   readonly networks: LocalNetworks;
   readonly bridges: Bridges;
   readonly gateway: Gateway;
+  readonly firewall: HostFirewall;
   readonly ports: PortPublisher;
   readonly records: Records;
   readonly names: NameDirectory;
@@ -155,7 +158,7 @@ export class Wiring {
     await this.#release(endpoint);
     await kernel.deleteLinks(sandbox.netns, [endpoint.ifname]);
     await this.#updateEgress(sandbox);
-    if (sandbox.ingress) await this.#writeRules(sandbox);
+    if (sandbox.ingress || sandbox.ports.length > 0) await this.#writeRules(sandbox);
     if (sandbox.resolver && !sandbox.wantsResolver) {
       resolvers.stop(sandbox);
       await this.#writeRules(sandbox);
@@ -173,7 +176,7 @@ export class Wiring {
 
   async #remove(sandbox: Sandbox): Promise<void> {
     await nextTurn();
-    const { gateway, names, ports, resolvers } = this.#components;
+    const { firewall, gateway, names, ports, resolvers } = this.#components;
     const { egress } = sandbox;
     const endpoints = [...sandbox.endpoints.values()];
     resolvers.stop(sandbox);
@@ -185,6 +188,7 @@ export class Wiring {
     await allOf([
       () => ports.release(sandbox.id),
       () => this.#removeNetns(sandbox, devices),
+() => firewall.setReplyOnly(sandbox.id, []),
       ...endpoints.map((endpoint) => async () => {
         names.invalidate(endpoint.config.network.id);
         if (endpoint.ifname) await this.#release(endpoint);
@@ -260,7 +264,8 @@ export class Wiring {
       sandbox.egress = { networkId: undefined, ifname, ...endpoint };
       setUpDevice(kernel, sandbox, { ifname });
     }
-    if (sandbox.egress && !keepRoute) {
+    // An earlier release gave internal tasks other gateways, and their routes go with them.
+    if (sandbox.egress && (!keepRoute || sandbox.isInternal)) {
       await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.egress));
     }
     await this.#publish(sandbox);
@@ -268,11 +273,34 @@ export class Wiring {
   }
 
   /** Connections to its published ports come to where its way outside begins. */
-  async #publish({ id, egress }: Sandbox): Promise<void> {
+  async #publish({ id, egress, isInternal }: Sandbox): Promise<void> {
     const ip = isOrdinal(egress?.address ?? '') ? '' : ipOf(egress?.address ?? '');
     const ipv6Egress = egress?.ipv6 ?? egress;
     const ipv6 = ipv6Egress && endpointIpv6(ipv6Egress, ipv6Egress);
+    const replyOnly = isInternal && egress && !egress.networkId ? [ip, ipv6 ?? []].flat() : [];
+    await this.#components.firewall.setReplyOnly(id, replyOnly);
     await this.#components.ports.publish(id, ip, ipv6 ?? '');
+  }
+
+  /** Gives a container the routes and rules for subnets that were added to the ingress network. */
+  followIngress(sandbox: Sandbox): Promise<void> {
+    const { kernel, overlays } = this.#components;
+    const follow = async () => {
+      const old = sandbox.ingress;
+      const current = old && overlays.get(old.config.network.id)?.network;
+      if (!old || !current || !isEnlarged(old.config.network, current)) return;
+      const subnets = hasIpv6(old.config.network) ? current.subnets : ipv4SubnetsOf(current);
+      const network = { ...old.config.network, subnets };
+      const next = { ...old, config: { ...old.config, network } };
+      sandbox.endpoints.set(network.id, next);
+      const device = { ...next, ordered: this.#ordersMarks };
+      await kernel.tryApply(sandbox.netns, [
+        ...configureOps(network, next).filter(({ op }) => op === 'set-route'),
+        ...clientRouteOps(new Set(), sandbox.clientRoutes, device).additions,
+      ]);
+      await this.#writeRules(sandbox);
+    };
+    return this.#wiring.run(sandbox.id, () => this.#routing.run(sandbox.id, follow));
   }
 
   /** Answers must find the way back to every node's ingress endpoint. */
@@ -283,7 +311,8 @@ export class Wiring {
   ): Promise<void> {
     const { kernel } = this.#components;
     return this.#routing.run(sandbox.id, async () => {
-      const device = { ...ingress, ordered: this.#ordersMarks };
+      // The network may have been enlarged while this call waited.
+const device = { ...(sandbox.ingress ?? ingress), ordered: this.#ordersMarks };
       const ops = clientRouteOps(sandbox.clientRoutes, addresses, device);
       await kernel.tryApply(sandbox.netns, ops.removals);
       await kernel.apply(sandbox.netns, ops.additions);
@@ -352,6 +381,7 @@ export class Wiring {
 
   async #writeRules(sandbox: Sandbox): Promise<void> {
     const { ingress } = sandbox;
+    if (sandbox.needsReturnRoutes) await this.#addReturnRoutes(sandbox);
     await sandbox.rules?.set(...sandboxRulesets(sandbox));
     if (!ingress) return;
     const [old, outside] = [sandbox.outside, ipOf(sandbox.egress?.address ?? '')];
@@ -359,6 +389,15 @@ export class Wiring {
     if (!old || old === outside) return;
     const ip = ipOf(ingress.address);
     await this.#forgetFlows(sandbox, [ip, ipv6For(ingress.config.network, ip) ?? []].flat());
+  }
+
+  async #addReturnRoutes(sandbox: Sandbox): Promise<void> {
+    const { kernel } = this.#components;
+    const plan = returnPlan(sandbox, (ifname) => kernel.hasLink(sandbox.netns, ifname));
+    await restore(kernel, sandbox.netns, plan).catch((error) => {
+      // Such a container may have removed the address that these routes need.
+      if (!sandbox.config.configuresNetwork) throw error;
+    });
   }
 
   /** Datagrams are led to where the first of their flow was, whatever the rules say by now. */

@@ -114,5 +114,6 @@ export const NUD_PERMANENT = 0x80;
 export const NTF_SELF = 0x02;
 export const NTF_PROXY = 0x08;
 
-export const FRA = { PRIORITY: 6, FWMARK: 10, TABLE: 15, FWMASK: 16 } as const;
+export const RTNH_F_ONLINK = 4;
+export const FRA = { IIFNAME: 3, PRIORITY: 6, FWMARK: 10, TABLE: 15, FWMASK: 16 } as const;
 export const ACT_TO_TABLE = 1;

@@ -103,13 +103,14 @@ export function decodeRoute(body: Buffer, nameOf: (index: number) => string): Ro
   };
 }
 
-/** Undefined for rules that look at anything but a mark. */
+/** Undefined for rules that ignore the mark. */
 export function decodeRule(body: Buffer): PolicyRule | undefined {
   const attributes = decodeAttributes(body.subarray(12));
-  const mark = attributes.get(FRA.FWMARK)?.readUInt32LE();
-  if (mark === undefined) return undefined;
+  if (!attributes.has(FRA.FWMASK)) return undefined;
+  const iif = decodeText(attributes.get(FRA.IIFNAME));
   return {
-    mark,
+    mark: attributes.get(FRA.FWMARK)?.readUInt32LE() ?? 0,
+    ...(iif && { iif }),
     table: attributes.get(FRA.TABLE)?.readUInt32LE() ?? body.readUInt8(4),
     priority: attributes.get(FRA.PRIORITY)?.readUInt32LE() ?? 0,
   };

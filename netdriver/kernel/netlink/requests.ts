@@ -1,4 +1,4 @@
-import { type LinkOp, LOCAL_TABLE } from '../types.ts';
+import { type LinkOp, LOCAL_TABLE, type PolicyRule } from '../types.ts';
 import { withoutBadSettings } from './bad-link-settings.ts';
 import {
   ACT_TO_TABLE,
@@ -21,7 +21,7 @@ import {
   RTA,
   RTAX_MTU,
   RTM,
-  RTN_LOCAL,
+  RTN_LOCAL, RTNH_F_ONLINK,
   RTN_UNICAST,
   RTPROT_STATIC,
   RTPROT_UNSPEC,
@@ -256,7 +256,7 @@ function address(
 function route(
   type: number,
   flags: number,
-  op: { to: string; via?: string; dev?: string; table?: number; mtu?: number },
+  op: { to: string; via?: string; dev?: string; table?: number; mtu?: number; onlink?: boolean },
   lookup: Lookup,
 ): NetlinkRequest {
   const [ip = '', prefix = '32'] = op.to.split('/');
@@ -273,7 +273,7 @@ function route(
     type === RTM.DELROUTE ? RTPROT_UNSPEC : RTPROT_STATIC,
     isLocal ? SCOPE_HOST : scope,
     isLocal ? RTN_LOCAL : RTN_UNICAST,
-    0,
+    op.onlink ? RTNH_F_ONLINK : 0,
     0,
     0,
     0,
@@ -334,14 +334,15 @@ function neighbour(
 function rule(
   type: number,
   flags: number,
-  op: { mark: number; table: number; priority: number; isIpv6?: boolean },
+  op: PolicyRule & { isIpv6?: boolean },
 ): NetlinkRequest {
   const family = op.isIpv6 ? AF_INET6 : AF_INET;
   const header = Buffer.from([family, 0, 0, 0, TABLE_UNSPEC, 0, 0, ACT_TO_TABLE, 0, 0, 0, 0]);
   const attributes = [
     attribute(FRA.PRIORITY, u32(op.priority)),
     attribute(FRA.FWMARK, u32(op.mark)),
-    attribute(FRA.FWMASK, u32(0xffffffff)),
+    attribute(FRA.FWMASK, u32(op.mask ?? 0xffffffff)),
+...(op.iif ? [attribute(FRA.IIFNAME, text(op.iif))] : []),
     attribute(FRA.TABLE, u32(op.table)),
   ];
   return { type, flags, body: Buffer.concat([header, ...attributes]) };

@@ -1,3 +1,4 @@
+import { isLoopback } from '../../../common/net/loopback.ts';
 import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
 import type { Source, TraceFacts } from './facts.ts';
@@ -6,11 +7,14 @@ import { nodeName } from './labels.ts';
 /** Why the source's networks, though intact, do not lead to an address outside them. */
 export function topologyCause(facts: TraceFacts): Problem | undefined {
   const { address, destination, first, from, suspicion } = facts;
-  // A refusal has made the round trip.
-  if (!address || destination?.network || first?.kind === 'refused') return undefined;
-  if (from.netState?.isInternal && destination?.failure === 'ENETUNREACH') {
+  if (!address || destination?.network) return undefined;
+  // With a published port it has a default route, and its own rules refuse the connection.
+  const isBlocked = destination?.failure === 'ENETUNREACH' || first?.kind === 'refused';
+  if (from.netState?.isInternal && isBlocked && !isLoopback(address)) {
     return suspicion ?? internalProblem(from, `reach ${address}`);
   }
+  // A refusal has made the round trip.
+  if (first?.kind === 'refused') return undefined;
   return overlapCause(facts, address);
 }
 

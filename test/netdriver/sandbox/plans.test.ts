@@ -73,8 +73,9 @@ describe('the table of a container', () => {
     const own = { ip: '10.0.0.5', subnet: '10.0.0.0/24', outside: '172.18.0.3' };
     const { chains } = sandboxRuleset({ ingress: { ifname: 'eth0', ...own, ports } });
     assert.deepEqual(chains['ingress_redirect']?.rules, [
-      // What the kernel answers a client from that is no neighbour.
-      'iifname "eth0" ip daddr 10.0.0.5 ip saddr != 10.0.0.0/24 udp dport 5300 dnat to 172.18.0.3:53',
+      // The address that the kernel would reply from.
+      'iifname "eth0" ip daddr 10.0.0.5 ip saddr 10.0.0.0/24 udp dport 5300 dnat to 10.0.0.5:53',
+      'iifname "eth0" ip daddr 10.0.0.5 ip saddr 0.0.0.0/0 udp dport 5300 dnat to 172.18.0.3:53',
       'iifname "eth0" ip daddr 10.0.0.5 tcp dport 8080 redirect to :80',
       'iifname "eth0" ip daddr 10.0.0.5 udp dport 5300 redirect to :53',
     ]);
