@@ -11,6 +11,7 @@ import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { isEnlarged } from '../model/networks.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
@@ -32,6 +33,7 @@ export interface Feature {
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
   feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
+  feature(3, 'nodes', 'network', 'an enlarged ingress network', isEnlarged),
   feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
   feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),

@@ -19,7 +19,7 @@ const INTERNAL_LABEL = 'com.docker.swarm.internal';
 const PREDEFINED = ['bridge', 'host', 'none', 'default'];
 const DRIVERS = ['', 'overlay', 'bridge'];
 
-/** A new network, still without its subnets. Networks are never updated. */
+/** A new network, still without its subnets. Its spec is never updated. */
 export function admitNetwork(tx: WriteTx, id: string, spec: NetworkSpec): Network {
   refuseNew(networkOverLimits(spec));
   validateNetwork(spec);

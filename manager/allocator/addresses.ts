@@ -9,13 +9,14 @@ import {
   type Subnet,
 } from '../../common/net/cidr.ts';
 import { ordinalsOf, pairedIpv4Of, pairedIpv6Of } from '../../common/net/dual-stack.ts';
-import type { Network } from '../../proto/gen/swarm/objects.ts';
+import type { Network, Task } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
-import { networkName } from '../model/networks.ts';
+import { isEnlarged, networkName } from '../model/networks.ts';
 import { describeTask } from '../model/task-name.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
 import { readPosition, writePosition } from './position.ts';
+import { type NodeClaim, preempt, preemptible } from './preemption.ts';
 
 /** A subnet of a network, IPv4 where it has any, with what of it may be handed out. */
 export interface Pool {
@@ -52,33 +53,84 @@ function parsePools(configs: readonly IPAMConfig[]): Pool[] {
  * both families. The order is serial, so that an address is reused as late as possible.
  * Whoever asks must write the object that holds the addresses in the same transaction, before the next
  * address is asked for: what is in use is read from the objects, there is no other book.
+ * On a full network, it preempts a task.
  */
-export function takeAddresses(tx: WriteTx, network: Network): string[] {
-  const pools = poolsOf(network);
+export function takeAddresses(tx: WriteTx, network: Network, node?: NodeClaim): string[] {
+  const free = takeFree(tx, network, node);
+  if (free) return free;
+  const [victim] = preemptible(tx, taskHolders(tx, network), node);
+  if (victim) preempt(tx, victim, network.id);
+  const freed = victim && takeFree(tx, network, node);
+  if (!freed) throw exhausted(network);
+  return freed;
+}
+
+function takeFree(tx: WriteTx, network: Network, node?: NodeClaim): string[] | undefined {
+  // The older subnets are nearly full, so they would reuse a freed address at once.
+  const pools = isEnlarged(network) ? poolsOf(network).toReversed() : poolsOf(network);
   for (const pool of pools) {
-    const value = nextFree(tx, network.id, pool);
+    const value =
+      node && isEnlarged(network) ? nextForNode(tx, network, pool) : nextFree(tx, network.id, pool);
     if (value === undefined) continue;
     const ip = formatIp({ family: pool.subnet.family, value });
     writePosition(tx, `${network.id}/${pool.config.subnet}`, ip);
     return withPairedIpv6(pool, ip);
   }
-  throw exhausted(network, pools);
+  return undefined;
+}
+
+/** Tasks use the low 16 bits of a node's ingress address as its conntrack zone, so these should be unique. */
+function nextForNode(tx: ReadTx, network: Network, pool: Pool): bigint | undefined {
+  for (const value of freeValues(tx, network.id, pool)) {
+    const isShared = poolsOf(network).some(({ first }) => {
+      const ip = formatIp({ family: 4, value: (first & ~0xffffn) | (value & 0xffffn) });
+      return tx.find('node', { address: { networkId: network.id, ip } }).length > 0;
+    });
+    if (!isShared) return value;
+  }
+  return nextFree(tx, network.id, pool);
 }
 
 /** Throws what `takeAddresses` would for a network that has subnets, and takes nothing. */
 export function requireFreeAddress(tx: ReadTx, network: Network): void {
   const pools = poolsOf(network);
-  if (pools.length > 0 && !hasFreeAddress(tx, network)) throw exhausted(network, pools);
+  if (pools.length > 0 && !hasFreeAddress(tx, network)) throw exhausted(network);
 }
 
-function exhausted(network: Network, pools: readonly Pool[]): AddressesExhausted {
+export function exhausted(network: Network): AddressesExhausted {
+  const pools = poolsOf(network);
   const subnets = pools.map(({ config }) => config.subnet);
   return new AddressesExhausted(network, pools[0]?.subnet.family ?? 4, subnets);
 }
 
 /** False when `takeAddresses` would fail. */
-export function hasFreeAddress(tx: ReadTx, network: Network): boolean {
-  return poolsOf(network).some((pool) => nextFree(tx, network.id, pool) !== undefined);
+export function hasFreeAddress(tx: ReadTx, network: Network, node?: NodeClaim): boolean {
+  return countAvailable(tx, network, 1, node) > 0;
+}
+
+/** The addresses that are free or preemptible, up to `max`. */
+export function countAvailable(
+  tx: ReadTx,
+  network: Network,
+  max: number,
+  node?: NodeClaim,
+): number {
+  const free = poolsOf(network).map((pool) => freeValues(tx, network.id, pool));
+  let count = 0;
+  for (const source of [...free, preemptible(tx, taskHolders(tx, network), node)]) {
+    for (const _ of source) if (++count === max) return max;
+  }
+  return count;
+}
+
+/** By address, because far more tasks may wait for a full network than it holds. */
+function* taskHolders(tx: ReadTx, network: Network): Iterable<Task> {
+  for (const { first, last, subnet } of poolsOf(network)) {
+    for (let value = first; value <= last; value += 1n) {
+      const ip = formatIp({ family: subnet.family, value });
+      yield* tx.find('task', { address: { networkId: network.id, ip } });
+    }
+  }
 }
 
 /** What is held by who asked for this address, of whichever family: the IPv4 one where there is one. */
@@ -127,6 +179,11 @@ function withPairedIpv6({ config, ipv6, subnet }: Pool, ip: string): string[] {
 }
 
 function nextFree(tx: ReadTx, networkId: string, pool: Pool): bigint | undefined {
+  const [value] = freeValues(tx, networkId, pool);
+  return value;
+}
+
+function* freeValues(tx: ReadTx, networkId: string, pool: Pool): Iterable<bigint> {
   const { first, last, withheld } = pool;
   const { family } = pool.subnet;
   const size = last - first + 1n;
@@ -135,9 +192,8 @@ function nextFree(tx: ReadTx, networkId: string, pool: Pool): bigint | undefined
   for (let step = 0n; step < size; step += 1n) {
     const value = first + ((start + step) % size);
     if (withheld.has(value)) continue;
-    if (!isHeld(tx, networkId, formatIp({ family, value }))) return value;
+    if (!isHeld(tx, networkId, formatIp({ family, value }))) yield value;
   }
-  return undefined;
 }
 
 function isHeld(tx: ReadTx, networkId: string, ip: string): boolean {

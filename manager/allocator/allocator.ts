@@ -1,5 +1,6 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { groupBy } from '../../common/group-by.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
@@ -9,13 +10,15 @@ import {
   type ControllerComponents,
   type Key,
 } from '../controller/controller.ts';
-import { isAllocated } from '../model/networks.ts';
+import { findIngress, isAllocated } from '../model/networks.ts';
+import { isPreempted, lacksAddress } from '../model/task-addresses.ts';
 import type { Store, StoreChange, WriteTx } from '../store/types.ts';
-import { Backlog, isNew } from './backlog.ts';
+import { Backlog, needsAllocation } from './backlog.ts';
 import { AddressesExhausted } from './errors.ts';
 import { allocateNetwork } from './network.ts';
 import { attachNode } from './node.ts';
 import { removePositions } from './position.ts';
+import { type Priority, priorityOf, requireUnreserved } from './priority.ts';
 import { allocateService, isServiceAllocated } from './service.ts';
 import { allocateTask } from './task.ts';
 
@@ -64,7 +67,7 @@ export class Allocator implements Controller {
     }
   }
 
-  /** Networks before services before tasks, as the later need the earlier. */
+  /** Networks before services before tasks, as the later need the earlier. Replacements and nodes come first. */
   async #pass(): Promise<void> {
     const work = this.#store.view((tx) => {
       if (this.#mustScan) this.#backlog.scan(tx);
@@ -72,12 +75,21 @@ export class Allocator implements Controller {
       return this.#backlog.take(tx);
     });
     const exhausted = new Map<string, AddressesExhausted>();
+    const tasks = this.#store.view((tx) =>
+      groupBy([...work.tasks], (id) => priorityOf(tx, tx.get('task', id))),
+    );
+    const allocateTasks = (priority: Priority) =>
+      this.#store.batch(tasks.get(priority) ?? [], (tx, id) =>
+        this.#allocateTask(tx, id, exhausted),
+      );
     await Promise.all([
       this.#store.batch(work.removedNetworks, (tx, id) => removePositions(tx, id)),
       this.#store.batch(work.networks, (tx, id) => this.#allocateNetwork(tx, id)),
       this.#store.batch(work.services, (tx, id) => this.#allocateService(tx, id)),
-      this.#store.batch(work.nodes, (tx, id) => this.#attachNode(tx, id)),
-      this.#store.batch(work.tasks, (tx, id) => this.#allocateTask(tx, id, exhausted)),
+      allocateTasks('replacement'),
+      this.#store.batch(work.nodes, (tx, id) => this.#attachNode(tx, id, exhausted)),
+      allocateTasks('successor'),
+      allocateTasks('new'),
     ]);
   }
 
@@ -101,25 +113,37 @@ export class Allocator implements Controller {
     }
   }
 
-  #attachNode(tx: WriteTx, id: string): void {
+  #attachNode(tx: WriteTx, id: string, exhausted: Map<string, AddressesExhausted>): void {
     try {
+      const ingress = tx.get('node', id)?.attachments.length === 0 ? findIngress(tx) : undefined;
+      if (ingress && isAllocated(ingress)) {
+        const known = exhausted.get(ingress.id);
+        if (known) throw known;
+        requireUnreserved(tx, ingress, { tasks: [] });
+      }
       attachNode(tx, id);
+      this.#backlog.stopWaiting(id);
     } catch (error) {
+      if (error instanceof AddressesExhausted) {
+        exhausted.set(error.networkId, error);
+        if (!this.#backlog.waitForAddress(id)) return;
+      }
       this.#logger.warn({ node: id, err: errorMessage(error) }, 'node is not attached');
-      if (error instanceof AddressesExhausted) this.#backlog.waitForAddress(id);
     }
   }
 
-  /** `exhausted`: by `templateOf`, the tasks for which this pass found no address left. */
+  /** `exhausted`: the kinds of tasks for which this pass found no address left. */
   #allocateTask(tx: WriteTx, id: string, exhausted: Map<string, AddressesExhausted>): void {
     const task = tx.get('task', id);
-    if (!task || !isNew(task)) return;
+    if (!task || !needsAllocation(task)) return;
+    // A preempted task needs only some of its template's networks.
+    const key = `${templateOf(task)} ${priorityOf(tx, task)} ${task.networks.map(lacksAddress)}`;
     try {
-      const known = exhausted.get(templateOf(task));
+      const known = exhausted.get(key);
       if (known) throw known;
       this.#admit(tx, task);
     } catch (error) {
-      if (error instanceof AddressesExhausted) exhausted.set(templateOf(task), error);
+      if (error instanceof AddressesExhausted) exhausted.set(key, error);
       if (!isSwarmError(error)) this.#logger.error({ err: error, task: id }, 'allocation failed');
       this.#backlog.wait(id);
       this.#explain(tx, task, errorMessage(error));
@@ -133,7 +157,7 @@ export class Allocator implements Controller {
     tx.update('task', pending);
     if (!task.nodeId) return;
     try {
-      attachNode(tx, task.nodeId);
+      attachNode(tx, task.nodeId, [pending]);
     } catch (error) {
       tx.update('task', task);
       throw error;
@@ -141,7 +165,7 @@ export class Allocator implements Controller {
   }
 
   #explain(tx: WriteTx, task: Task, err: string): void {
-    if (task.status?.err === err) return;
+    if (task.status?.err === err || isPreempted(task)) return;
     tx.update('task', { ...task, status: this.#status(task, TaskState.NEW, WAITING, err) });
   }
 

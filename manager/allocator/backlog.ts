@@ -1,6 +1,7 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isAllocated, isIngress } from '../model/networks.ts';
+import { exhaustedNetworkOf, isPreempted } from '../model/task-addresses.ts';
 import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { positionedNetworks } from './position.ts';
@@ -37,7 +38,7 @@ export class Backlog {
       if (!isAllocated(network)) this.#networks.add(network.id);
     }
     for (const { id } of tx.all('service')) this.#services.add(id);
-    for (const task of tx.all('task')) if (isNew(task)) this.#tasks.add(task.id);
+    for (const task of tx.all('task')) if (needsAllocation(task)) this.#tasks.add(task.id);
     for (const id of positionedNetworks(tx)) {
       if (!tx.get('network', id)) this.#removedNetworks.add(id);
     }
@@ -46,7 +47,7 @@ export class Backlog {
 
   get isEmpty(): boolean {
     const sets = [this.#networks, this.#services, this.#tasks, this.#nodes, this.#removedNetworks];
-    const retries = this.#retry && this.#waiting.size > 0;
+    const retries = this.#retry && this.#waiting.size + this.#waitingNodes.size > 0;
     return !this.#allNodes && !retries && sets.every(({ size }) => size === 0);
   }
 
@@ -55,9 +56,15 @@ export class Backlog {
     this.#waiting.add(taskId);
   }
 
-  /** Queues a node for the ingress address of the next node that is removed. */
-  waitForAddress(nodeId: string): void {
+  /** Puts a node aside likewise. Returns false if it was waiting already. */
+  waitForAddress(nodeId: string): boolean {
+    const isFirst = !this.#waitingNodes.has(nodeId);
     this.#waitingNodes.add(nodeId);
+    return isFirst;
+  }
+
+  stopWaiting(nodeId: string): void {
+    this.#waitingNodes.delete(nodeId);
   }
 
   take(tx: ReadTx): Work {
@@ -67,7 +74,7 @@ export class Backlog {
       networks: this.#networks,
       services: this.#services,
       tasks: new Set([...retried, ...this.#tasks]),
-      nodes: new Set([...all, ...this.#nodes]),
+      nodes: new Set([...(this.#retry ? this.#waitingNodes : []), ...all, ...this.#nodes]),
       removedNetworks: this.#removedNetworks,
     };
     this.#networks = new Set();
@@ -76,7 +83,6 @@ export class Backlog {
     this.#nodes = new Set();
     this.#removedNetworks = new Set();
     if (this.#retry) this.#waiting.clear();
-    for (const id of work.nodes) this.#waitingNodes.delete(id);
     this.#retry = false;
     this.#allNodes = false;
     return work;
@@ -104,32 +110,19 @@ export class Backlog {
         else if (change.type === 'remove' || freedAddress(change.old, change.object)) {
           this.#retry = true;
         }
-        if (change.type === 'remove') this.#noteRemovedNode(id);
-        // The scheduler attaches nodes too.
-        if (change.type === 'update' && isAttachedAnew(change.old, change.object)) {
-          this.#waitingNodes.delete(id);
-        }
         break;
       default:
     }
   }
 
-  /** Not for an ended task's address, which its replacement needs. */
-  #noteRemovedNode(id: string): void {
-    if (this.#waitingNodes.delete(id)) return;
-    const [next] = this.#waitingNodes;
-    if (next === undefined) return;
-    this.#waitingNodes.delete(next);
-    this.#nodes.add(next);
-  }
-
   #noteTask(task: Task, old: Task | undefined): void {
-    if (isNew(task)) {
+    if (needsAllocation(task)) {
       // The reason that was written on a waiting task is no reason to try again.
       if (!this.#waiting.has(task.id)) this.#tasks.add(task.id);
       return;
     }
     this.#waiting.delete(task.id);
+    if (old && mayRelease(old, task)) this.#retry = true;
     if (old && !hasEnded(old) && hasEnded(task)) this.#noteEnd(task);
   }
 
@@ -142,16 +135,24 @@ export class Backlog {
   }
 }
 
-export function isNew(task: Task): boolean {
-  return stateOf(task) === TaskState.NEW && isRunnable(task);
+/** A new task, or a preempted one for which the scheduler has found a node. */
+export function needsAllocation(task: Task): boolean {
+  if (!isRunnable(task)) return false;
+  return (
+    stateOf(task) === TaskState.NEW || (isPreempted(task) && exhaustedNetworkOf(task) !== undefined)
+  );
+}
+
+/** The task may have become preemptible, or ended a reservation. */
+function mayRelease(old: Task, task: Task): boolean {
+  if (old.desiredState !== task.desiredState)
+    return hasEnded(task) || stateOf(task) <= TaskState.PENDING;
+  if (stateOf(old) !== TaskState.PENDING || task.networks.length === 0) return false;
+  return stateOf(task) !== TaskState.PENDING || old.status?.err !== task.status?.err;
 }
 
 function freedAddress(old: Node, node: Node): boolean {
   return old.attachments.some(
     ({ network }) => !node.attachments.some((held) => held.network?.id === network?.id),
   );
-}
-
-function isAttachedAnew(old: Node, node: Node): boolean {
-  return node.attachments.length > old.attachments.length;
 }

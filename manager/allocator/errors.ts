@@ -1,6 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
-import { describeNetwork, networkName } from '../model/networks.ts';
+import { describeNetwork, enlargeAdvice, isIngress, networkName } from '../model/networks.ts';
 
 /** A request for addresses or ids that can never be met as it is. */
 export function invalidRequest(message: string, hint?: string): SwarmError {
@@ -35,7 +35,9 @@ export class AddressesExhausted extends SwarmError {
       `no available IPv${family} addresses on network ${networkName(network)}: ` +
         `all of ${subnets.join(', ')} are in use`,
       {
-        hint: 'Give the network a larger subnet, or attach fewer services, tasks and nodes to it.',
+        hint: isIngress(network)
+          ? enlargeAdvice(network)
+          : 'Give the network a larger subnet, or attach fewer services, tasks and nodes to it.',
       },
     );
     this.networkId = network.id;

@@ -14,8 +14,12 @@ import { driverOf, isIngress, isOverlay } from '../model/networks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { hosts, rangeOf } from './addresses.ts';
 import { invalidRequest, poolOverlap } from './errors.ts';
-import { defaultIngressSubnet, nextSubnet, refuseOverlap } from './subnets.ts';
+import { defaultIngressSubnet, nextIngressSubnet, nextSubnet, refuseOverlap } from './subnets.ts';
 import { takeVxlanIds, VXLAN_IDS_OPTION } from './vni.ts';
+
+const UNUSABLE = ['127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].flatMap(
+  (text) => parseSubnet(text) ?? [],
+);
 
 /**
  * What a network needs of the cluster: for an overlay its subnets, gateways and VXLAN ids, for any
@@ -36,6 +40,22 @@ export function allocateNetwork(tx: WriteTx, network: Network): Network {
   const ipam = network.spec?.ipam?.driver;
   const driver = { name: ipam?.name || 'default', options: { ...ipam?.options } };
   return { ...network, driverState: { name, options }, ipam: { driver, configs } };
+}
+
+/** The ingress network with one more IPv4 subnet, `wanted` or else a free one, and its IPv6 pair if it needs one. */
+export function withAddedSubnet(tx: ReadTx, network: Network, wanted: string): Network {
+  const subnet = wanted ? checkedSubnet(wanted) : nextIngressSubnet(tx);
+  if (subnet.family !== 4) throw invalidRequest(`invalid subnet ${wanted}: it must be IPv4`);
+  if (UNUSABLE.some((range) => overlaps(range, subnet))) {
+    throw invalidRequest(
+      `invalid subnet ${wanted}: it has loopback, link-local, multicast or reserved addresses`,
+    );
+  }
+  refuseOverlap(tx, subnet);
+  const old = network.ipam?.configs ?? [];
+  const ipv6 = old.some(({ family }) => family === IPFamily.IPV6) ? [nextSubnet(tx, 6)] : [];
+  const configs = [...old, ...[subnet, ...ipv6].map((one) => complete(undefined, one))];
+  return { ...network, ipam: { ...network.ipam, configs } };
 }
 
 /** The user's subnets, each checked, and an automatic one for a family that has none. */

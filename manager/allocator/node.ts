@@ -10,16 +10,23 @@ import { attachmentTo } from './task.ts';
  * Gives a node's load balancer an address on every overlay that it needs one on, and takes away
  * the others: the ingress always, any other while a task is there that has its addresses and has
  * not ended, or is about to be (`coming`). Writes the node if that changes anything.
- * Throws AddressesExhausted; then nothing is changed.
+ * Throws AddressesExhausted; then the node is unchanged.
  */
 export function attachNode(tx: WriteTx, nodeId: string, coming: readonly Task[] = []): void {
   const node = tx.get('node', nodeId);
   if (!node) return;
   const needed = neededNetworks(tx, nodeId, coming);
-  const kept = node.attachments.filter(({ network }) => needed.delete(network?.id ?? ''));
-  if (needed.size === 0 && kept.length === node.attachments.length) return;
+  const kept = node.attachments.flatMap((attachment) => {
+    const network = needed.get(attachment.network?.id ?? '');
+    if (!network) return [];
+    needed.delete(network.id);
+    // A node learns of an added subnet from its copy of the network.
+    const isCurrent = network.ipam?.configs.length === attachment.network?.ipam?.configs.length;
+    return [isCurrent ? attachment : attachmentTo(network, attachment.addresses)];
+  });
+  if (needed.size === 0 && node.attachments.every((one, index) => one === kept[index])) return;
   const added = [...needed.values()].map((network) =>
-    attachmentTo(network, takeAddresses(tx, network)),
+    attachmentTo(network, takeAddresses(tx, network, { tasks: coming })),
   );
   tx.update('node', { ...node, attachments: [...kept, ...added] });
 }

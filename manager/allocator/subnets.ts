@@ -54,6 +54,21 @@ export function defaultIngressSubnet(tx: ReadTx): Subnet | undefined {
   return isFree && hasDefaultPool(tx) ? DEFAULT_INGRESS : undefined;
 }
 
+/** A subnet to add to the ingress network: up to a /16, and up to a quarter of a pool. */
+export function nextIngressSubnet(tx: ReadTx): Subnet {
+  const preferred = defaultIngressSubnet(tx);
+  if (preferred) return preferred;
+  const { pools, size } = poolsOf([...tx.all('cluster')][0], 4);
+  const avoided = occupied(tx);
+  for (let prefix = DEFAULT_INGRESS.prefix; prefix < size; prefix++) {
+    for (const pool of pools) {
+      const found = prefix >= pool.prefix + 2 && firstFree(pool, prefix, avoided);
+      if (found) return found;
+    }
+  }
+  return nextSubnet(tx, 4);
+}
+
 function occupied(tx: ReadTx): Subnet[] {
   return [...subnetsInUse(tx), ...nodeRoutes(tx).values()].map(({ subnet }) => subnet);
 }

@@ -1,10 +1,12 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { Network, NetworkAttachment, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../proto/gen/swarm/specs.ts';
-import { findNetwork, isOverlay } from '../model/networks.ts';
+import { findNetwork, isOverlay, requireNetwork } from '../model/networks.ts';
+import { isPreempted, lacksAddress } from '../model/task-addresses.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { takeRequested } from './addresses.ts';
+import { exhausted, takeAddresses, takeRequested } from './addresses.ts';
 import { hasIngressPorts } from './ports.ts';
+import { priorityOf, requireUnreserved } from './priority.ts';
 import { isServiceAllocated, requireAllocated, requireIngress } from './service.ts';
 
 /**
@@ -13,12 +15,34 @@ import { isServiceAllocated, requireAllocated, requireIngress } from './service.
  * Returns the task to write in the same transaction. Throws a SwarmError that says what is missing.
  */
 export function allocateTask(tx: WriteTx, task: Task): Task {
+  if (isPreempted(task)) return reallocate(tx, task);
   const service = serviceOf(tx, task);
   const endpoint = service?.endpoint;
   const networks = Array.from(wantedNetworks(tx, task, service), ([network, config]) =>
     attach(tx, task, network, config),
   );
   return { ...task, networks, ...(endpoint ? { endpoint } : {}) };
+}
+
+/** Throws AddressesExhausted for a preempted task. As the task's error, that asks the allocator for an address. */
+export function requireAddresses(task: Task): void {
+  const network = task.networks.find(lacksAddress)?.network;
+  if (network) throw exhausted(network);
+}
+
+function reallocate(tx: WriteTx, task: Task): Task {
+  const networks = task.networks.map((attachment) => {
+    if (!lacksAddress(attachment)) return attachment;
+    const network = requireNetwork(tx, attachment.network?.id ?? '');
+    yieldToReplacements(tx, task, network);
+    return { ...attachment, network: { ...network }, addresses: takeAddresses(tx, network) };
+  });
+  return { ...task, networks };
+}
+
+/** Only for a task that has waited, since the end of another task is what wakes it. */
+function yieldToReplacements(tx: ReadTx, task: Task, network: Network): void {
+  if (task.status?.err && priorityOf(tx, task) !== 'replacement') requireUnreserved(tx, network);
 }
 
 /** Grants are made when a node is told of its attachment. */
@@ -84,5 +108,6 @@ function attach(
 ): NetworkAttachment {
   if (!isOverlay(network)) return attachmentTo(network, [], config);
   requireAllocated(network);
+  if (config.addresses.length === 0) yieldToReplacements(tx, task, network);
   return attachmentTo(network, takeRequested(tx, network, config.addresses, task.id), config);
 }

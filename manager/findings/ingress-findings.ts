@@ -2,7 +2,7 @@ import type { Finding, ObjectRef } from '../../common/findings.ts';
 import { plural } from '../../common/text.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
-import { findIngress, isAllocated, networkName } from '../model/networks.ts';
+import { enlargeAdvice, findIngress, isAllocated } from '../model/networks.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef } from './describe.ts';
 
@@ -21,7 +21,6 @@ export function ingressFindings(
       !attachments.some(({ network }) => network?.id === ingress.id),
   );
   if (unattached.length === 0) return [];
-  const name = networkName(ingress);
   const subnets = (ingress.ipam?.configs ?? []).map(({ subnet }) => subnet).join(', ');
   const names = listOf(unattached, (node) => nodeRef(node).name);
   return [
@@ -31,7 +30,7 @@ export function ingressFindings(
       object,
       summary: `the ingress network (${subnets}) had no address left for ${plural(unattached.length, 'node')}`,
       details: [`without the routing mesh: ${names}`],
-      advice: `Recreate it with a larger subnet, such as a /16, while no service publishes a port in ingress mode: "swarmctl network rm ${name}", then "swarmctl network create -d overlay --ingress --subnet SUBNET ${name}".`,
+      advice: enlargeAdvice(ingress),
     },
   ];
 }

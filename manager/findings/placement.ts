@@ -41,7 +41,11 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
     label: 'volume hold',
     advice: 'Wait for the move, backup or restore; "swarmctl volume moves" shows moves.',
   },
-  Address: { label: 'address', advice: 'Use a network with a larger subnet.' },
+  Address: {
+    label: 'address',
+    advice:
+      'Use a network with a larger subnet; for the ingress network, run "swarmctl network enlarge ingress".',
+  },
   Capacity: { label: 'task limit', advice: 'Scale down, or add a node.' },
 };
 

@@ -1,6 +1,8 @@
 import { isListenWait } from '../../common/docker/task-errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { enlargeAdvice, findNetwork, isIngress } from '../model/networks.ts';
+import { exhaustedNetworkOf } from '../model/task-addresses.ts';
 import { stateOf } from '../model/tasks.ts';
 import { holdAgainst } from '../model/volumes/holds.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
@@ -16,12 +18,17 @@ const SLOW_LISTEN_MS = 10_000;
 export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
   const error = task.status?.err ?? '';
   const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
-  if (stateOf(task) !== TaskState.PENDING) {
+  const full = exhaustedNetworkOf(task);
+  if (full || stateOf(task) !== TaskState.PENDING) {
+    const network = full && findNetwork(tx, full);
     return {
       ...base,
       kind: 'unallocated',
       text: `cannot get a network address: ${error}`,
-      advice: 'Free addresses on the network, or use one with a larger subnet.',
+      advice:
+        network && isIngress(network)
+          ? enlargeAdvice(network)
+          : 'Free addresses on the network, or use one with a larger subnet.',
     };
   }
   const { obstacle, pins } = volumeAffinity(tx, task);

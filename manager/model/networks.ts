@@ -37,6 +37,18 @@ export function isIngress(network: Network): boolean {
   return annotations?.name === 'ingress' && LEGACY_INGRESS_LABEL in annotations.labels;
 }
 
+/** An ingress network with added subnets. They share its VXLAN id, and are not in its spec. */
+export function isEnlarged(network: Network): boolean {
+  if (!isIngress(network)) return false;
+  const count = (ipam: Network['ipam']) =>
+    ipam?.configs.filter(({ subnet }) => !subnet.includes(':')).length || 1;
+  return count(network.ipam) > count(network.spec?.ipam);
+}
+
+export function enlargeAdvice(ingress: Network): string {
+  return `Add a subnet with "swarmctl network enlarge ${networkName(ingress)}"; published ports keep working.`;
+}
+
 export function networkName(network: Network): string {
   return network.spec?.annotations?.name || network.id;
 }

@@ -1,7 +1,14 @@
-import { SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
 import { isIngressPort } from '../../common/net/published-ports.ts';
-import type { CreateNetworkRequest, Empty, RemoveRequest } from '../../proto/gen/swarm/control.ts';
+import type {
+  CreateNetworkRequest,
+  Empty,
+  EnlargeNetworkRequest,
+  RemoveRequest,
+} from '../../proto/gen/swarm/control.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
@@ -12,10 +19,11 @@ import {
   requireObject,
   type WriteContext,
   writeAdmitted,
+  writeObject,
   writeOnce,
 } from '../admission/write.ts';
-import { allocateNetwork } from '../allocator/network.ts';
-import { isIngress } from '../model/networks.ts';
+import { allocateNetwork, withAddedSubnet } from '../allocator/network.ts';
+import { isIngress, networkName } from '../model/networks.ts';
 import { describeTask } from '../model/task-name.ts';
 import { hasEnded } from '../model/tasks.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -38,6 +46,27 @@ export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkS
   const network = allocateNetwork(tx, admitNetwork(tx, newId(context.random), spec));
   tx.create('network', network);
   return network;
+}
+
+/** Adds a subnet to the ingress network. The allocator then passes it on to the nodes. */
+export async function enlargeNetwork(
+  context: ControlContext,
+  { id, subnet }: EnlargeNetworkRequest,
+): Promise<{ network: Network }> {
+  const network = await writeObject(context, 'network', (tx) => {
+    const old = requireObject(tx, 'network', id);
+    if (!isIngress(old)) {
+      throw invalid(
+        `only the ingress network can be enlarged, not ${networkName(old)}`,
+        'Create a larger network, and move services to it with --network-add and --network-rm.',
+      );
+    }
+    const enlarged = withAddedSubnet(tx, old, subnet);
+    checkLimit(CLUSTER_LIMITS.subnets, 'IPAM.Config', enlarged.ipam?.configs.length ?? 0);
+    tx.update('network', enlarged);
+    return enlarged;
+  });
+  return { network };
 }
 
 /** Throws SWM_NOT_FOUND, SWM_FAILED_PRECONDITION while it is used, SWM_PERMISSION_DENIED. */

@@ -1,5 +1,6 @@
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isPreempted } from '../model/task-addresses.ts';
 import { isRunnable, occupies, stateOf } from '../model/tasks.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
@@ -185,6 +186,7 @@ export class ClusterState {
   }
 
   #noteWaiting(task: Task, old: Task | undefined): void {
+    if (old && isPreempted(old) && !isPreempted(task)) this.#retryAll = true;
     if (this.#inFlight.has(task.id)) return;
     if (!isRunnable(task)) {
       this.#drop(task.id);

@@ -15,14 +15,16 @@ export function filterContext(view: <T>(read: (tx: ReadTx) => T) => T): FilterCo
     mayBeHeld: (task) => view((tx) => tx.count('hold') > 0 && mountsData(tx, task)),
     holdAgainst: (task, nodeId) => view((tx) => holdAgainst(tx, task, nodeId)),
     volumeAffinity: (task) => view((tx) => volumeAffinity(tx, task)),
-    hasFreeAddress(networkId) {
-      const known = free.get(networkId);
+    hasFreeAddress(networkId, task) {
+      // A node cannot preempt the task that it is to run.
+      const key = `${networkId} ${task.id}`;
+      const known = free.get(key);
       if (known !== undefined) return known;
       const answer = view((tx) => {
         const network = tx.get('network', networkId);
-        return network === undefined || hasFreeAddress(tx, network);
+        return network === undefined || hasFreeAddress(tx, network, { tasks: [task] });
       });
-      free.set(networkId, answer);
+      free.set(key, answer);
       return answer;
     },
   };

@@ -8,6 +8,7 @@ import { type Logger, silentLogger } from '../../common/logger.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
+import { requireAddresses } from '../allocator/task.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { maySharePlace, placeSharedWith, siblingsOf } from '../model/slots.ts';
 import { taskName } from '../model/task-name.ts';
@@ -211,9 +212,11 @@ export class Scheduler implements Startable {
     adoptFromPredecessor(tx, current);
     if (this.#hasNewClaims(tx, current, node.id)) return { current, tryAtOnce: true };
     try {
+      requireAddresses(current);
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);
     } catch (error) {
-      tx.update('task', this.#withStatus(current, { err: errorMessage(error) }));
+      const err = errorMessage(error);
+      if (current.status?.err !== err) tx.update('task', this.#withStatus(current, { err }));
       return { current: tx.get('task', task.id), tryAtOnce: false };
     }
     const message = current.nodeId ? CONFIRMED : ASSIGNED;

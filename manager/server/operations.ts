@@ -40,6 +40,7 @@ const OPERATIONS = {
   updateService: { handler: services.updateService, guard: guards.changedSpec('service') },
   removeService: { handler: services.removeService, guard: guards.none },
   createNetwork: { handler: networks.createNetwork, guard: guards.newSpec('network') },
+  enlargeNetwork: { handler: networks.enlargeNetwork, guard: guards.since(3) },
   removeNetwork: { handler: networks.removeNetwork, guard: guards.none },
   updateNode: { handler: nodes.updateNode, guard: guards.changedNode },
   removeNode: { handler: nodes.removeNode, guard: guards.none },

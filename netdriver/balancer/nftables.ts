@@ -1,6 +1,6 @@
-import { RETURN_MARK } from '../base/return-routes.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { TABLE } from '../base/names.ts';
+import { RETURN_MARK } from '../base/return-routes.ts';
 import {
   FAMILIES,
   type Family,

@@ -146,7 +146,9 @@ export class BalancerPlanner {
   }
 
   #plan(rows: readonly EndpointEntry[]): BalancerPlan {
-    const routable = rows.filter(({ record }) => this.#init.isRoutable?.(record.endpointIp) ?? true);
+    const routable = rows.filter(
+      ({ record }) => this.#init.isRoutable?.(record.endpointIp) ?? true,
+    );
     return planBalancer(routable, { ...this.#init, hideClients: this.#hideClients });
   }
 

@@ -292,7 +292,7 @@ function deviceSysctls(network: NetworkConfig): Record<string, string> {
     [`net/ipv4/conf/${device}/forwarding`]: '1',
     [`net/ipv4/conf/${device}/route_localnet`]: '1',
     // Reverse path filtering must see the mark of `returnPathChain`.
-[`net/ipv4/conf/${device}/src_valid_mark`]: '1',
+    [`net/ipv4/conf/${device}/src_valid_mark`]: '1',
     ...(hasIpv6(network) ? ipv6Sysctls(device) : { [`net/ipv6/conf/${device}/disable_ipv6`]: '1' }),
   };
 }

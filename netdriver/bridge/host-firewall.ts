@@ -1,6 +1,5 @@
-import { returnPathOps } from './return-path.ts';
-import { isDeepStrictEqual } from 'node:util';
 import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { Contributions } from '../base/contributions.ts';
@@ -10,13 +9,20 @@ import { TABLE } from '../base/names.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import type { Family } from '../kernel/nftables/rule-text.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
-import { HOST, isKernelError, type Kernel, type Link, type NamespaceState } from '../kernel/types.ts';
+import {
+  HOST,
+  isKernelError,
+  type Kernel,
+  type Link,
+  type NamespaceState,
+} from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { foreignBridges } from './forward-policy.ts';
 import { bridgesOf, type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
 import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from './port-blocks.ts';
 import { MAPS, portsPart } from './port-rules.ts';
+import { returnPathOps } from './return-path.ts';
 
 const TABLE_FAMILIES: readonly Family[] = ['ip', 'ip6'];
 const IPV6_BRIDGE_FILTER = 'net.bridge.bridge-nf-call-ip6tables';
@@ -25,7 +31,14 @@ const BRIDGE_SYSCTLS = {
   [IPV6_BRIDGE_FILTER]: '0',
 } as const;
 
-const UNROUTABLE = ['ENETDOWN', 'ENETUNREACH', 'EHOSTUNREACH', 'EINVAL', 'EOPNOTSUPP', 'EAFNOSUPPORT'];
+const UNROUTABLE = [
+  'ENETDOWN',
+  'ENETUNREACH',
+  'EHOSTUNREACH',
+  'EINVAL',
+  'EOPNOTSUPP',
+  'EAFNOSUPPORT',
+];
 
 type Forwarding = Pick<IpForwarding, 'prepare' | 'restricted'>;
 
@@ -232,7 +245,7 @@ export class HostFirewall {
       const filled = MAPS.map(({ name }) => name).filter((name) => this.#filled[family].has(name));
       const state = { bridges: this.bridges, filledMaps: new Set(filled), filtersBridges, policy };
       const replyOnly = [...this.#replyOnly.values()].flat();
-return hostRuleset({ ...state, replyOnly, ingressAddresses: this.#ingressAddresses }, family);
+      return hostRuleset({ ...state, replyOnly, ingressAddresses: this.#ingressAddresses }, family);
     };
     const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
     await this.#tables.set(...needed.map(rulesetOf));

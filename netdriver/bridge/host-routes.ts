@@ -8,7 +8,8 @@ const SHORTEST = { ipv4: 8, ipv6: 7 } as const;
 export function prefixesElsewhere(routes: readonly Route[], ours: ReadonlySet<string>): string[] {
   const elsewhere = routes.filter(
     ({ to, dev, table }) =>
-      table !== LOCAL_TABLE && table !== RETURN_TABLE &&
+      table !== LOCAL_TABLE &&
+      table !== RETURN_TABLE &&
       !ours.has(dev) &&
       prefixLength(to) >= SHORTEST[to.includes(':') ? 'ipv6' : 'ipv4'],
   );

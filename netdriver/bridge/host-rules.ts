@@ -1,4 +1,3 @@
-import { IS_EXTERNAL, returnPathChain } from './return-path.ts';
 import { HOST_SIDE, HOST_SIDE_IPV6 } from '../base/host-side.ts';
 import { GATEWAY_NETWORK, TABLE } from '../base/names.ts';
 import {
@@ -11,6 +10,7 @@ import {
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import { type ForwardPolicy, forwardPolicyRules } from './forward-policy.ts';
 import { type HostPort, portRules } from './port-rules.ts';
+import { IS_EXTERNAL, returnPathChain } from './return-path.ts';
 
 export type { HostPort };
 
@@ -105,7 +105,10 @@ function loopbackRefusal(published: readonly RuleText[]): NftChain {
 }
 
 /** The bridges that have a family, with the subnets of that family. */
-export function bridgesOf({ bridges }: Pick<HostState, 'bridges'>, family: Family): readonly HostBridge[] {
+export function bridgesOf(
+  { bridges }: Pick<HostState, 'bridges'>,
+  family: Family,
+): readonly HostBridge[] {
   if (family === 'ip') return bridges;
   return bridges.flatMap((bridge) => (bridge.ipv6 ? [{ ...bridge, subnet: bridge.ipv6 }] : []));
 }
@@ -137,14 +140,20 @@ function forwardChain(
  * Out of the bridge with the host's address. Into it, only what the host itself or a container of
  * the same bridge sends to a published port is masked: the answer would take another way back.
  */
-function postroutingChain(bridges: readonly HostBridge[], family: Family, ingressAddresses: readonly RuleText[]): NftChain {
+function postroutingChain(
+  bridges: readonly HostBridge[],
+  family: Family,
+  ingressAddresses: readonly RuleText[],
+): NftChain {
   const { address, ip, subnet } = FAMILIES[family];
   const gateway = rule`oifname ${device(GATEWAY_NETWORK)} ct status dnat`;
-  const clients = bridges.some((bridge) => bridge.device === GATEWAY_NETWORK) ? [
-    ...ingressAddresses.map((own) => rule`${ip} saddr ${own} ${gateway} masquerade`),
-    // Sandboxes on the gateway bridge route replies by connection, so these clients keep their addresses.
-    rule`${IS_EXTERNAL} ${gateway} accept`,
-  ] : [];
+  const clients = bridges.some((bridge) => bridge.device === GATEWAY_NETWORK)
+    ? [
+        ...ingressAddresses.map((own) => rule`${ip} saddr ${own} ${gateway} masquerade`),
+        // Sandboxes on the gateway bridge route replies by connection, so these clients keep their addresses.
+        rule`${IS_EXTERNAL} ${gateway} accept`,
+      ]
+    : [];
   const rules = bridges.flatMap((bridge) => {
     if (bridge.internal || !bridge.subnet) return [];
     const [name, inside] = [device(bridge.device), subnet(bridge.subnet)];
@@ -156,5 +165,8 @@ function postroutingChain(bridges: readonly HostBridge[], family: Family, ingres
       rule`oifname ${name} ct status dnat ${ip} saddr ${inside} masquerade`,
     ];
   });
-  return { hook: rule`type nat hook postrouting priority srcnat; policy accept;`, rules: [...clients, ...rules] };
+  return {
+    hook: rule`type nat hook postrouting priority srcnat; policy accept;`,
+    rules: [...clients, ...rules],
+  };
 }

@@ -5,7 +5,13 @@
 // strict reverse path filtering, unless `src_valid_mark` were set on interfaces that are not ours.
 import { overlaps } from '../../common/net/dual-stack.ts';
 import { RETURN_TABLE } from '../base/return-routes.ts';
-import { FAMILIES, type Family, joined, type RuleText, rule } from '../kernel/nftables/rule-text.ts';
+import {
+  FAMILIES,
+  type Family,
+  joined,
+  type RuleText,
+  rule,
+} from '../kernel/nftables/rule-text.ts';
 import type { NftChain } from '../kernel/nftables/ruleset.ts';
 import type { LinkOp, NamespaceState, Route } from '../kernel/types.ts';
 import { prefixLength } from './host-routes.ts';
@@ -51,14 +57,20 @@ export function returnPathOps(
 ): LinkOp[] {
   const devices = bridges.map(({ device }) => device);
   const uplinks = present.routes.filter(
-    ({ dev, table }) => table === MAIN_TABLE && dev !== '' && dev !== 'lo' && !devices.includes(dev),
+    ({ dev, table }) =>
+      table === MAIN_TABLE && dev !== '' && dev !== 'lo' && !devices.includes(dev),
   );
   const wanted = bridges.flatMap(({ subnet }) => (subnet ? routesInto(subnet, uplinks) : []));
   const routes = present.routes.filter(({ table }) => table === RETURN_TABLE);
   const ruled = present.rules.flatMap(({ iif, table }) => (table === RETURN_TABLE && iif) || []);
   const isIpv6 = family === 'ip6';
   const policy = { mark: 0, mask: LOCAL, table: RETURN_TABLE, priority: RULE_PRIORITY, isIpv6 };
-  const fields = ({ to, via, dev }: Route) => ({ to, dev, table: RETURN_TABLE, ...(via && { via }) });
+  const fields = ({ to, via, dev }: Route) => ({
+    to,
+    dev,
+    table: RETURN_TABLE,
+    ...(via && { via }),
+  });
   return [
     ...ruled
       .filter((iif) => !devices.includes(iif))

@@ -1,4 +1,3 @@
-import { returnRouteOps } from '../base/return-routes.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../common/logger.ts';
 import type { PublishedPort, ServicePlans } from '../balancer/types.ts';
@@ -7,6 +6,7 @@ import { addressesOf, ipv6For } from '../base/dual-stack.ts';
 import { hostSideIpv6Of, isHostSide } from '../base/host-side.ts';
 import { ipOf, localAddressesOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
+import { returnRouteOps } from '../base/return-routes.ts';
 import { eachOf, paced } from '../base/steps.ts';
 import { configureOps, defaultRouteOps } from '../bridge/bridges.ts';
 import type { Gateway, GatewayEndpoint } from '../bridge/gateway.ts';
@@ -84,7 +84,7 @@ export class IngressGate {
     const endpoint = await gateway.attach(OWNER, 'ingress-sbox', target);
     await kernel.apply(netns, routeOps(endpoint));
     this.#endpoint = endpoint;
- this.#reportAddresses(endpoint, addresses);
+    this.#reportAddresses(endpoint, addresses);
   }
 
   /** Takes over a gate that an earlier life opened; false when there is none. */
@@ -95,7 +95,7 @@ export class IngressGate {
     });
     this.#endpoint = endpoint;
     if (endpoint) {
-this.#reportAddresses(endpoint, addresses);
+      this.#reportAddresses(endpoint, addresses);
       this.#setPorts(OWNER, await this.#publishedBefore());
       await this.#write();
     }
@@ -127,7 +127,7 @@ this.#reportAddresses(endpoint, addresses);
     await this.#write();
     this.stop();
     this.#endpoint = undefined;
-this.#components.firewall.setIngressAddresses([]);
+    this.#components.firewall.setIngressAddresses([]);
     await this.#components.gateway.detach(OWNER);
   }
 

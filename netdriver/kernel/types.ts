@@ -63,9 +63,16 @@ export type LinkOp =
   | { op: 'add-address'; dev: string; address: string }
   | { op: 'del-address'; dev: string; address: string }
   /** Routes in `LOCAL_TABLE` deliver locally, and coexist with other routes to the same destination. */
-  | { op: 'set-route'; to: string; via?: string; dev?: string; table?: number; mtu?: number;
-/** `via` is reachable on `dev`, even outside its subnets. */
-onlink?: boolean }
+  | {
+      op: 'set-route';
+      to: string;
+      via?: string;
+      dev?: string;
+      table?: number;
+      mtu?: number;
+      /** `via` is reachable on `dev`, even outside its subnets. */
+      onlink?: boolean;
+    }
   | { op: 'del-route'; to: string; via?: string; dev?: string; table?: number }
   /** A permanent entry; replaces an existing one. */
   | { op: 'set-neighbour'; dev: string; ip: string; mac: string }

@@ -97,7 +97,7 @@ export class Balancers {
       for (const end of [endpoint, ...balancerInterfaces(network, endpoint)]) {
         await overlay.devices.attach(end);
       }
-const addresses = addressesOf(network, attachment.address);
+      const addresses = addressesOf(network, attachment.address);
       if (network.ingress) await this.#components.gate.open(sandbox.netns, addresses);
       overlay.balancer = { sandbox, endpoint };
       overlay.add(endpoint);

@@ -218,8 +218,8 @@ export class Overlays {
       if (network.ingress && isThere && !this.#present.has(network.id)) this.#adoptOverlay(network);
       const overlay = this.#present.get(network.id);
       if (!overlay) continue;
-this.#enlarge(overlay, network);
-await this.#balancers.adopt(overlay, attachment);
+      this.#enlarge(overlay, network);
+      await this.#balancers.adopt(overlay, attachment);
     }
   }
 

@@ -25,8 +25,8 @@ export class PeerTable {
   }
 
   enlarge(network: NetworkConfig): void {
- this.#network = network;
-}
+    this.#network = network;
+  }
 
   addresses(): Iterable<string> {
     return this.#vteps.keys();

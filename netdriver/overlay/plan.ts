@@ -172,7 +172,14 @@ export function configureOps(
     ...network.subnets
       .filter((_, index) => index !== own)
       .flatMap(routesTo)
-      .map(({ to, via }): LinkOp => ({ op: 'set-route', to, ...(network.ingress ? {} : { via }), dev: ifname })),
+      .map(
+        ({ to, via }): LinkOp => ({
+          op: 'set-route',
+          to,
+          ...(network.ingress ? {} : { via }),
+          dev: ifname,
+        }),
+      ),
   ];
 }
 

@@ -35,7 +35,11 @@ export function portSecurityRules(
 ): Ruleset {
   const chains = new Map<string, NftChain>([
     ...segmentsOf(network).map(
-      (subnet, index) => [deviceNames(index).vxlan, { rules: tunnelRules(network.ingress ? network.subnets : [subnet]) }] as const,
+      (subnet, index) =>
+        [
+          deviceNames(index).vxlan,
+          { rules: tunnelRules(network.ingress ? network.subnets : [subnet]) },
+        ] as const,
     ),
     ...[...ports].map(
       ([port, endpoint]) => [port, { rules: endpointRules(network, endpoint) }] as const,

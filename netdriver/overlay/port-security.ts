@@ -53,8 +53,8 @@ export class PortSecurity {
 
   /** Takes effect with the next write or `repair`. */
   enlarge(network: NetworkConfig): void {
- this.#init = { ...this.#init, network };
-}
+    this.#init = { ...this.#init, network };
+  }
 
   add(endpoint: LocalEndpoint): void {
     this.adopt(endpoint);

@@ -1,8 +1,8 @@
-import { subnetIndexOf } from '../overlay/plan.ts';
 import { CLIENT_ADDRESS_NODES_MAX } from '../balancer/planner.ts';
 import { ipv6For } from '../base/dual-stack.ts';
 import { formatIp, parseIp } from '../base/ipv4.ts';
 import type { LinkOp, PolicyRule } from '../kernel/types.ts';
+import { subnetIndexOf } from '../overlay/plan.ts';
 import type { SandboxEndpoint } from './sandbox.ts';
 
 /** Before the main table, after the local one. */

@@ -1,4 +1,11 @@
-import { device, FAMILIES, type Family, type RuleText, rule, word } from '../kernel/nftables/rule-text.ts';
+import {
+  device,
+  FAMILIES,
+  type Family,
+  type RuleText,
+  rule,
+  word,
+} from '../kernel/nftables/rule-text.ts';
 import type { NftChain } from '../kernel/nftables/ruleset.ts';
 
 /** A route of a container, and the source address that the kernel selects on it. */
@@ -34,7 +41,9 @@ export function datagramRules(
   const input = rule`iifname ${device(ifname)}`;
   const own = address(ip);
   const isHeard = rule`socket transparent <= 1`;
-  const others = [...new Set(routes.map(({ source }) => source))].filter((one) => one !== ip).map(address);
+  const others = [...new Set(routes.map(({ source }) => source))]
+    .filter((one) => one !== ip)
+    .map(address);
   const listener = (index: number) => word(`${name}_listener_${index}`);
   const fallback = (source: RuleText): NftChain => ({
     rules: [
@@ -54,7 +63,9 @@ export function datagramRules(
       ...Object.fromEntries(others.map((source, index) => [listener(index), fallback(source)])),
       [`${name}_listener`]: {
         hook: rule`type filter hook input priority filter - 1; policy accept;`,
-        rules: others.map((source, index) => rule`${input} ${header} daddr ${source} goto ${listener(index)}`),
+        rules: others.map(
+          (source, index) => rule`${input} ${header} daddr ${source} goto ${listener(index)}`,
+        ),
       },
       [`${name}_speaker`]: {
         hook: rule`type filter hook output priority raw; policy accept;`,

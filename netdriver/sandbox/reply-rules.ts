@@ -50,7 +50,11 @@ export function replyChains(sandbox: Sandbox, family: Family): Chains {
  * The kernel drops packets from its own addresses, and would deliver the replies locally. A client with such
  * an address gets a reserved one instead. The rewrite is stateless, because SNAT is undone before routing.
  */
-function aliasChains(entries: readonly Interface[], all: readonly Interface[], family: Family): Chains {
+function aliasChains(
+  entries: readonly Interface[],
+  all: readonly Interface[],
+  family: Family,
+): Chains {
   const { address, ip } = FAMILIES[family];
   const pairs = all
     .flatMap(({ cidr }) => localAddressesOf(cidr))
@@ -86,7 +90,9 @@ function hostPortChains(
   const { ip, subnet } = FAMILIES[family];
   const { ifname, cidr } = entry;
   // A bridge network has real neighbours, and the host masquerades clients in its subnet.
-  const routes = all.filter((one) => one !== entry || !egress?.networkId).flatMap((one) => one.routes);
+  const routes = all
+    .filter((one) => one !== entry || !egress?.networkId)
+    .flatMap((one) => one.routes);
   const marking: Chains = {
     host_origin: {
       hook: rule`type filter hook prerouting priority mangle; policy accept;`,

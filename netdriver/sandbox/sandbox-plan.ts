@@ -1,8 +1,8 @@
-import { returnRouteOps } from '../base/return-routes.ts';
-import { contains, ipOf } from '../base/ipv4.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
+import { contains, ipOf } from '../base/ipv4.ts';
+import { returnRouteOps } from '../base/return-routes.ts';
 import {
   addressOps,
   configureOps as bridgeOps,
@@ -53,7 +53,7 @@ export function sandboxPlan(
       ...(ingress && isThere(ingress.ifname)
         ? clientRouteOps(new Set(), clientRoutes, { ...ingress, ordered }).additions
         : []),
-...returns.ops,
+      ...returns.ops,
     ],
     sysctls: { ...(ingress && ingressSysctls(ingress.ifname)), ...returns.sysctls },
   };
@@ -109,13 +109,24 @@ export function wantedEgress(sandbox: Sandbox): DefaultGateway | 'gateway' | und
  * bridge; otherwise the route points at the ingress network's gateway, which leads nowhere. As in Docker, a
  * standalone container on internal networks publishes nothing.
  */
-function replyGateway({ endpoints, ingress, ports }: Sandbox): DefaultGateway | 'gateway' | undefined {
+function replyGateway({
+  endpoints,
+  ingress,
+  ports,
+}: Sandbox): DefaultGateway | 'gateway' | undefined {
   const isTask = [...endpoints.values()].some(({ config }) => config.taskId || config.service);
   if (isTask && ports.length > 0) return 'gateway';
   if (!ingress) return undefined;
   const { config, ...device } = ingress;
-  const subnets = config.network.subnets.filter(({ subnet }) => contains(subnet, ipOf(device.address)));
-  return { ...device, networkId: config.network.id, subnets, gateway: ipOf(subnets[0]?.gateway ?? '') };
+  const subnets = config.network.subnets.filter(({ subnet }) =>
+    contains(subnet, ipOf(device.address)),
+  );
+  return {
+    ...device,
+    networkId: config.network.id,
+    subnets,
+    gateway: ipOf(subnets[0]?.gateway ?? ''),
+  };
 }
 
 function priorityOf({ config }: SandboxEndpoint): number {

@@ -1,5 +1,3 @@
-import { datagramRules, type SourceRoute } from './datagram-rules.ts';
-import { interfacesOf, replyChains } from './reply-rules.ts';
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
@@ -15,7 +13,9 @@ import {
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import { protocolName } from '../kernel/protocol.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
+import { datagramRules, type SourceRoute } from './datagram-rules.ts';
 import { publishedRanges } from './port-ranges.ts';
+import { interfacesOf, replyChains } from './reply-rules.ts';
 import type { Sandbox } from './sandbox.ts';
 
 export interface SandboxRulesInput {
@@ -42,7 +42,10 @@ export function sandboxRulesets(sandbox: Sandbox): Ruleset[] {
   return (['ip', 'ip6'] as const).flatMap((family) => {
     const resolver = family === 'ip' ? sandbox.resolver : undefined;
     const ingress = ingressInput(sandbox, family);
-    const table = sandboxRuleset({ ...(resolver && { resolver }), ...(ingress && { ingress }) }, family);
+    const table = sandboxRuleset(
+      { ...(resolver && { resolver }), ...(ingress && { ingress }) },
+      family,
+    );
     const chains = { ...table.chains, ...replyChains(sandbox, family) };
     return Object.keys(chains).length > 0 ? [{ ...table, chains }] : [];
   });
@@ -152,11 +155,17 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   };
 }
 
-function ingressDatagrams(ingress: IngressRulesInput, family: Family): ReturnType<typeof datagramRules> {
+function ingressDatagrams(
+  ingress: IngressRulesInput,
+  family: Family,
+): ReturnType<typeof datagramRules> {
   const { ifname, ip, outside, subnet } = ingress;
   const ports = publishedRanges(
     ingress.ports.filter(({ protocol }) => protocolName(protocol) !== 'tcp'),
-  ).map(({ transport, published, target }) => ({ match: rule`${transport} dport ${published}`, target }));
+  ).map(({ transport, published, target }) => ({
+    match: rule`${transport} dport ${published}`,
+    target,
+  }));
   const routes = [
     { subnet, source: ip },
     ...(ports.length > 0 ? (ingress.routes ?? []) : []),

@@ -122,7 +122,9 @@ export class Sandbox {
 
   /** All its networks besides the ingress are internal: it has no egress, and no forwarded DNS. */
   get isInternal(): boolean {
-    const wired = [...this.endpoints.values()].filter(({ config, ifname }) => ifname !== '' && !config.network.ingress);
+    const wired = [...this.endpoints.values()].filter(
+      ({ config, ifname }) => ifname !== '' && !config.network.ingress,
+    );
     return wired.length > 0 && wired.every(({ config }) => config.network.internal);
   }
 

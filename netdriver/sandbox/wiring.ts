@@ -1,5 +1,3 @@
-import { configureOps, isEnlarged } from '../overlay/plan.ts';
-import type { HostFirewall } from '../bridge/host-firewall.ts';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
@@ -9,11 +7,13 @@ import { endpointIpv6, hasIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stac
 import { ipOf, macOf } from '../base/ipv4.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
+import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
 import type { PortPublisher } from '../bridge/port-publisher.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type LinkOp } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
+import { configureOps, isEnlarged } from '../overlay/plan.ts';
 import { differences } from '../reconcile/differences.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { restore } from '../reconcile/restore.ts';
@@ -26,7 +26,13 @@ import { overlayEndpoint, withAllocation } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
-import { defaultRoutes, ingressSysctls, returnPlan, sandboxPlan, wantedEgress } from './sandbox-plan.ts';
+import {
+  defaultRoutes,
+  ingressSysctls,
+  returnPlan,
+  sandboxPlan,
+  wantedEgress,
+} from './sandbox-plan.ts';
 import { sandboxRulesets } from './sandbox-rules.ts';
 
 /** As Docker sets them: programs bind low ports and ping without privileges. */
@@ -188,7 +194,7 @@ export class Wiring {
     await allOf([
       () => ports.release(sandbox.id),
       () => this.#removeNetns(sandbox, devices),
-() => firewall.setReplyOnly(sandbox.id, []),
+      () => firewall.setReplyOnly(sandbox.id, []),
       ...endpoints.map((endpoint) => async () => {
         names.invalidate(endpoint.config.network.id);
         if (endpoint.ifname) await this.#release(endpoint);
@@ -312,7 +318,7 @@ export class Wiring {
     const { kernel } = this.#components;
     return this.#routing.run(sandbox.id, async () => {
       // The network may have been enlarged while this call waited.
-const device = { ...(sandbox.ingress ?? ingress), ordered: this.#ordersMarks };
+      const device = { ...(sandbox.ingress ?? ingress), ordered: this.#ordersMarks };
       const ops = clientRouteOps(sandbox.clientRoutes, addresses, device);
       await kernel.tryApply(sandbox.netns, ops.removals);
       await kernel.apply(sandbox.netns, ops.additions);

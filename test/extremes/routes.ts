@@ -39,6 +39,7 @@ export const OTHER_ROUTES = {
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
     ...['/volume-claims/adopt', '/volume-claims/release'],
   ],
+  'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],
   'refuse unknown fields, and have their limits tested in test/swarmd/user-api': [

@@ -307,7 +307,7 @@ describe('the driver of a node', () => {
         .fdb.map(({ mac, vtep }) => `${mac.slice(-2)} ${vtep}`)
         .sort();
     const task = sandboxConfig('web.1.task').containerId.slice(0, 12);
-    const routes = () => node.kernel.state(task).rules.length;
+    const routes = () => clientRoutesIn(node.kernel.state(task).rules).size;
     assert.deepEqual(vteps(), ['07 192.168.1.2', '08 192.168.1.2']);
     assert.equal(routes(), 1);
     bus.setAlive(other.identity.nodeId, false);

@@ -9,7 +9,7 @@ export const addressFilter: Filter = {
   name: 'Address',
   prepare(task, context) {
     const full = task.networks.flatMap(({ network }) =>
-      network && isOverlay(network) && !context.hasFreeAddress(network.id) ? [network] : [],
+      network && isOverlay(network) && !context.hasFreeAddress(network.id, task) ? [network] : [],
     );
     if (full.length === 0) return undefined;
     return checkOf(({ node }) => {

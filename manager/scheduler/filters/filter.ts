@@ -7,7 +7,7 @@ export interface FilterContext {
   /** Volumes of the cluster by id, name or, as `group:NAME`, group. */
   volumes(source: string): readonly Volume[];
   /** False when one more node on this overlay would find no address left. */
-  hasFreeAddress(networkId: string): boolean;
+  hasFreeAddress(networkId: string, task: Task): boolean;
   mayBeHeld(task: Task): boolean;
   holdAgainst(task: Task, nodeId: string): VolumeHold | undefined;
   volumeAffinity(task: Task): VolumeAffinity;

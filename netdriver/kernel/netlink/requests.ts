@@ -21,8 +21,9 @@ import {
   RTA,
   RTAX_MTU,
   RTM,
-  RTN_LOCAL, RTNH_F_ONLINK,
+  RTN_LOCAL,
   RTN_UNICAST,
+  RTNH_F_ONLINK,
   RTPROT_STATIC,
   RTPROT_UNSPEC,
   SCOPE_HOST,
@@ -331,18 +332,14 @@ function neighbour(
   return { type, flags, body: Buffer.concat([header, ...attributes]) };
 }
 
-function rule(
-  type: number,
-  flags: number,
-  op: PolicyRule & { isIpv6?: boolean },
-): NetlinkRequest {
+function rule(type: number, flags: number, op: PolicyRule & { isIpv6?: boolean }): NetlinkRequest {
   const family = op.isIpv6 ? AF_INET6 : AF_INET;
   const header = Buffer.from([family, 0, 0, 0, TABLE_UNSPEC, 0, 0, ACT_TO_TABLE, 0, 0, 0, 0]);
   const attributes = [
     attribute(FRA.PRIORITY, u32(op.priority)),
     attribute(FRA.FWMARK, u32(op.mark)),
     attribute(FRA.FWMASK, u32(op.mask ?? 0xffffffff)),
-...(op.iif ? [attribute(FRA.IIFNAME, text(op.iif))] : []),
+    ...(op.iif ? [attribute(FRA.IIFNAME, text(op.iif))] : []),
     attribute(FRA.TABLE, u32(op.table)),
   ];
   return { type, flags, body: Buffer.concat([header, ...attributes]) };

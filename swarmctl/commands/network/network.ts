@@ -12,6 +12,7 @@ import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { addPrune } from '../../prune.ts';
 import { addDoctor } from './doctor.ts';
+import { addEnlarge } from './enlarge.ts';
 import { addTrace } from './trace.ts';
 
 interface CreateFlags {
@@ -38,6 +39,7 @@ export function register(program: Command, context: Context): void {
   const network = program.command('network').description('Manage networks');
   addCreate(network, context);
   addDoctor(network, context);
+  addEnlarge(network, context);
   addTrace(network, context);
   network
     .command('ls')

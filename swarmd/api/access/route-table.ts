@@ -116,6 +116,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /networks/{id}': ['deploy', 'network.remove'],
   'POST /networks/{id}/connect': ['admin', 'network.connect'],
   'POST /networks/{id}/disconnect': ['admin', 'network.disconnect'],
+  'POST /networks/{id}/enlarge': ['admin', 'network.enlarge'],
   'POST /networks/prune': ['admin', 'network.prune'],
 
   'GET /volumes': ['read', 'volume.list', { redact: 'volumes' }],

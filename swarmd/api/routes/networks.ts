@@ -14,6 +14,7 @@ import {
   type ListedNetwork,
   listNetworks,
 } from '../networks/directory.ts';
+import { enlargeNetwork } from '../networks/enlarge.ts';
 import { PRUNE_FILTERS, pruneNetworks } from '../networks/prune.ts';
 import { removeNetwork } from '../networks/remove.ts';
 import { networkStatus } from '../networks/usage.ts';
@@ -53,6 +54,11 @@ export const networkRoutes: RouteGroup = (app, components) => {
     const { id, name } = await identify(node, request.params.id);
     await node.engine.disconnectNetwork(id, body.string('Container'), name);
     return reply.send();
+  });
+
+  app.post<ById>('/networks/:id/enlarge', async (request) => {
+    const body = await readJson(request);
+    return enlargeNetwork(node, request.params.id, body.string('Subnet'));
   });
 
   app.post('/networks/prune', async (request) => {

@@ -1,6 +1,6 @@
-import { isLoopback } from '../../../common/net/loopback.ts';
 import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
+import { isLoopback } from '../../../common/net/loopback.ts';
 import type { Source, TraceFacts } from './facts.ts';
 import { nodeName } from './labels.ts';
 

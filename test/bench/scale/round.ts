@@ -8,7 +8,6 @@ import { Manager } from './managers.ts';
 import {
   createService,
   deploy,
-  enlargeIngress,
   FRONTEND,
   TASKS_PER_NODE,
   updateFrontend,
@@ -82,7 +81,6 @@ class Round {
   async run(fault: NodeJS.Signals): Promise<RoundResult> {
     const all = this.#managers;
     const term = await this.#findLeader();
-    await enlargeIngress(this.#leader.api);
     await this.#join();
     await this.#deploy();
     await this.#addServices('one more service');

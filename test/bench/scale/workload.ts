@@ -23,14 +23,6 @@ const APPLICATION = {
   onOverlay: [50, 20, 20, 10, 10, 5, 3, 2],
 };
 
-/** The default ingress network is a /24, and each node takes one of its addresses. */
-export async function enlargeIngress(api: Api): Promise<void> {
-  await api.call('DELETE', '/networks/ingress');
-  const IPAM = { Config: [{ Subnet: '10.255.0.0/16' }] };
-  const network = { Name: 'ingress', Driver: 'overlay', Ingress: true, IPAM };
-  await api.call('POST', '/networks/create', network);
-}
-
 /**
  * Creates `TASKS_PER_NODE` tasks per node: a global service and the frontend, then the applications in
  * waves. The agents share the CPUs, and with the backlog of all tasks their own calls would time out, so a

@@ -42,6 +42,9 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     }
     entries.push(...(await formatKeys(lab)), ...(await metrics(lab, node)));
     if (hasClusterApi) entries.push(...(await diagnoseFaults(lab, cluster)));
+    if (node.hasRoute('POST /networks/:id/enlarge')) {
+      await node.must('POST /networks/{ingress}/enlarge', { Subnet: '10.200.0.0/24' });
+    }
     await removeObjects(node);
     return entries;
   } finally {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { takeRequested } from '../../../manager/allocator/addresses.ts';
 import { VXLAN_IDS_OPTION } from '../../../manager/allocator/vni.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
+import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { localStore } from '../../support/local-store.ts';
 import { World } from './world.ts';
 
@@ -169,4 +170,11 @@ test('node-local drivers have nothing of the cluster', async () => {
   const network = await world().network('host', { driverConfig: { name: 'host' } });
   assert.deepEqual(network.driverState, { name: 'host', options: {} });
   assert.equal(network.ipam, undefined);
+});
+
+test('the ingress network takes a subnet of the pool if a route overlaps its default', async () => {
+  const w = new World(localStore().store);
+  const node = Node.fromPartial({ id: 'n', description: { routes: ['10.255.7.0/24'] } });
+  await w.store.update((tx) => tx.create('node', node));
+  assert.deepEqual(subnets(await w.ingress()), ['10.0.0.0/24']);
 });

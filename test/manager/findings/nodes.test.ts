@@ -43,7 +43,7 @@ test('nodes without an ingress address share one finding, with the remedy', asyn
   assert.deepEqual(await world.summaries('a'), []);
   const [finding] = (await world.why()).findings;
   assert.match(String(finding?.details), /: b, c$/);
-  assert.match(String(finding?.advice), /network create -d overlay --ingress --subnet/);
+  assert.match(String(finding?.advice), /"swarmctl network enlarge ingress"/);
 });
 
 test('a task on a disconnected node is not called healthy', async () => {

@@ -263,3 +263,24 @@ test('a container attaches to an encrypted network where the kernel can encrypt'
     /network secret is encrypted, and the kernel of this node/,
   );
 });
+
+test('only the ingress network is enlarged, and only by a free IPv4 subnet', async () => {
+  const { control, store } = await controlBench();
+  const id = store.view((tx) => tx.find('network', { name: 'ingress' }))[0]?.id ?? '';
+  const { network: app } = await control.createNetwork({ spec: networkSpec('app') });
+  await assert.rejects(control.enlargeNetwork({ id: app.id, subnet: '' }), /only the ingress/);
+  const refusals = {
+    '10.0.0.0/16': /overlaps/,
+    'fd00::/64': /IPv4/,
+    '127.0.0.0/16': /loopback/,
+    big: /CIDR/,
+  };
+  for (const [subnet, reason] of Object.entries(refusals)) {
+    await assert.rejects(control.enlargeNetwork({ id, subnet }), reason);
+  }
+  const { network } = await control.enlargeNetwork({ id, subnet: '' });
+  assert.deepEqual(
+    network.ipam?.configs.map(({ subnet }) => subnet),
+    ['10.255.0.0/16', '10.1.0.0/16'],
+  );
+});

@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { BalancerEngine } from '../../../netdriver/balancer/engine.ts';
 import { DRAIN_REPLY_TIMEOUT_MS, LoadBalancer } from '../../../netdriver/balancer/load-balancer.ts';
 import type { BalancerPlan, PublishedPort } from '../../../netdriver/balancer/types.ts';
+import { returnRouteOps } from '../../../netdriver/base/return-routes.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { type LinkOp, LOCAL_TABLE } from '../../../netdriver/kernel/types.ts';
@@ -222,6 +223,18 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       const expected = { [`one ${OWN}`]: 1, [`two ${OWN}`]: 1 };
       assert.deepEqual(await answers(2, 'client', OUTSIDE, 8002), expected);
       await assert.rejects(ask(kernel, 'client', OUTSIDE, 80), /ECONNREFUSED/);
+    });
+
+    test('a client inside the subnet of the network is answered', async () => {
+      const source = '10.0.1.200';
+      await kernel.createNetns('remote');
+      await attach('remote', 'eth0', 'outside', [`${source}/32`]);
+      await kernel.apply('remote', [{ op: 'set-route', to: `${OUTSIDE}/32`, dev: 'eth0' }]);
+      await kernel.apply('one', [{ op: 'set-route', to: `${source}/32`, via: OWN }]);
+      await kernel.apply('balancer', returnRouteOps([{ op: 'set-route', to: '0.0.0.0/0', dev: 'eth1' }]));
+      await balancer.apply(asChange(mesh({ one: 1 }, {}, { port: 8000, snat: true })));
+      assert.match(await ask(kernel, 'remote', OUTSIDE, 80), /^one .*10\.0\.1\.200$/);
+      assert.match(await ask(kernel, 'remote', OUTSIDE, 8000), /^one .*10\.0\.1\.254$/);
     });
 
     test('a quiet port uses all its tasks while the next port keeps changing', async () => {

@@ -171,7 +171,8 @@ export class FakeDevices {
     const { mark, table, priority, iif } = op;
     const family = op.isIpv6 ? 'ipv6Rules' : 'rules';
     const others = ns[family].filter((rule) => rule.table !== table || rule.iif !== iif);
-    ns[family] = op.op === 'add-rule' ? [...others, { mark, table, priority, ...(iif && { iif }) }] : others;
+    ns[family] =
+      op.op === 'add-rule' ? [...others, { mark, table, priority, ...(iif && { iif }) }] : others;
   }
 
   #route(netns: Netns, { to, via, dev, table = 254 }: LinkOp & { op: 'set-route' }): Route {
