@@ -109,9 +109,10 @@ export class HostFirewall {
     await this.#write();
   }
 
-  /** See `HostState`. They take effect with the next published port. */
-  setIngressAddresses(addresses: readonly string[]): void {
+  /** See `HostState`. */
+  setIngressAddresses(addresses: readonly string[]): Promise<void> {
     this.#ingressAddresses = addresses;
+    return this.#write();
   }
 
   /** Drops the connections that a container opens from these addresses; none lifts that. */

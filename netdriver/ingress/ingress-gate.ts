@@ -84,7 +84,7 @@ export class IngressGate {
     const endpoint = await gateway.attach(OWNER, 'ingress-sbox', target);
     await kernel.apply(netns, routeOps(endpoint));
     this.#endpoint = endpoint;
-    this.#reportAddresses(endpoint, addresses);
+    await this.#reportAddresses(endpoint, addresses);
   }
 
   /** Takes over a gate that an earlier life opened; false when there is none. */
@@ -95,7 +95,7 @@ export class IngressGate {
     });
     this.#endpoint = endpoint;
     if (endpoint) {
-      this.#reportAddresses(endpoint, addresses);
+      await this.#reportAddresses(endpoint, addresses);
       this.#setPorts(OWNER, await this.#publishedBefore());
       await this.#write();
     }
@@ -127,7 +127,7 @@ export class IngressGate {
     await this.#write();
     this.stop();
     this.#endpoint = undefined;
-    this.#components.firewall.setIngressAddresses([]);
+    await this.#components.firewall.setIngressAddresses([]);
     await this.#components.gateway.detach(OWNER);
   }
 
@@ -136,9 +136,9 @@ export class IngressGate {
     this.#holder.releaseAll();
   }
 
-  #reportAddresses(endpoint: GatewayEndpoint, others: readonly string[]): void {
+  #reportAddresses(endpoint: GatewayEndpoint, others: readonly string[]): Promise<void> {
     const all = [...addressesOf(endpoint, endpoint.address), ...others];
-    this.#components.firewall.setIngressAddresses(all.flatMap(localAddressesOf));
+    return this.#components.firewall.setIngressAddresses(all.flatMap(localAddressesOf));
   }
 
   /** Of both families, where the bridge has them. */

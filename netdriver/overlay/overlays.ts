@@ -266,6 +266,8 @@ export class Overlays {
 
   async #repairBalancer(overlay: Overlay): Promise<readonly Repair[]> {
     const { balancer, network } = overlay;
+    // It could not be created while the overlay's namespace was missing.
+    if (!balancer) await this.#syncAttachment(network.id);
     const repairs = await this.#balancers.repair(overlay);
     if (repairs || !balancer) return repairs ?? [];
     await this.#balancers.remove(overlay);
