@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { isSwarmError } from '../../common/errors.ts';
 import { LOCAL_TABLE } from '../../netdriver/kernel/types.ts';
 import { NetDriver } from '../../netdriver/net-driver.ts';
+import { clientRoutesIn } from '../../netdriver/sandbox/client-routes.ts';
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { settle } from '../support/virtual-clock.ts';
 import {

@@ -10,9 +10,12 @@ const RELEASE = '691a74de';
 const skip = noLab ?? noHistory(RELEASE);
 let lab: Lab;
 
-const swarmctl = (command: string): Promise<string> => lab.swarmctl('manager', ...command.split(' '));
-const create = (flags: string): Promise<string> => swarmctl(`service create ${flags} ${image('whoami')}`);
-const containerOf = (service: string): Promise<string> => swarmctl(`ps -q --filter name=${service}`);
+const swarmctl = (command: string): Promise<string> =>
+  lab.swarmctl('manager', ...command.split(' '));
+const create = (flags: string): Promise<string> =>
+  swarmctl(`service create ${flags} ${image('whoami')}`);
+const containerOf = (service: string): Promise<string> =>
+  swarmctl(`ps -q --filter name=${service}`);
 
 async function answers(port: number): Promise<void> {
   for (const host of lab.hosts) await converges(() => lab.http(host, port));
@@ -20,17 +23,28 @@ async function answers(port: number): Promise<void> {
 
 async function hasEgress(service: string): Promise<boolean> {
   const request = ['timeout', '5', 'wget', '-qO-', `http://${REGISTRY}/v2/`];
-  return (await lab.trySwarmctl('manager', 'exec', await containerOf(service), ...request)).code === 0;
+  return (
+    (await lab.trySwarmctl('manager', 'exec', await containerOf(service), ...request)).code === 0
+  );
 }
 
 before(async () => {
   if (skip) return;
-  const initFlags = ['--default-addr-pool', '10.0.0.0/8', '--default-addr-pool-mask-length', '28', '--dispatcher-heartbeat', '20s'];
+  const initFlags = [
+    '--default-addr-pool',
+    '10.0.0.0/8',
+    '--default-addr-pool-mask-length',
+    '28',
+    '--dispatcher-heartbeat',
+    '20s',
+  ];
   lab = await Lab.up({ workers: 1, checkout: checkoutOf(RELEASE), initFlags });
   await swarmctl('network create -d overlay app');
   await swarmctl('network create -d overlay --internal closed');
   const here = '--constraint node.role==manager';
-  await create(`-d --name web ${here} --network app -p 8080:80 -p published=9080,target=80,mode=host`);
+  await create(
+    `-d --name web ${here} --network app -p 8080:80 -p published=9080,target=80,mode=host`,
+  );
   await create(`-d --name vault ${here} --network closed -p 8081:80`);
   for (const port of [8080, 8081]) await answers(port);
   assert.equal(await hasEgress('vault'), true);
@@ -43,13 +57,26 @@ before(async () => {
 after(() => lab?.down());
 
 test('adopted containers answer clients in the subnets of the swarm', { skip }, async () => {
-  for (const host of lab.hosts) await lab.exec(host, 'ip', 'route', 'replace', 'default', 'via', CLIENT_ADDRESS);
+  for (const host of lab.hosts)
+    await lab.exec(host, 'ip', 'route', 'replace', 'default', 'via', CLIENT_ADDRESS);
   for (const source of ['10.0.0.14', '10.0.0.30', '172.18.0.9']) {
     await lab.client('ip', 'address', 'add', `${source}/32`, 'dev', 'lo');
-    for (const [host, port] of [['worker-1', 8080], ['manager', 8081], ['manager', 9080]] as const) {
+    for (const [host, port] of [
+      ['worker-1', 8080],
+      ['manager', 8081],
+      ['manager', 9080],
+    ] as const) {
       await converges(async () => {
         const url = `http://${lab.address(host)}:${port}/`;
-        const { stdout, stderr } = await lab.client('curl', '-sS', '-m', '3', '--interface', source, url);
+        const { stdout, stderr } = await lab.client(
+          'curl',
+          '-sS',
+          '-m',
+          '3',
+          '--interface',
+          source,
+          url,
+        );
         assert.ok(stdout.includes(source), `${source} to ${url}: ${stdout}${stderr}`);
       });
     }

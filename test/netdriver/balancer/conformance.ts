@@ -231,7 +231,10 @@ export function conformance(chooser: 'nftables' | 'ipvs', skip: string | false):
       await attach('remote', 'eth0', 'outside', [`${source}/32`]);
       await kernel.apply('remote', [{ op: 'set-route', to: `${OUTSIDE}/32`, dev: 'eth0' }]);
       await kernel.apply('one', [{ op: 'set-route', to: `${source}/32`, via: OWN }]);
-      await kernel.apply('balancer', returnRouteOps([{ op: 'set-route', to: '0.0.0.0/0', dev: 'eth1' }]));
+      await kernel.apply(
+        'balancer',
+        returnRouteOps([{ op: 'set-route', to: '0.0.0.0/0', dev: 'eth1' }]),
+      );
       await balancer.apply(asChange(mesh({ one: 1 }, {}, { port: 8000, snat: true })));
       assert.match(await ask(kernel, 'remote', OUTSIDE, 80), /^one .*10\.0\.1\.200$/);
       assert.match(await ask(kernel, 'remote', OUTSIDE, 8000), /^one .*10\.0\.1\.254$/);
