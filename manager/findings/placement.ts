@@ -6,7 +6,7 @@ import { suggestAttribute, unknownAttributes } from '../model/unknown-attributes
 import { filterContext } from '../scheduler/context.ts';
 import { explainTask } from '../scheduler/schedule.ts';
 import type { Context } from './context.ts';
-import { listOf, serviceRef } from './describe.ts';
+import { listOf, serviceRef, updateCommand } from './describe.ts';
 import { shortagesOf } from './shortages.ts';
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
@@ -77,7 +77,7 @@ export function explainPending(
   const flags = shortages.map(({ flag }) => flag).join(' ');
   const command =
     service && flags
-      ? ` If the tasks need less: "swarmctl service update ${flags} ${serviceRef(service).name}".`
+      ? ` If the tasks need less: ${updateCommand(serviceRef(service).name, flags)}.`
       : '';
   return {
     summary: [summary, ...shortages.map(({ text }) => text)].join('; '),

@@ -4,6 +4,7 @@ import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ListenStatus, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { listenStatusOf } from '../model/listen-wait.ts';
 import { stackOf } from '../store/index-keys.ts';
+import { updateCommand } from './describe.ts';
 
 /** What to do about a published port that the task has never opened. */
 export function portAdvice(task: Task, service: string): string {
@@ -18,7 +19,7 @@ export function portAdvice(task: Task, service: string): string {
   }
   if (!change.flags) return `${change.goal}.`;
   const file = stackOf('task', task) ? ' Make the same change in the Compose file.' : '';
-  return `${change.goal}: "swarmctl service update ${change.flags} ${service}".${file}`;
+  return `${change.goal}: ${updateCommand(service, change.flags)}.${file}`;
 }
 
 /** The same for a task that an update or a move waits for. */
