@@ -220,7 +220,10 @@ test('a slot with volumes on two nodes says so', async () => {
   await update({ volumes: ['a', 'b'] });
   const standby = plane.store.view((tx) => [...tx.all('task')]).find((task) => task.standby);
   assert.equal(place(), 'n2');
-  assert.match(standby?.status?.err ?? '', /^volume a is on n1, but volume b is on n2: .*move n2\/b --to n1/);
+  assert.match(
+    standby?.status?.err ?? '',
+    /^volume a is on n1, but volume b is on n2: .*move n2\/b --to n1/,
+  );
 });
 
 test('nothing is claimed before the last manager is upgraded; then running tasks are', async () => {
