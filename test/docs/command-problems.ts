@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { programs } from '../../packaging/programs.ts';
 import type { Page } from './pages.ts';
 import { type Form, parseError } from './parse-command.ts';
-import { shellCommands } from './shell-commands.ts';
+import { quotedCommands, shellCommands } from './shell-commands.ts';
 
 export const NPM_SCRIPTS: Readonly<Record<string, string>> = JSON.parse(
   readFileSync('package.json', 'utf8'),
@@ -37,12 +37,6 @@ export async function commandProblems({ blocks, spans }: Page): Promise<string[]
     if (!NOT_A_COMMAND.test(span)) await check(spanAsCommand(span), 'mention');
   }
   return problems;
-}
-
-/** As a hint or a comment quotes them. */
-export function quotedCommands(text: string): string[] {
-  const quoted = /["`]((?:swarmctl|swarmd) [^"`\\\n]*)["`\\]/g;
-  return Array.from(text.matchAll(quoted), ([, command = '']) => command);
 }
 
 export async function lineProblems(line: string, form: Form): Promise<string[]> {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { commandProblems, lineProblems, NPM_SCRIPTS, quotedCommands } from './command-problems.ts';
+import { commandProblems, lineProblems, NPM_SCRIPTS } from './command-problems.ts';
 import { files, pages, parsePage } from './pages.ts';
+import { quotedCommands } from './shell-commands.ts';
 
 const block = (text: string, language = 'sh'): string => `\`\`\`${language}\n${text}\n\`\`\``;
 

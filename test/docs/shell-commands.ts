@@ -15,3 +15,9 @@ export function shellCommands(line: string): string[][] {
   for (const [, inner = ''] of line.matchAll(SUBSTITUTION)) commands.push(...shellCommands(inner));
   return commands.filter((words) => words.length > 0);
 }
+
+/** As a hint or a comment quotes them. */
+export function quotedCommands(text: string): string[] {
+  const quoted = /["`]((?:swarmctl|swarmd) [^"`\\\n]*)["`\\]/g;
+  return Array.from(text.matchAll(quoted), ([, command = '']) => command);
+}

@@ -1,0 +1,206 @@
+// Mistakes in a deploy, and faults of the application. Each has its own service, so several run at once.
+import { image } from '../lab.ts';
+import { assertExit, type Mishap, mishapSuite } from '../mishaps/suite.ts';
+
+const WORKER = 'worker-1';
+const ON_WORKER = `--constraint node.hostname==${WORKER}`;
+const TYPO = `--image ${image('busybox')}:typo`;
+const SHORT_WAIT = '--update-listen-timeout 5s';
+const ROLLBACK = /service rollback/;
+/** A rollback restores the default timeout, so a busy machine has time to start the old version. */
+const ROLL_BACK_SOON = `${SHORT_WAIT} --update-failure-action rollback`;
+
+/** An update that pauses while the old tasks keep serving. */
+function pausedUpdate(title: string, given: string, flags: string, cause: RegExp): Mishap {
+  const why = { cause, advice: ROLLBACK };
+  return { title, given, apply: (web) => web.update(flags), fails: cause, outage: 'none', why };
+}
+
+const MISHAPS: readonly Mishap[] = [
+  {
+    title: 'a release needs 90 s before it listens',
+    given: '--update-order start-first',
+    apply: (web) => web.update('--env-add "BEFORE=sleep 90"'),
+    outage: 'none',
+  },
+  {
+    title: 'a typo in the tag',
+    apply: (web) => web.update(TYPO),
+    fails: /busybox:typo/,
+    outage: 'none',
+  },
+  {
+    title: 'a typo in the tag, through the docker CLI',
+    apply: ({ lab, name }) =>
+      lab.docker(lab.manager, `service update -q ${TYPO} ${name}`.split(' ')),
+    fails: /paused/,
+    outage: 'none',
+    why: { cause: /image is not available/, advice: ROLLBACK },
+  },
+  pausedUpdate(
+    'an unresolved tag in a global service',
+    '--mode global',
+    `--no-resolve-image ${TYPO}`,
+    /typo/,
+  ),
+  pausedUpdate(
+    'an unresolved tag, start-first',
+    '--update-order start-first',
+    `--no-resolve-image ${TYPO}`,
+    /typo/,
+  ),
+  {
+    title: 'an unresolved tag, with automatic rollback',
+    apply: (web) => web.update(`--no-resolve-image ${TYPO} --update-failure-action rollback`),
+    fails: /rolled back/,
+    outage: 'none',
+  },
+  pausedUpdate(
+    'a typo in a bind source',
+    '',
+    '--mount-add type=bind,src=/srv/typo,dst=/d',
+    /srv\/typo/,
+  ),
+  pausedUpdate(
+    'a release that crashes',
+    '--update-order start-first',
+    '--env-add "BEFORE=exit 3"',
+    /code 3|exit \(3\)/,
+  ),
+  pausedUpdate(
+    'a release on another port',
+    '--replicas 2',
+    `${SHORT_WAIT} --env-add LISTEN=81`,
+    /81/,
+  ),
+  pausedUpdate(
+    'a release that binds to loopback',
+    '--replicas 2',
+    `${SHORT_WAIT} --env-add LISTEN=127.0.0.1:80`,
+    /loopback|127\.0\.0\.1/,
+  ),
+  pausedUpdate(
+    'a health check that never passes',
+    '--replicas 2',
+    '--health-cmd false --health-interval 1s --health-retries 1',
+    /health/,
+  ),
+  {
+    title: 'a release on another port, with automatic rollback',
+    given: '--replicas 2',
+    apply: (web) => web.update(`${ROLL_BACK_SOON} --env-add LISTEN=81`),
+    fails: /rolled back/,
+    outage: 'none',
+  },
+  {
+    title: 'a release on another port, with one stop-first replica',
+    apply: (web) => web.update(`${ROLL_BACK_SOON} --env-add LISTEN=81`),
+    fails: /rolled back/,
+    outage: 'transient',
+  },
+  {
+    title: 'a release that crashes, with one stop-first replica',
+    apply: (web) => web.update('--env-add "BEFORE=exit 3"'),
+    fails: /paused/,
+    outage: 'lasting',
+    why: { cause: /exited with code 3/, advice: ROLLBACK },
+  },
+  {
+    title: 'a typo in the target port',
+    given: '--replicas 2',
+    apply: (web) => web.update(`${ROLL_BACK_SOON} --publish-rm 80 --publish-add ${web.port}:88`),
+    fails: /rolled back/,
+    outage: 'transient',
+  },
+  {
+    title: 'a typo in a constraint',
+    given: '--update-order start-first',
+    apply: (web) =>
+      web.update('-d --update-order stop-first --constraint-add node.hostname==wroker-1'),
+    outage: 'none',
+    why: {
+      cause: /wroker-1/,
+      advice: /constraint/,
+      follow: (web) =>
+        web.update('--update-order start-first --constraint-rm node.hostname==wroker-1'),
+    },
+  },
+  {
+    title: 'a first deploy reserves gigabytes for megabytes',
+    given: false,
+    apply: (web) => web.create('-d --reserve-memory 4096g'),
+    outage: 'lasting',
+    why: { cause: /memory/, advice: /--reserve-memory/ },
+  },
+  {
+    title: 'a first deploy publishes the wrong port, and still updates',
+    given: false,
+    async apply(web) {
+      assertExit(await web.create('-e LISTEN=3000'), { warns: /3000/ });
+      return web.update('--force');
+    },
+    warns: /3000/,
+    outage: 'lasting',
+    why: { cause: /3000/, advice: /--publish-add/ },
+  },
+  {
+    title: 'a first deploy lacks its bind source',
+    given: false,
+    apply: (web) => web.create(`-d ${ON_WORKER} --mount type=bind,src=/srv/site,dst=/d`),
+    outage: 'lasting',
+    why: {
+      cause: /srv\/site/,
+      advice: /Create the source/,
+      follow: (web) => web.sh(WORKER, 'mkdir /srv/site'),
+    },
+  },
+  {
+    title: 'the server dies, and its container stays up',
+    given: ON_WORKER,
+    apply: (web) => web.onContainer(WORKER, 'exec', 'killall httpd'),
+    outage: 'lasting',
+    why: { cause: /80/, advice: /service update --force/ },
+  },
+  {
+    title: 'a container is paused and forgotten',
+    given: ON_WORKER,
+    apply: (web) => web.onContainer(WORKER, 'pause'),
+    outage: 'lasting',
+    why: { cause: /paused/, advice: /service update --force/ },
+  },
+  {
+    title: 'a container is removed by hand',
+    given: ON_WORKER,
+    apply: (web) => web.onContainer(WORKER, 'rm -f'),
+    outage: 'transient',
+  },
+  {
+    title: 'a container without a restart policy is killed',
+    given: `${ON_WORKER} --restart-condition none`,
+    apply: (web) => web.onContainer(WORKER, 'kill'),
+    outage: 'lasting',
+    why: { cause: /allows no restart/, advice: /service update --force/ },
+  },
+  {
+    title: 'a node loses the label that a constraint needs',
+    async given(web) {
+      await web.swarmctl(`node update --label-add tier=web ${WORKER}`);
+      return web.create('--constraint node.labels.tier==web');
+    },
+    apply: (web) => web.swarmctl(`node update --label-rm tier ${WORKER}`),
+    outage: 'lasting',
+    why: {
+      cause: /tier==web/,
+      advice: /node update --label-add/,
+      follow: (web) => web.swarmctl(`node update --label-add tier=web ${WORKER}`),
+    },
+  },
+  {
+    title: 'a second service asks for the same port',
+    apply: (web) => web.swarmctl(`service create -p ${web.port}:80 ${image('whoami')}`),
+    fails: /already in use/,
+    outage: 'none',
+  },
+];
+
+mishapSuite(MISHAPS, { workers: 1, concurrency: 4 });

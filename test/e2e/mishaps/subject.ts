@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import type { AlertObject } from '../../../common/alerts.ts';
+import type { Diagnosis } from '../../../common/findings.ts';
+import { shellCommands } from '../../docs/shell-commands.ts';
+import { onEnd } from '../../support/cleanup.ts';
+import { type CommandResult, converges, image, type Lab } from '../lab.ts';
+import { Prober } from './prober.ts';
+import type { ServicesPage } from './services-page.ts';
+
+/** Runs `$BEFORE`, listens on `$LISTEN`, and stays up if the server dies. */
+const SERVER = 'echo ok >/index.html; eval "$BEFORE"; httpd -p "$LISTEN" -h /; exec sleep 9999';
+const QUICK = '--init --restart-delay 3s --update-monitor 2s --rollback-monitor 1s';
+
+interface Init {
+  readonly t: TestContext;
+  readonly lab: Lab;
+  readonly page: ServicesPage;
+  readonly port: number;
+  readonly entryHosts: readonly string[];
+}
+
+/** The service that a mishap happens to, and its client. */
+export class Subject {
+  readonly t: TestContext;
+  readonly lab: Lab;
+  readonly page: ServicesPage;
+  readonly port: number;
+  readonly name: string;
+  readonly prober: Prober;
+
+  constructor({ t, lab, page, port, entryHosts }: Init) {
+    this.t = t;
+    this.lab = lab;
+    this.page = page;
+    this.port = port;
+    this.name = `web${port}`;
+    this.prober = new Prober(lab, entryHosts, port);
+    onEnd(t, () => this.swarmctl(`service rm ${this.name}`));
+    onEnd(t, () => this.prober.stop());
+  }
+
+  /** `line` is quoted as for a shell. */
+  swarmctl(line: string, host = this.lab.manager): Promise<CommandResult> {
+    return this.lab.trySwarmctl(host, ...shellCommands(line).flat());
+  }
+
+  create(flags = ''): Promise<CommandResult> {
+    const listen = flags.includes('LISTEN=') ? '' : '-e LISTEN=80';
+    const all = `-q --name ${this.name} -p ${this.port}:80 ${QUICK} ${listen} ${flags}`;
+    return this.swarmctl(`service create ${all} ${image('busybox')} sh -c '${SERVER}'`);
+  }
+
+  update(flags: string): Promise<CommandResult> {
+    return this.swarmctl(`service update -q ${flags} ${this.name}`);
+  }
+
+  sh(host: string, script: string): Promise<string> {
+    return this.lab.exec(host, 'sh', '-ec', script);
+  }
+
+  /** Runs a `swarmctl` command on the service's container on `host`. */
+  onContainer(host: string, command: string, args = ''): Promise<string> {
+    return this.sh(host, `swarmctl ${command} $(swarmctl ps -q -f name=${this.name}) ${args}`);
+  }
+
+  /** Waits until the client, the findings, the alerts and the dashboard all give this verdict. */
+  async agreeOn(serving: boolean): Promise<void> {
+    await converges(async () => {
+      const probes = await this.prober.succeeds();
+      const diagnosis = await this.#get<Diagnosis>(`/findings?object=${this.name}`);
+      const alerts = (await this.#get<AlertObject[]>('/alerts')).filter(
+        ({ object, kind }) => object.name === this.name && kind === 'not-serving',
+      );
+      const tone = await this.page.toneOf(this.name);
+      const verdicts = {
+        probes,
+        why: diagnosis.serving,
+        alerts: alerts.length === 0,
+        dashboard: tone && tone !== 'bad',
+      };
+      const isUnanimous = Object.values(verdicts).every((verdict) => verdict === serving);
+      assert.ok(isUnanimous, JSON.stringify({ expected: serving, verdicts, diagnosis }, null, 1));
+    });
+  }
+
+  async #get<T>(path: string): Promise<T> {
+    const socket = ['--unix-socket', '/run/swarm/swarmd.sock'];
+    return JSON.parse(
+      await this.lab.exec(this.lab.manager, 'curl', '-sSf', ...socket, `http://d${path}`),
+    );
+  }
+}
