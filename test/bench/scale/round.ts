@@ -5,13 +5,7 @@ import { runningTasks, timeUntil } from '../support/swarm.ts';
 import type { AgentCounts } from './agent-process.ts';
 import { Fleet } from './fleet.ts';
 import { Manager } from './managers.ts';
-import {
-  createService,
-  deploy,
-  FRONTEND,
-  TASKS_PER_NODE,
-  updateFrontend,
-} from './workload.ts';
+import { createService, deploy, FRONTEND, TASKS_PER_NODE, updateFrontend } from './workload.ts';
 
 export interface Row {
   readonly what: string;
