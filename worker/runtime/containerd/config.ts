@@ -62,6 +62,9 @@ export function containerdConfig(paths: ContainerdPaths): string {
     `  address = ${quoted(paths.socket)}`,
     '[ttrpc]',
     `  address = ${quoted(`${paths.socket}.ttrpc`)}`,
+    // A starting containerd kills the containers whose shims miss this timeout, by default 5 s.
+    '[timeouts]',
+    '  "io.containerd.timeout.shim.load" = "60s"',
     '[debug]',
     '  level = "warn"',
     '',
