@@ -45,21 +45,26 @@ export class Guest {
 
   /** `files` appear in /mnt: each is a path on this machine, or the content. */
   async boot(files: Readonly<Record<string, string | Buffer>>): Promise<void> {
-    const base = image();
-    const [payload, port] = [this.#payload(files), join(this.#dir, 'port')];
+    execFileSync('cp', ['--sparse=always', join(image(), 'disk.img'), this.#dir]);
+    this.#writePayload(files);
+    await this.#powerOn();
+  }
+
+  async #powerOn(): Promise<void> {
+    const [base, port] = [image(), join(this.#dir, 'port')];
     const server = createServer().listen(port);
     await once(server, 'listening');
     this.#qemu = spawn(
       QEMU,
       [
-        ...[...EMULATION, '-m', '3072', '-nodefaults', '-nographic'],
+        ...[...EMULATION, '-m', '3072', '-nodefaults', '-nographic', '-no-reboot'],
         ...['-kernel', join(base, 'vmlinuz'), '-initrd', join(base, 'initrd.img')],
         ...[
           '-append',
-          'root=/dev/vda rw console=ttyS0 net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=600',
+          'root=/dev/vda rw console=ttyS0 net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=600 systemd.default_device_timeout_sec=600',
         ],
-        ...['-drive', `file=${base}/disk.img,format=raw,if=virtio,snapshot=on`],
-        ...['-drive', `file=${payload},format=raw,if=virtio,readonly=on`],
+        ...['-drive', `file=${this.#dir}/disk.img,format=raw,if=virtio,cache=unsafe`],
+        ...['-drive', `file=${this.#dir}/files.img,format=raw,if=virtio,readonly=on`],
         ...['-nic', `user,model=virtio-net-pci,net=172.30.2.0/24,host=${GATEWAY},ipv6=off`],
         ...['-device', 'virtio-rng-pci', '-serial', `file:${this.#dir}/console`],
         ...['-device', 'virtio-serial', '-chardev', `socket,id=test,path=${port}`],
@@ -83,9 +88,13 @@ export class Guest {
     return output;
   }
 
+  /** Starts a new QEMU: after a reset, the old one is so slow that the boot times out. */
   async reboot(): Promise<void> {
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
     this.#send('systemctl reboot');
-    await this.#untilReady();
+    await once(this.#qemu as ChildProcess, 'exit', { signal });
+    this.#port?.destroy();
+    await this.#powerOn();
   }
 
   async close(): Promise<void> {
@@ -115,7 +124,7 @@ export class Guest {
     });
   }
 
-  #payload(files: Readonly<Record<string, string | Buffer>>): string {
+  #writePayload(files: Readonly<Record<string, string | Buffer>>): void {
     const [tree, disk] = [join(this.#dir, 'files'), join(this.#dir, 'files.img')];
     cpSync('test/host/agent.sh', join(tree, 'agent.sh'));
     for (const [name, from] of Object.entries(files)) {
@@ -123,6 +132,5 @@ export class Guest {
       else writeFileSync(join(tree, name), from);
     }
     execFileSync('mke2fs', ['-q', '-t', 'ext4', '-d', tree, disk, '512M']);
-    return disk;
   }
 }

@@ -163,12 +163,13 @@ step('stats count a process that has moved to a child cgroup', async () => {
 
 step('--cgroup-parent puts a container into a slice of systemd', async () => {
   await guest.run(`
-    swarmctl run -d --name sliced --cgroup-parent my-app.slice --pids-limit 20 ${IDLE}
+    swarmctl run -d --name sliced --cgroup-parent my-app.slice --pids-limit 20 --device-write-bps /dev/vda:10m ${IDLE}
     systemctl is-active my-app.slice`);
   const { Pid } = await stateOf('sliced');
   const slice = await guest.run('systemctl show -P ControlGroup my-app.slice');
   const cgroup = await guest.run(`cut -d: -f3 /proc/${Pid}/cgroup`);
   assert.ok(cgroup.startsWith(`${slice}/`), `${cgroup} is not in ${slice}`);
+  assert.match(await guest.run(`cat /sys/fs/cgroup${cgroup}/io.max`), /wbps=10485760/);
   await api('/containers/sliced/update', { PidsLimit: -1 });
   assert.equal(await guest.run(`cat /sys/fs/cgroup${cgroup}/pids.max`), 'max');
   await guest.run('swarmctl restart sliced; swarmctl rm -f sliced');
@@ -211,8 +212,11 @@ step('a reboot drains tasks, and gives each container its signal and grace perio
   assert.equal(await guest.run('curl -sS --unix-socket /var/run/docker.sock http://d/_ping'), 'OK');
 });
 
-step('a reboot stops the containers of a daemon that was stopped before', async () => {
+step('DNS outlives a stopped daemon, and a reboot still stops its containers', async () => {
+  const [{ Id }] = await api('/containers/json?filters=%7B%22name%22:%5B%22web%22%5D%7D');
+  const { Pid } = await stateOf(Id);
   await guest.run('swarmctl rm -f slow; systemctl stop swarmd.socket swarmd');
+  await converges(() => guest.run(`nsenter -t ${Pid} -n busybox nslookup -type=a web. 127.0.0.11`));
   events.length = 0;
   await guest.reboot();
   const signals = eventsOf('task').filter((event) => /USR1|TERM|finished/.test(event));

@@ -9,7 +9,8 @@ export const EMULATION = [
   '-accel',
   `tcg,thread=multi,tb-size=${CODE_MB}`,
   '-cpu',
-  'max',
+  // QEMU emulates ERMS string instructions byte by byte, and five-level paging slows each TLB miss.
+  'max,erms=off,la57=off',
   '-smp',
   '2',
 ];
