@@ -12,8 +12,6 @@ import type { HolderId } from './files.ts';
 /** Beside this module in the sources, in dist/ and in the bundle. */
 const PROGRAM = new URL(`./standby-main${extname(import.meta.url)}`, import.meta.url);
 const HEARTBEAT_MS = 1_000;
-/** Below the 5 s after which glibc gives up on a query. */
-const HEARTBEAT_TIMEOUT_S = 3;
 
 /**
  * A shell that keeps the resolvers' sockets open, so that queries queue instead of being refused. It execs the
@@ -77,13 +75,18 @@ export function terminate(holder: HolderId): void {
 }
 
 function spawnShell(init: { directory: string; fds: readonly number[] }, stdin: number): number {
-  // POSIX `read` has no timeout. Without --norc, bash reads ~/.bashrc if its stdin is a socket.
-  const [shell, read] = existsSync('/bin/bash')
-    ? [['/bin/bash', '--norc'], `read -t ${HEARTBEAT_TIMEOUT_S}`]
-    : [['/bin/sh'], 'read'];
   const loader = PROGRAM.pathname.endsWith('.ts') ? ['--import', 'tsx'] : [];
   const standby = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
-  const argv = [...shell, '-c', `while ${read} _; do :; done; exec "$@"`, 'swarm-dns', ...standby];
+  // Only bash's `read` has a timeout; 3 s is below the 5 s after which glibc gives up on a query.
+  // Without --norc, bash reads ~/.bashrc if its stdin is a socket.
+  const argv = [
+    '/bin/sh',
+    '-c',
+    `[ -x /bin/bash ] && exec /bin/bash --norc -c 'while read -t 3 _; do :; done; exec "$@"' "$0" "$@"
+    while read _; do :; done; exec "$@"`,
+    'swarm-dns',
+    ...standby,
+  ];
   const log = openSync(join(init.directory, 'standby.log'), 'a', 0o600);
   try {
     return spawnDetached(argv, [stdin, log, log], init.fds);
