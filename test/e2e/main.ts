@@ -22,6 +22,8 @@ const { positionals: filters, values } = parseArgs({
 
 /** These start first, so that none of them is left alone at the end. */
 const SLOWEST = [
+  'mishaps-hosts',
+  'mishaps-deploys',
   'upgrade',
   'cluster-script',
   'overlay-walkthrough-ipv6',

@@ -9,6 +9,8 @@ import { UPGRADE_CHECK_MS } from '../../../worker/runtime/runtime.ts';
 import { demultiplexed, eventually, Lab, logText, skipReason } from './harness.ts';
 
 const PATH = process.env['PATH'] ?? '';
+/** Above containerd's default timeout for loading a shim. */
+const SHIM_STALL_MS = 8_000;
 const ECHO_SIGNALS = [
   'sh',
   '-c',
@@ -128,6 +130,16 @@ describe('an upgrade of containerd', { skip: skipReason }, () => {
     stream.write('still\n');
     assert.equal((await demultiplexed(stream)).stdout, 'still\n');
     assert.equal(lab.engine.execInspect(exec).ExitCode, 3);
+  });
+
+  it('keeps a container whose shim is slow, as on an overloaded host', async () => {
+    const [pid] = running.values();
+    const shim = Number(/^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+    await install(4);
+    process.kill(shim, 'SIGSTOP');
+    setTimeout(() => process.kill(shim, 'SIGCONT'), SHIM_STALL_MS);
+    await lab.engine.runtime.applyUpgrades();
+    await checkSurvivors();
   });
 
   it('keeps the exit codes of containers under old shims', async () => {
