@@ -9,8 +9,7 @@ export const EMULATION = [
   '-accel',
   `tcg,thread=multi,tb-size=${CODE_MB}`,
   '-cpu',
-  // QEMU emulates ERMS string instructions byte by byte, and five-level paging slows each TLB miss.
-  'max,erms=off,la57=off',
+  'max',
   '-smp',
   '2',
 ];
