@@ -11,7 +11,7 @@ const ON_WORKER = `--constraint node.hostname==${WORKER}`;
 const EVERYWHERE = '--mode global';
 const VXLAN_RULE = 'INPUT -p udp --dport 4789 -j DROP';
 /** Replaces the page with one that is `ok` only if a lookup of the service's name succeeds. */
-const LOOKUP_PAGE = String.raw`rm /index.html; mkdir /cgi-bin; printf "#!/bin/sh\necho\nnslookup -type=a self. >/dev/null && echo ok" >/cgi-bin/index.cgi; chmod +x /cgi-bin/*`;
+const LOOKUP_PAGE = String.raw`rm /index.html; mkdir /cgi-bin; printf "#!/bin/sh\necho \r\nnslookup -type=a self. >/dev/null && echo ok" >/cgi-bin/index.cgi; chmod +x /cgi-bin/*`;
 
 async function onClient({ lab }: Subject, line: string): Promise<void> {
   assertExit(await lab.client(...line.split(' ')));
@@ -71,7 +71,7 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: 'a prune removes all that is unused',
     given: EVERYWHERE,
-    apply: (web) => web.swarmctl('system prune -af --volumes', WORKER),
+    apply: ({ lab }) => lab.docker(WORKER, ['system', 'prune', '-af', '--volumes']),
     outage: 'none',
   },
   {

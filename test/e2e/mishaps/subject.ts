@@ -41,8 +41,8 @@ export class Subject {
   }
 
   /** `line` is quoted as for a shell. */
-  swarmctl(line: string, host = this.lab.manager): Promise<CommandResult> {
-    return this.lab.trySwarmctl(host, ...shellCommands(line).flat());
+  swarmctl(line: string): Promise<CommandResult> {
+    return this.lab.trySwarmctl(this.lab.manager, ...shellCommands(line).flat());
   }
 
   create(flags = ''): Promise<CommandResult> {
