@@ -12,6 +12,7 @@ export class ServicesPage {
   /** Logs in again if it is open already. */
   async open(lab: Lab): Promise<void> {
     await this.#tab?.page.close();
+    this.#tab = undefined;
     this.#tunnel?.close();
     this.#browser ??= await launch();
     this.#tunnel = await Tunnel.open(lab, 'viewer');
