@@ -17,7 +17,7 @@ export type Token<Flag> =
   | { readonly kind: 'unknown'; readonly name: string }
   | { readonly kind: 'operands'; readonly words: readonly string[] };
 
-/** Unlike in pflag, a negative number is an operand: no flag is a digit. */
+/** Unlike in pflag, a negative number is an operand, unless it is a flag such as `-6`. */
 const FLAG = /^-(?!$|\d*\.?\d+$)/;
 
 export function* tokenize<Flag>(
@@ -26,7 +26,7 @@ export function* tokenize<Flag>(
 ): Generator<Token<Flag>> {
   for (let at = 0; at < argv.length; at += 1) {
     const word = argv[at] as string;
-    const isOperand = !FLAG.test(word);
+    const isOperand = !FLAG.test(word) && !grammar.find(word);
     if (word === '--' || (isOperand && !grammar.isInterspersed)) {
       yield { kind: 'operands', words: argv.slice(isOperand ? at : at + 1) };
       return;
