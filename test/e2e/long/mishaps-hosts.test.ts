@@ -154,7 +154,7 @@ const MISHAPS: readonly Mishap[] = [
     outage: 'none',
     why: {
       ref: WORKER,
-      cause: /192\.168\.77\.13/,
+      cause: /192\.168\.77\.\d+ .*192\.168\.77\.\d+/,
       advice: /leave --force.*join-token worker/,
       async follow({ lab }) {
         await lab.swarmctl(CLONE, 'leave', '--force');
