@@ -91,6 +91,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.resolvers.handOver();
     this.#parts.ports.stop();
     this.#parts.gate.stop();
+    await this.#parts.firewall.stop();
     await this.#parts.forwarding.saved;
     if (this.#parts.overlays.identity) await this.#components.gossip.stop({ leave: false });
   }

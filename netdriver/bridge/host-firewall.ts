@@ -59,6 +59,7 @@ export class HostFirewall {
   #forwardingDigest = '';
   #held = false;
   readonly #routing = new KeyedLock();
+  #isStopped = false;
   #ingressAddresses: readonly string[] = [];
   /** By container. */
   readonly #replyOnly = new Map<string, readonly string[]>();
@@ -152,12 +153,25 @@ export class HostFirewall {
     if (this.#bridges.size > 0) await this.#syncReturnPath();
   }
 
+  /**
+   * Removes the return path, since the next daemon may be 0.2.0. That release takes its routes for the
+   * host's, and moves the bridges of running containers to other subnets.
+   */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.#syncReturnPath();
+  }
+
   #syncReturnPath(): Promise<void> {
     return this.#routing.run(HOST, async () => {
-      if (this.#held) return;
+      if (this.#held && !this.#isStopped) return;
       const state = this.#kernel.state(HOST);
       const ops = TABLE_FAMILIES.flatMap((family) =>
-        returnPathOps(bridgesOf(this, family), family, family === 'ip' ? state : state.ipv6),
+        returnPathOps(
+          this.#isStopped ? [] : bridgesOf(this, family),
+          family,
+          family === 'ip' ? state : state.ipv6,
+        ),
       );
       for (const op of ops) {
         // An uplink may just have gone down, which must not fail a container. `follow` tries again.
