@@ -61,6 +61,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.overlays.adoptAttachments(assigned);
     await this.#parts.resolvers.takeOver();
     await this.#followIngress();
+    await this.#parts.wiring.finishAdoption();
     await this.#parts.firewall.release();
     const inUse = [...this.#sandboxes.values()].map((sandbox) => sandbox.netns);
     await removeLeftovers(

@@ -67,6 +67,8 @@ export class Wiring {
   readonly #wiring = new KeyedLock();
   readonly #routing = new KeyedLock();
   #ordersMarks = false;
+  /** The IDs of adopted sandboxes that no longer need the gateway bridge. */
+  readonly #unusedGateways: string[] = [];
 
   constructor(components: Components) {
     this.#components = components;
@@ -226,13 +228,18 @@ export class Wiring {
     if (found) sandbox.egress = { networkId: undefined, ...found };
     const { configuresNetwork: keepRoute = false } = sandbox.config;
     await this.#followFamilies(sandbox, { keep: keepRoute });
-    await this.#updateEgress(sandbox, { keepRoute });
+    await this.#updateEgress(sandbox, { keepRoute, isAdopting: true });
     if (sandbox.ingress) {
       sandbox.clientRoutes = clientRoutesIn(kernel.state(sandbox.netns).rules);
     }
     const hasNewPorts = await this.#components.resolvers.adopt(sandbox);
     await this.#writeRules(sandbox);
     if (hasNewPorts) await this.#forgetFlows(sandbox, [RESOLVER_ADDRESS]);
+  }
+
+  /** Call once all sandboxes are adopted: the gateway bridge is deleted with its last known endpoint. */
+  async finishAdoption(): Promise<void> {
+    for (const id of this.#unusedGateways.splice(0)) await this.#components.gateway.detach(id);
   }
 
   /** What an earlier version wired may have IPv4 addresses alone. */
@@ -251,7 +258,10 @@ export class Wiring {
   }
 
   /** Makes the default route and the published ports follow the endpoints that are left. */
-  async #updateEgress(sandbox: Sandbox, { keepRoute } = { keepRoute: false }): Promise<void> {
+  async #updateEgress(
+    sandbox: Sandbox,
+    { keepRoute = false, isAdopting = false } = {},
+  ): Promise<void> {
     const { kernel, gateway } = this.#components;
     const next = wantedEgress(sandbox);
     const old = sandbox.egress;
@@ -275,7 +285,9 @@ export class Wiring {
       await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.egress));
     }
     await this.#publish(sandbox);
-    if (old && !old.networkId) await gateway.detach(sandbox.id);
+    if (!old || old.networkId) return;
+    if (isAdopting) this.#unusedGateways.push(sandbox.id);
+    else await gateway.detach(sandbox.id);
   }
 
   /** Connections to its published ports come to where its way outside begins. */
