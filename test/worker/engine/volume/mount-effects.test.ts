@@ -125,7 +125,7 @@ describe('mounts as a container sees them', { skip: skipReason }, () => {
     await assert.rejects(engine.startContainer(escaping), /escapes the base directory/);
     await engine.remove(escaping, { force: true, volumes: true });
 
-    const id = await create('cat /all/dir/file /part/file; echo >/all/new', of('dir'));
+    const id = await create('exec 2>&1; cat /all/dir/file /part/file; echo >/all/new', of('dir'));
     assert.equal((await engine.archiveStat(id, '/part/file')).size, 8);
     await assert.rejects(
       engine.images.remove('files', { force: false, noprune: false }),
