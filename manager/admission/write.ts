@@ -2,6 +2,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Random } from '../../common/random.ts';
+import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { outOfSequence } from '../store/errors.ts';
 import type { Kind, ObjectTypes, ReadTx, RequestId, Store, WriteTx } from '../store/types.ts';
@@ -16,6 +17,7 @@ export interface ControlContext extends Pacing {
   readonly clusterId: string;
   /** What the operation carries out, when an attempt before this one may have done so already. */
   readonly request?: RequestId | undefined;
+  readonly origin?: RequestOrigin | undefined;
 }
 
 /** What a write needs inside its transaction. Leader loops have it too. */

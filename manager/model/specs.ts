@@ -1,3 +1,4 @@
+import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
 import type {
   ContainerSpec,
   NetworkAttachmentConfig,
@@ -36,4 +37,9 @@ export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttac
 /** '' for a task without a container. */
 export function imageOf(spec: TaskSpec | undefined): string {
   return containerIn(spec)?.image ?? '';
+}
+
+/** Credentials are for one registry, and must not be sent to another. */
+export function registryOf(image: string): string {
+  return splitDomain(splitReference(image).name).domain;
 }

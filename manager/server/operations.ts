@@ -1,6 +1,7 @@
 import { levelOf } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { ControlService } from '../../proto/gen/swarm/control.ts';
+import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ControlContext } from '../admission/write.ts';
 import * as alerts from '../alerts/operations.ts';
 import type { NextRootComponents } from '../ca/next-root.ts';
@@ -78,6 +79,7 @@ const OPERATIONS = {
 export type ControlApi = {
   readonly [M in OperationName]: (
     request: Request<M>,
+    origin?: RequestOrigin,
   ) => ReturnType<(typeof OPERATIONS)[M]['handler']>;
 };
 
@@ -89,16 +91,19 @@ export function isOperation(name: string): name is OperationName {
 
 /** Builds every operation from one function. */
 export function controlVia(
-  call: (name: OperationName, request: never) => Promise<unknown>,
+  call: (name: OperationName, request: never, origin?: RequestOrigin) => Promise<unknown>,
 ): ControlApi {
   const control: Record<string, unknown> = { ...OPERATIONS };
-  for (const name of NAMES) control[name] = (request: never) => call(name, request);
+  for (const name of NAMES)
+    control[name] = (request: never, origin?: RequestOrigin) => call(name, request, origin);
   return control as ControlApi;
 }
 
 /** The operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
 export function leaderControl(context: OperationContext): ControlApi {
-  return controlVia((name, request) => OPERATIONS[name].handler(context, request));
+  return controlVia((name, request, origin) =>
+    OPERATIONS[name].handler({ ...context, origin }, request),
+  );
 }
 
 /** The operations of `leader`, each behind its guard if the leader's release is older. */
@@ -108,8 +113,8 @@ export function guardOlderLeader(
 ): ControlApi {
   const level = store.view((tx) => levelOf(tx.get('node', leaderId)?.description));
   if (level === undefined || level >= FEATURE_LEVEL) return leader;
-  return controlVia(async (name, request) => {
+  return controlVia(async (name, request, origin) => {
     store.view((tx) => OPERATIONS[name].guard(tx, request));
-    return leader[name](request);
+    return leader[name](request, origin);
   });
 }

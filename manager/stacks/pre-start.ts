@@ -1,4 +1,5 @@
 // A pre-start step runs as a job service, which keeps its logs and which no failover starts twice.
+
 import { createHash } from 'node:crypto';
 import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
@@ -13,10 +14,10 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../model/jobs.ts';
-import { containerOf, nameOf, withContainer } from '../model/specs.ts';
+import { containerOf, nameOf, registryOf, withContainer } from '../model/specs.ts';
 import { servicePolicy } from '../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
-import { findByName, registryOf } from './specs.ts';
+import { findByName } from './specs.ts';
 
 /** `<service>-pre-start-<n>`, shortened to fit a DNS label. */
 export function preStartName(service: string, step: number): string {

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
-import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
+import { splitReference } from '../../common/docker/image-reference.ts';
 import {
   type ContainerSpec,
   Placement,
@@ -12,7 +12,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
-import { containerOf, withContainer } from '../model/specs.ts';
+import { containerOf, registryOf, withContainer } from '../model/specs.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';
@@ -120,11 +120,6 @@ export function withResolvedImage(
     placement: { ...(placement ?? Placement.fromPartial({})), platforms },
   };
   return withContainer({ ...spec, task }, { image });
-}
-
-/** Credentials are for one registry, and must not be sent to another. */
-export function registryOf(image: string): string {
-  return splitDomain(splitReference(image).name).domain;
 }
 
 export function isSameSpec(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {

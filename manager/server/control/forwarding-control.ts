@@ -22,9 +22,12 @@ export interface ForwardingControlComponents {
  */
 export function forwardingControl(components: ForwardingControlComponents): ControlApi {
   const { calls, request: requestId } = components;
-  return controlVia(async (name, request) => {
+  return controlVia(async (name, request, origin) => {
     const { requestSerialize, responseDeserialize } = ControlService[name];
-    const { response, appliedIndex } = await calls.call(name, requestSerialize(request), requestId);
+    const { response, appliedIndex } = await calls.call(name, requestSerialize(request), {
+      requestId,
+      origin,
+    });
     if (components.store.appliedIndex < appliedIndex) await applied(components, appliedIndex);
     return responseDeserialize(response);
   });

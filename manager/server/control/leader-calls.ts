@@ -11,7 +11,6 @@ import {
   type ForwardedCalls,
 } from '../../../proto/gen/swarm/control.ts';
 import type { EntryId } from '../../consensus/types.ts';
-import type { RequestId } from '../../store/types.ts';
 import { TurnBatch } from './turn-batch.ts';
 
 const TIMEOUT_MS = 20_000;
@@ -25,6 +24,8 @@ export interface LeaderCallsComponents {
   /** Receives the leader's last applied entry, before the responses that came with it. */
   readonly learnCommit: (entry: EntryId) => void;
 }
+
+type CallContext = Pick<ForwardedCall, 'requestId' | 'origin'>;
 
 export interface Answer {
   readonly response: Buffer;
@@ -48,14 +49,14 @@ export class LeaderCalls {
   async call(
     method: keyof ControlService,
     request: Buffer,
-    requestId?: RequestId,
+    context: CallContext = {},
   ): Promise<Answer> {
     const client = this.#components.leader();
     if (this.#stream?.client !== client || this.#stream.ended) {
       this.#stream?.retire();
       this.#stream = new CallStream(this.#components, client);
     }
-    return this.#stream.call(method, request, requestId);
+    return this.#stream.call(method, request, context);
   }
 
   /** To be called when another one may lead: who waits for an old leader does not do so for long. */
@@ -117,12 +118,12 @@ class CallStream {
     return this.#ended;
   }
 
-  call(method: string, request: Buffer, requestId?: RequestId): Promise<Answer> {
+  call(method: string, request: Buffer, context: CallContext): Promise<Answer> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       const timer = this.#clock.setTimer(TIMEOUT_MS, () => this.#take(id)?.reject(timedOut()));
       this.#pending.set(id, { resolve, reject, timer });
-      this.#batch.add({ id, method, request, requestId });
+      this.#batch.add({ id, method, request, ...context });
     });
   }
 

@@ -47,10 +47,10 @@ export function routedControl(components: ControlComponents): ControlApi {
       }
     }
   };
-  return controlVia(async (name, request) => {
+  return controlVia(async (name, request, origin) => {
     const id = ids.begin();
     try {
-      return await attempts<unknown>(() => target(id)[name](request));
+      return await attempts<unknown>(() => target(id)[name](request, origin));
     } finally {
       ids.settle(id);
     }

@@ -43,10 +43,10 @@ function serve(components: ControlServiceComponents, stream: Stream): void {
     },
     size: ({ outcome }) => (outcome?.$case === 'response' ? outcome.response.length : 0),
   });
-  const answer = async ({ id, method, request, requestId }: ForwardedCall) => {
-    const run = () => perform(control(requestId), method, request);
+  const answer = async (call: ForwardedCall) => {
+    const run = () => perform(control(call.requestId), call);
     const outcome = await outcomeOf(components, run);
-    batch.add({ id, outcome, appliedIndex: store.appliedIndex });
+    batch.add({ id: call.id, outcome, appliedIndex: store.appliedIndex });
   };
   stream.on('data', ({ calls }: ForwardedCalls) => {
     underWay += calls.length;
@@ -58,7 +58,10 @@ function serve(components: ControlServiceComponents, stream: Stream): void {
   });
 }
 
-async function perform(control: ControlApi, method: string, request: Buffer): Promise<Buffer> {
+async function perform(
+  control: ControlApi,
+  { method, request, origin }: ForwardedCall,
+): Promise<Buffer> {
   if (!isOperation(method)) {
     throw new SwarmError(
       'SWM_NOT_IMPLEMENTED',
@@ -66,7 +69,7 @@ async function perform(control: ControlApi, method: string, request: Buffer): Pr
     );
   }
   const { requestDeserialize, responseSerialize } = ControlService[method];
-  const response = await control[method](requestDeserialize(request) as never);
+  const response = await control[method](requestDeserialize(request) as never, origin);
   return responseSerialize(response as never);
 }
 

@@ -1,13 +1,11 @@
 import type { FastifyRequest } from 'fastify';
 import { type Caller, type Right, ROLES, roleHas } from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { stackNames } from '../../../manager/index.ts';
+import type { Scope, Subject } from '../../../manager/index.ts';
+import { declaredVolumes, mountsNamedVolume, stackNames } from '../../../manager/index.ts';
 import { requireManager } from '../guards.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import type { Engines } from './engines.ts';
-import type { Subject } from './policy/judge.ts';
-import type { Scope } from './policy/scope.ts';
-import { declaredVolumes, mountsNamedVolume } from './policy/volumes.ts';
 
 /** A request of a caller who is not an admin. */
 export interface Access {

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
+import type { KnownVolume } from '../../../manager/index.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
-import type { KnownVolume } from './policy/scope.ts';
 
 export interface ContainerIdentity {
   readonly id: string;

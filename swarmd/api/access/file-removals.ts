@@ -1,10 +1,16 @@
 // Revisions refer to secrets and configs by name. If a caller could remove one, a rollback would give
 // its replacement to a service that the caller cannot change.
-import { contentOf, fileKey, filesOf, type ReadTx } from '../../../manager/index.ts';
+import {
+  contentOf,
+  fileKey,
+  filesOf,
+  judge,
+  type ReadTx,
+  type Subject,
+} from '../../../manager/index.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
 import { type Access, scopeFor } from './access.ts';
-import { judge, type Subject } from './policy/judge.ts';
 
 type FileKind = 'secret' | 'config';
 type File = readonly [kind: FileKind, object: Secret | Config | undefined];

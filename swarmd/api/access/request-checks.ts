@@ -1,6 +1,7 @@
 // Checks of requests that a manager may proxy, and that the guard therefore makes before any handler.
 // Services and stacks are judged on the specs that their handlers store: service-writes.ts, stack-writes.ts.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { judge, type Subject } from '../../../manager/index.ts';
 import { type ConfigSpec, type SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { networkSpecFromApi } from '../convert/network.ts';
 import { configSpecFromApi, secretSpecFromApi } from '../convert/secret.ts';
@@ -9,7 +10,6 @@ import { Query } from '../http/query.ts';
 import { type Access, scopeFor } from './access.ts';
 import { fileRemovalViolations, stackRemovalViolations } from './file-removals.ts';
 import type { Operation } from './operation.ts';
-import { judge, type Subject } from './policy/judge.ts';
 import type { Target } from './targets.ts';
 
 /** Resolves with the violations. */

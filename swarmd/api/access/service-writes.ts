@@ -4,13 +4,20 @@ import { isAllowed } from '../../../common/access.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
 import { diffSpecs } from '../../../common/docker/spec-diff.ts';
-import { containerOf, outOfSequence, stackOf, withContainer } from '../../../manager/index.ts';
+import {
+  containerOf,
+  judge,
+  judgeRollback,
+  outOfSequence,
+  type Subject,
+  stackOf,
+  withContainer,
+} from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { withDefaults } from '../convert/service-defaults.ts';
 import { serviceSpecToApi } from '../convert/service-spec.ts';
 import { type Access, lacksRight, refuseViolations, scopeFor } from './access.ts';
-import { judge, judgeRollback, type Subject } from './policy/judge.ts';
 import { redactServiceSpec } from './redact.ts';
 
 /** What scaling and a restart change. */

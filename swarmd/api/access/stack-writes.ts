@@ -1,7 +1,15 @@
 // What a caller who is not an admin may deploy as a stack, or roll one back to.
 import type { TimeSlices } from '../../../common/async/time-slices.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { contentOf, findStack, type ReadTx, rollbackTarget } from '../../../manager/index.ts';
+import {
+  contentOf,
+  findStack,
+  judge,
+  judgeRollback,
+  type ReadTx,
+  rollbackTarget,
+  type Subject,
+} from '../../../manager/index.ts';
 import type { DeployStackRequest, RollbackStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -12,7 +20,6 @@ import {
 import { Annotations } from '../../../proto/gen/swarm/types.ts';
 import { requireManager } from '../guards.ts';
 import { type Access, refuseViolations, scopeFor } from './access.ts';
-import { judge, judgeRollback, type Subject } from './policy/judge.ts';
 
 /** A subject, and for a rollback what it replaces. */
 type Write = readonly [to: Subject, from?: Subject | undefined];

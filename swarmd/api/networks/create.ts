@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
 import { conflict, forbidden, invalid } from '../../../common/errors.ts';
@@ -12,6 +13,7 @@ import {
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { type IPAMConfig, IPFamily } from '../../../proto/gen/swarm/types.ts';
 import type { ApiComponents } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { nonEmpty, nonEmptyMap, onlyTrue } from '../convert/common.ts';
 import { familiesFromApi, ipamConfigFromApi, networkSpecFromApi } from '../convert/network.ts';
 import { requireManager } from '../guards.ts';
@@ -27,6 +29,7 @@ const SCOPES = ['', 'local', 'swarm'];
 /** POST /networks/create: decides whose network it is, and has it made. Resolves with its id. */
 export async function createNetwork(
   components: ApiComponents,
+  request: FastifyRequest,
   json: JsonReader,
 ): Promise<{ id: string; warning: string }> {
   const { node } = components;
@@ -40,7 +43,7 @@ export async function createNetwork(
   if (isSwarm && !node.manager) requireManagerForNetwork(components);
   if (existing) throw conflict(`network with name ${name} already exists`);
   const { id, warnings } = await (isSwarm
-    ? createInSwarm(components, json)
+    ? createInSwarm(components, request, json)
     : createLocally(components, json, driver));
   const scope = json.string('Scope');
   if (!SCOPES.includes(scope)) {
@@ -82,7 +85,7 @@ function requireManagerForNetwork({ node }: ApiComponents): void {
   requireManager(node);
 }
 
-async function createInSwarm({ node }: ApiComponents, json: JsonReader) {
+async function createInSwarm({ node }: ApiComponents, request: FastifyRequest, json: JsonReader) {
   let spec = withSettings(json, node.netdriver.localNetworks());
   const { name: driver = '', options = {} } = spec.driverConfig ?? {};
   const warnings = networkOptionWarnings(options, driver);
@@ -91,7 +94,7 @@ async function createInSwarm({ node }: ApiComponents, json: JsonReader) {
     warnings.push('--ipv6 is ignored: swarm-scoped bridges carry IPv4 only');
   }
   const manager = requireManager(node);
-  const { network } = await fromManager(manager.control.createNetwork({ spec }));
+  const { network } = await fromManager(controlFor(manager, request).createNetwork({ spec }));
   const conflicts = manager.readLocal((tx) => routeConflicts(tx, [network]));
   return { id: network.id, warnings: [...warnings, ...conflicts] };
 }

@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify';
 import { invalid, isSwarmError } from '../../../common/errors.ts';
 import type { ApiComponents } from '../components.ts';
 import { type Filters, hasLabel } from '../http/filters.ts';
@@ -8,13 +9,17 @@ import { removeNetwork } from './remove.ts';
 export const PRUNE_FILTERS = ['label', 'label!', 'until'];
 
 /** Removes the networks that nobody uses; those that somebody began to use meanwhile stay. */
-export async function pruneNetworks(components: ApiComponents, filters: Filters) {
+export async function pruneNetworks(
+  components: ApiComponents,
+  request: FastifyRequest,
+  filters: Filters,
+) {
   const until = untilOf(filters, components.clock.now());
   const removed: string[] = [];
   for (const network of await listNetworks(components.node)) {
     if (!isCandidate(network, filters, until)) continue;
     try {
-      await removeNetwork(components, network);
+      await removeNetwork(components, request, network);
       removed.push(network.name);
     } catch (error) {
       const isUsed = isSwarmError(error, 'SWM_PERMISSION_DENIED', 'SWM_FAILED_PRECONDITION');

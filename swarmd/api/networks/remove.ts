@@ -1,18 +1,21 @@
+import type { FastifyRequest } from 'fastify';
 import { forbidden } from '../../../common/errors.ts';
 import type { ApiComponents } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import type { ListedNetwork } from './directory.ts';
 
 export async function removeNetwork(
   { node, events, clock }: ApiComponents,
+  request: FastifyRequest,
   network: ListedNetwork,
 ): Promise<void> {
   if (network.predefined) {
     throw forbidden(`${network.name} is a pre-defined network and cannot be removed`);
   }
   if (network.scope === 'swarm') {
-    await fromManager(requireManager(node).control.removeNetwork({ id: network.id }));
+    await fromManager(controlFor(requireManager(node), request).removeNetwork({ id: network.id }));
     return;
   }
   await node.netdriver.removeLocalNetwork(network.id);

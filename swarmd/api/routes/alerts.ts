@@ -11,6 +11,7 @@ import {
 } from '../../../manager/index.ts';
 import { Webhook, WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
@@ -43,7 +44,7 @@ export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn })
     // An older leader would ignore the format.
     const change = { before: undefined, after: Webhook.fromPartial({ spec }) };
     await manager.read((tx) => checkFeatures(tx, 'webhook', change));
-    const { webhookId } = await fromManager(manager.control.createWebhook({ spec }));
+    const { webhookId } = await fromManager(controlFor(manager, request).createWebhook({ spec }));
     return reply.code(201).send({ ID: webhookId });
   });
 
@@ -64,7 +65,7 @@ export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn })
   app.delete<ById>('/webhooks/:id', async (request, reply) => {
     const manager = requireManager(node);
     const { id } = await manager.read((tx) => lookUp(tx, 'webhook', request.params.id));
-    await fromManager(manager.control.removeWebhook({ webhookId: id }));
+    await fromManager(controlFor(manager, request).removeWebhook({ webhookId: id }));
     return reply.code(204).send();
   });
 };

@@ -1,4 +1,5 @@
 // `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
+
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { nextVersion, versionOf } from '../../../common/docker/file-versions.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
@@ -6,6 +7,7 @@ import { namedFile, type ReadTx, storedVersions } from '../../../manager/index.t
 import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import { type ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
@@ -29,7 +31,7 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
       });
       if (!next) return { ID: latest.id, Name: namedFile(latest).name };
       // Of two concurrent rotations, the second fails on the name.
-      const { control } = manager;
+      const control = controlFor(manager, request);
       const { id } =
         kind === 'secret'
           ? (await fromManager(control.createSecret({ spec: next }))).secret

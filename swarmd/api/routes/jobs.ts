@@ -2,6 +2,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { jobToApi } from '../convert/job.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
@@ -26,7 +27,7 @@ export const jobRoutes: RouteGroup = (app, components) => {
   app.post<ById>('/jobs/:id/run', async (request, reply) => {
     const manager = requireManager(node);
     const { id } = await manager.read((tx) => lookUpJob(tx, request.params.id));
-    const { number } = await fromManager(manager.control.runJob({ serviceId: id }));
+    const { number } = await fromManager(controlFor(manager, request).runJob({ serviceId: id }));
     return reply.code(201).send({ ID: id, Number: number });
   });
 };

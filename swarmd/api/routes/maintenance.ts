@@ -12,6 +12,7 @@ import {
 } from '../../../manager/index.ts';
 import type { RebalanceResponse } from '../../../proto/gen/swarm/control.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import type { ById } from '../http/params.ts';
@@ -36,7 +37,7 @@ export const maintenanceRoutes: RouteGroup = (app, components) => {
     const Steps = manager.readLocal((tx) =>
       drainSteps(tx, lookUp(tx, 'node', nodeId), { moveVolumes, nodes }),
     );
-    if (!dryRun) await fromManager(manager.control.drainNode({ nodeId, moveVolumes }));
+    if (!dryRun) await fromManager(controlFor(manager, request).drainNode({ nodeId, moveVolumes }));
     const { State } = manager.readLocal((tx) => drainStatus(tx, lookUp(tx, 'node', nodeId)));
     return { State, Steps };
   });
@@ -52,7 +53,12 @@ export const maintenanceRoutes: RouteGroup = (app, components) => {
       names.map((name) => lookUp(tx, 'service', name).id),
     );
     const plan = await fromManager(
-      manager.control.rebalanceServices({ serviceIds, maxMoves, dryRun, excludedNodeIds: [] }),
+      controlFor(manager, request).rebalanceServices({
+        serviceIds,
+        maxMoves,
+        dryRun,
+        excludedNodeIds: [],
+      }),
     );
     return manager.readLocal((tx) => planToApi(tx, plan));
   });

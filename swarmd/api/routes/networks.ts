@@ -35,7 +35,7 @@ export const networkRoutes: RouteGroup = (app, components) => {
   app.get<ById>('/networks/:id', async (request) => inspect(node, request));
 
   app.post('/networks/create', async (request, reply) => {
-    const { id, warning } = await createNetwork(components, await readJson(request));
+    const { id, warning } = await createNetwork(components, request, await readJson(request));
     return reply.code(201).send({ Id: id, Warning: warning });
   });
 
@@ -58,16 +58,20 @@ export const networkRoutes: RouteGroup = (app, components) => {
 
   app.post<ById>('/networks/:id/enlarge', async (request) => {
     const body = await readJson(request);
-    return enlargeNetwork(node, request.params.id, body.string('Subnet'));
+    return enlargeNetwork(node, request, request.params.id, body.string('Subnet'));
   });
 
   app.post('/networks/prune', async (request) => {
     const filters = new Filters(request, PRUNE_FILTERS);
-    return { NetworksDeleted: await pruneNetworks(components, filters) };
+    return { NetworksDeleted: await pruneNetworks(components, request, filters) };
   });
 
   app.delete<ById>('/networks/:id', async (request, reply) => {
-    await removeNetwork(components, findNetwork(await knownNetworks(node), request.params.id));
+    await removeNetwork(
+      components,
+      request,
+      findNetwork(await knownNetworks(node), request.params.id),
+    );
     return reply.code(204).send();
   });
 };

@@ -5,6 +5,7 @@ import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { annotate } from '../audit/annotations.ts';
 import { nodeChanges } from '../audit/spec-changes.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { nodeSpecFromApi, nodeToApi, roles } from '../convert/node.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
@@ -44,7 +45,7 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const id = await manager.read(idOf(request.params.id));
     const before = manager.readLocal((tx) => tx.get('node', id)?.spec);
     await fromManager(
-      manager.control.updateNode({ nodeId: id, version: { index: version }, spec }),
+      controlFor(manager, request).updateNode({ nodeId: id, version: { index: version }, spec }),
     );
     annotate(request, { Detail: nodeChanges(before, spec) });
     return reply.send();
@@ -54,7 +55,7 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const id = await manager.read(idOf(request.params.id));
     const force = new Query(request).flag('force');
-    await fromManager(manager.control.removeNode({ nodeId: id, force }));
+    await fromManager(controlFor(manager, request).removeNode({ nodeId: id, force }));
     return reply.send();
   });
 };

@@ -3,6 +3,7 @@ import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import type { ControlApi, ManagerApi, ObjectTypes } from '../../../manager/index.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import {
   configSpecFromApi,
   configToApi,
@@ -75,7 +76,7 @@ function routesOf<K extends 'secret' | 'config', Spec>(
       const json = await readJson(request);
       warnOfIgnoredFields(reply, `POST /${kind}s/create`, json);
       const spec = parts.specFromApi(json);
-      const { id } = await fromManager(parts.create(manager.control, spec));
+      const { id } = await fromManager(parts.create(controlFor(manager, request), spec));
       return reply.code(201).send({ ID: id });
     });
 
@@ -91,14 +92,14 @@ function routesOf<K extends 'secret' | 'config', Spec>(
       warnOfIgnoredFields(reply, `POST /${kind}s/{id}/update`, json);
       const spec = parts.specFromApi(json);
       const id = await idOf(manager, request);
-      await fromManager(parts.update(manager.control, id, version, spec));
+      await fromManager(parts.update(controlFor(manager, request), id, version, spec));
       return reply.send();
     });
 
     app.delete<ById>(`/${kind}s/:id`, async (request, reply) => {
       const manager = requireManager(node);
       const id = await idOf(manager, request);
-      await fromManager(parts.remove(manager.control, id));
+      await fromManager(parts.remove(controlFor(manager, request), id));
       return reply.code(204).send();
     });
   };

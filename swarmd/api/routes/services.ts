@@ -18,6 +18,7 @@ import { authorizeServiceCreate, authorizeServiceUpdate } from '../access/servic
 import { annotate } from '../audit/annotations.ts';
 import { serviceChanges } from '../audit/spec-changes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
 import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
@@ -96,7 +97,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
   app.delete<ById>('/services/:id', async (request, reply) => {
     const manager = requireManager(node);
     const { id } = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-    await fromManager(manager.control.removeService({ id }));
+    await fromManager(controlFor(manager, request).removeService({ id }));
     return reply.send();
   });
 };
@@ -119,7 +120,9 @@ async function create(
   const access = restrictedAccess(request);
   if (access) await authorizeServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
-  const { service } = await fromManager(manager.control.createService({ spec: complete }));
+  const { service } = await fromManager(
+    controlFor(manager, request).createService({ spec: complete }),
+  );
   return { service, inUse };
 }
 
@@ -155,7 +158,7 @@ async function update(
     : sent;
   const inUse = await hostListeners(components, request, spec, current);
   const { service: updated } = await fromManager(
-    manager.control.updateService({
+    controlFor(manager, request).updateService({
       serviceId: current.id,
       version: { index: version },
       spec: complete,

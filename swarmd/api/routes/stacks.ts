@@ -16,6 +16,7 @@ import {
 import { restrictedAccess } from '../access/access.ts';
 import { authorizeStackDeploy, authorizeStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
 import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
@@ -77,7 +78,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
   });
 
   app.post<ByName>('/stacks/:name/deploy', async (request) => {
-    const { control } = requireManager(node);
+    const control = controlFor(requireManager(node), request);
     const steps = deployRequestFromApi(request.params.name, await readJson(request));
     const slices = new TimeSlices(components, 'api: stacks');
     const decoded = await slices.run(steps);
@@ -89,7 +90,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
   });
 
   app.post<ByName>('/stacks/:name/rollback', async (request) => {
-    const { control } = requireManager(node);
+    const control = controlFor(requireManager(node), request);
     const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
     const access = restrictedAccess(request);
     const slices = new TimeSlices(components, 'api: stacks');
@@ -104,7 +105,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const warnings = await manager.read((tx) => sharedObjectWarnings(tx, name));
     const steps = await manager.read((tx) => stackVolumes(tx, name));
     const kept = await new TimeSlices(components, 'api: stacks').run(steps);
-    await manager.control.removeStack({ name });
+    await controlFor(manager, request).removeStack({ name });
     if (!detaches) await stackGone({ ...components, manager }, name, clientSignal(reply));
     return { Warnings: warnings, ...(kept.length > 0 ? { KeptVolumes: kept } : {}) };
   });

@@ -6,6 +6,7 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import { checkInit } from '../check-init.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { clusterSpecFromApi, defaultClusterSpec, swarmToApi } from '../convert/cluster.ts';
 import { availabilities } from '../convert/node.ts';
 import { alreadyInSwarm, noSwarm, requireManager } from '../guards.ts';
@@ -73,7 +74,12 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
       managerUnlockKey: query.flag('rotateManagerUnlockKey'),
     };
     await fromManager(
-      manager.control.updateCluster({ clusterId: '', version: { index: version }, spec, rotation }),
+      controlFor(manager, request).updateCluster({
+        clusterId: '',
+        version: { index: version },
+        spec,
+        rotation,
+      }),
     );
     return reply.send();
   });

@@ -12,6 +12,7 @@ import {
   type UserCredential,
 } from '../../../proto/gen/swarm/users.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import {
   credentialToApi,
   expiryFromApi,
@@ -38,9 +39,16 @@ export const userRoutes: RouteGroup = (app, components) => {
   const { node, clock, random } = components;
   const userOf = ({ params }: FastifyRequest<ById>): Promise<User> =>
     requireManager(node).read((tx) => lookUp(tx, 'user', params.id));
-  const add = async (userId: string, fields: Omit<UserCredential, 'id'>) => {
+  const add = async (
+    request: FastifyRequest,
+    userId: string,
+    fields: Omit<UserCredential, 'id'>,
+  ) => {
     const credential = { ...fields, id: newId(random) };
-    const { user } = await requireManager(node).control.addCredential({ userId, credential });
+    const { user } = await controlFor(requireManager(node), request).addCredential({
+      userId,
+      credential,
+    });
     return credentialToApi(user?.credentials.find(({ id }) => id === credential.id) ?? credential);
   };
 
@@ -55,7 +63,7 @@ export const userRoutes: RouteGroup = (app, components) => {
   });
 
   app.post('/users/create', async (request, reply) => {
-    const { control } = requireManager(node);
+    const control = controlFor(requireManager(node), request);
     const { user } = await control.createUser({ spec: userSpecFromApi(await readJson(request)) });
     return reply.code(201).send({ ID: user?.id });
   });
@@ -63,7 +71,7 @@ export const userRoutes: RouteGroup = (app, components) => {
   app.get<ById>('/users/:id', async (request) => userToApi(await userOf(request)));
 
   app.post<ById>('/users/:id/update', async (request, reply) => {
-    const { control } = requireManager(node);
+    const control = controlFor(requireManager(node), request);
     const version = { index: new Query(request).version('user') };
     const spec = userSpecFromApi(await readJson(request));
     await control.updateUser({ userId: (await userOf(request)).id, version, spec });
@@ -72,7 +80,7 @@ export const userRoutes: RouteGroup = (app, components) => {
 
   app.delete<ById>('/users/:id', async (request, reply) => {
     const { id } = await userOf(request);
-    await requireManager(node).control.removeUser({ id });
+    await controlFor(requireManager(node), request).removeUser({ id });
     return reply.code(204).send();
   });
 
@@ -82,7 +90,11 @@ export const userRoutes: RouteGroup = (app, components) => {
     const fields = { description: json.string('Description'), expiresAt: expiryFromApi(json) };
     const { id } = await userOf(request);
     const token = newToken(random, id);
-    const credential = await add(id, { ...fields, kind: Kind.TOKEN, digest: digestOf(token) });
+    const credential = await add(request, id, {
+      ...fields,
+      kind: Kind.TOKEN,
+      digest: digestOf(token),
+    });
     return reply.code(201).send({ ...credential, Token: token } satisfies Api.IssuedToken);
   });
 
@@ -103,7 +115,7 @@ export const userRoutes: RouteGroup = (app, components) => {
     // An external CA chooses the validity itself.
     const expiresAt = new Date(Math.min(Date.parse(validTo), now + validityMs));
     const fields = { kind: Kind.CERTIFICATE, digest: digestOf(raw), description, expiresAt };
-    const credential = await add(userId, fields);
+    const credential = await add(request, userId, fields);
     return reply
       .code(201)
       .send({ ...credential, Certificate: pem } satisfies Api.IssuedCertificate);
@@ -112,7 +124,7 @@ export const userRoutes: RouteGroup = (app, components) => {
   app.delete<ByCredential>('/users/:id/credentials/:credential', async (request, reply) => {
     const { id: userId } = await userOf(request);
     const credentialId = request.params.credential;
-    await requireManager(node).control.revokeCredential({ userId, credentialId });
+    await controlFor(requireManager(node), request).revokeCredential({ userId, credentialId });
     return reply.code(204).send();
   });
 };

@@ -2,6 +2,7 @@ import type { AdoptedVolume } from '../../../common/docker/api-cluster-volumes.t
 import { invalid } from '../../../common/errors.ts';
 import { claimName, ownerName, resolveClaim } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';
 import { readJson } from '../http/json-body.ts';
 
@@ -13,7 +14,10 @@ export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
     if (!reference) throw invalid('a release requires a Volume, as NAME or NODE/NAME');
     const claim = await manager.read((tx) => resolveClaim(tx, reference));
     const Volume = manager.readLocal((tx) => claimName(tx, claim));
-    await manager.control.releaseVolume({ volume: claim.volume, nodeId: claim.nodeId });
+    await controlFor(manager, request).releaseVolume({
+      volume: claim.volume,
+      nodeId: claim.nodeId,
+    });
     return { Volume, FormerOwners: claim.owners.map(ownerName) };
   });
 
@@ -27,7 +31,10 @@ export const volumeClaimRoutes: RouteGroup = (app, { node }) => {
       );
     }
     const { volume, nodeId } = await manager.read((tx) => resolveClaim(tx, reference));
-    const { owners, superseded } = await manager.control.adoptVolume({ volume, nodeId });
+    const { owners, superseded } = await controlFor(manager, request).adoptVolume({
+      volume,
+      nodeId,
+    });
     const Volume = manager.readLocal((tx) => claimName(tx, { volume, nodeId }));
     return { Volume, Owners: owners.map(ownerName), Superseded: superseded };
   });

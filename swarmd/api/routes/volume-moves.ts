@@ -8,6 +8,7 @@ import {
 } from '../../../manager/index.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
 import { volumeMoveToApi } from '../convert/volume-move.ts';
 import { requireManager } from '../guards.ts';
 import { readJson } from '../http/json-body.ts';
@@ -38,16 +39,16 @@ export const volumeMoveRoutes: RouteGroup = (app, { node }) => {
       return { volume, fromNodeId: nodeId, toNodeId };
     });
     if (wanted.fromNodeId === wanted.toNodeId) return reply.code(304).send();
-    const begun = (await manager.control.moveVolume(wanted)).move as VolumeMove;
+    const begun = (await controlFor(manager, request).moveVolume(wanted)).move as VolumeMove;
     const move = await checked(manager, begun, clientSignal(reply));
     if (move.phase === Phase.FAILED) throw new SwarmError('SWM_FAILED_PRECONDITION', move.error);
     return reply.code(201).send(manager.readLocal((tx) => volumeMoveToApi(tx, move)));
   });
 
-  app.post<ById>('/volume-moves/:id/cancel', async ({ params }) => {
+  app.post<ById>('/volume-moves/:id/cancel', async (request) => {
     const manager = requireManager(node);
-    const { id } = await manager.read((tx) => lookUp(tx, 'move', params.id));
-    const { move } = await manager.control.cancelVolumeMove({ moveId: id });
+    const { id } = await manager.read((tx) => lookUp(tx, 'move', request.params.id));
+    const { move } = await controlFor(manager, request).cancelVolumeMove({ moveId: id });
     return manager.readLocal((tx) => volumeMoveToApi(tx, move as VolumeMove));
   });
 };

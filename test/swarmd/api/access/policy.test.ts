@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SHARED_LABEL } from '../../../../common/access.ts';
-import { judge } from '../../../../swarmd/api/access/policy/judge.ts';
+import { judge } from '../../../../manager/admission/policy/judge.ts';
 import fc from '../../../support/fast-check.ts';
 import { inStack, serviceSpec, user, world } from './world.ts';
 

@@ -1,13 +1,16 @@
 // Which volumes a workload may mount. Volumes are local to nodes and go by name, so the name is what is judged.
-import { SHARED_LABEL } from '../../../../common/access.ts';
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { containerOf, type ReadTx, stackOf } from '../../../../manager/index.ts';
+
+import { SHARED_LABEL } from '../../../common/access.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import {
   type ContainerSpec,
   type Mount,
   Mount_MountType as MountType,
   type ServiceSpec,
-} from '../../../../proto/gen/swarm/specs.ts';
+} from '../../../proto/gen/swarm/specs.ts';
+import { containerOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import type { ReadTx } from '../../store/types.ts';
 import {
   type Context,
   isReservedBy,

@@ -1,7 +1,8 @@
 // Who owns what: stacks, the names that they reserve, and what an admin has shared.
-import { type Caller, SHARED_LABEL } from '../../../../common/access.ts';
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import type { ReadTx } from '../../../../manager/index.ts';
+
+import { type Caller, SHARED_LABEL } from '../../../common/access.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import type { ReadTx } from '../../store/types.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 

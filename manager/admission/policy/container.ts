@@ -1,15 +1,16 @@
 // The allow-list of a container spec.
-import { hostOptions, optionValues } from '../../../../common/docker/service-option-labels.ts';
-import { namedFile, storedVersions } from '../../../../manager/index.ts';
-import type { Config } from '../../../../proto/gen/swarm/objects.ts';
+
+import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
+import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import {
   type ContainerSpec,
   type Mount,
   Mount_MountType as MountType,
   type Privileges,
   type VolumeOptions,
-} from '../../../../proto/gen/swarm/specs.ts';
-import type { Driver } from '../../../../proto/gen/swarm/types.ts';
+} from '../../../proto/gen/swarm/specs.ts';
+import type { Driver } from '../../../proto/gen/swarm/types.ts';
+import { namedFile, storedVersions } from '../../model/file-versions.ts';
 import { each, fields, harmless, keysAmong, type Rule, refusedIf } from './rules.ts';
 import { type Context, labelViolations, nameViolations, useViolations } from './scope.ts';
 import { volumeViolations } from './volumes.ts';

@@ -1,14 +1,18 @@
 // Which networks a caller may create, and which a service may join under which DNS names.
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { VIP_OPTION } from '../../../../common/docker/network-options.ts';
-import { containerOf, findNetwork, PREDEFINED_LABEL, stackOf } from '../../../../manager/index.ts';
-import type { Network, Service } from '../../../../proto/gen/swarm/objects.ts';
+
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { VIP_OPTION } from '../../../common/docker/network-options.ts';
+import type { Network, Service } from '../../../proto/gen/swarm/objects.ts';
 import type {
   NetworkAttachmentConfig,
   NetworkSpec,
   ServiceSpec,
-} from '../../../../proto/gen/swarm/specs.ts';
-import type { Driver, IPAMOptions } from '../../../../proto/gen/swarm/types.ts';
+} from '../../../proto/gen/swarm/specs.ts';
+import type { Driver, IPAMOptions } from '../../../proto/gen/swarm/types.ts';
+import { findNetwork } from '../../model/networks.ts';
+import { containerOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import { PREDEFINED_LABEL } from '../network.ts';
 import { fields, harmless, keysAmong, refusedIf } from './rules.ts';
 import {
   type Context,

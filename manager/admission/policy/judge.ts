@@ -1,7 +1,7 @@
 // The policy for deployers: a workload reaches neither a host nor another stack. Pure.
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { VERSION_OF_LABEL } from '../../../../common/docker/file-versions.ts';
-import { containerOf, registryOf, stackOf } from '../../../../manager/index.ts';
+
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { VERSION_OF_LABEL } from '../../../common/docker/file-versions.ts';
 import type {
   ConfigSpec,
   ContainerSpec,
@@ -10,13 +10,15 @@ import type {
   SecretSpec,
   ServiceSpec,
   TaskSpec,
-} from '../../../../proto/gen/swarm/specs.ts';
+} from '../../../proto/gen/swarm/specs.ts';
 import type {
   Annotations,
   Driver,
   PortConfig,
   ResourceRequirements,
-} from '../../../../proto/gen/swarm/types.ts';
+} from '../../../proto/gen/swarm/types.ts';
+import { containerOf, registryOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
 import { containerViolations } from './container.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
 import { each, fields, harmless, keysAmong, refusedIf } from './rules.ts';

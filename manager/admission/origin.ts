@@ -1,0 +1,13 @@
+import type { Caller } from '../../common/access.ts';
+import type { RequestCaller, RequestOrigin } from '../../proto/gen/swarm/origin.ts';
+
+export function encodeCaller({ Name, Role, Via, Stacks }: Caller): RequestCaller {
+  return { name: Name, role: Role, via: Via, hasAllStacks: !Stacks, stacks: [...(Stacks ?? [])] };
+}
+
+/** The caller to whom the policy applies; undefined for an admin, and for a manager's own writes. */
+export function restrictedCaller(origin: RequestOrigin | undefined): Caller | undefined {
+  if (!origin?.caller || origin.caller.role === 'admin') return undefined;
+  const { name, role, via, hasAllStacks, stacks } = origin.caller;
+  return { Name: name, Role: role, Via: via, Stacks: hasAllStacks ? undefined : stacks } as Caller;
+}
