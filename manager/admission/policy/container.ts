@@ -11,8 +11,9 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver } from '../../../proto/gen/swarm/types.ts';
 import { namedFile, storedVersions } from '../../model/file-versions.ts';
+import { labelViolations } from './labels.ts';
 import { each, fields, harmless, keysAmong, type Rule, refusedIf } from './rules.ts';
-import { type Context, labelViolations, nameViolations, useViolations } from './scope.ts';
+import { type Context, nameViolations, useViolations } from './scope.ts';
 import { volumeViolations } from './volumes.ts';
 
 /** Those of the IPC and network namespaces. */

@@ -20,9 +20,10 @@ import type {
 import { containerOf, registryOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import { containerViolations } from './container.ts';
+import { labelViolations } from './labels.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
 import { each, fields, harmless, keysAmong, refusedIf } from './rules.ts';
-import { type Context, labelViolations, nameViolations, owns, type Scope } from './scope.ts';
+import { type Context, nameViolations, owns, type Scope } from './scope.ts';
 
 interface ServiceSubject {
   readonly kind: 'service';

@@ -76,17 +76,3 @@ export function isReservedBy(stack: string, name: string): boolean {
 function startsWith(name: string, prefix: string): boolean {
   return name.toLowerCase().startsWith(prefix.toLowerCase());
 }
-
-/** Labels that decide ownership, or that swarmd trusts. Those of `stored` may stay. */
-export function* labelViolations(
-  labels: Labels,
-  { stack }: Context,
-  stored: Labels = {},
-): Iterable<string> {
-  for (const [key, value] of Object.entries(labels)) {
-    if (stored[key] === value) continue;
-    if (key === SHARED_LABEL || key.startsWith('com.docker.swarm.'))
-      yield `it sets the label ${key}`;
-    if (key === STACK_LABEL && value !== stack) yield `it has the label of stack ${value}`;
-  }
-}
