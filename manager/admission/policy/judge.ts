@@ -22,7 +22,7 @@ import { stackOf } from '../../store/index-keys.ts';
 import { containerViolations } from './container.ts';
 import { labelViolations } from './labels.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
-import { each, fields, harmless, keysAmong, refusedIf } from './rules.ts';
+import { each, fields, harmless, keysAmong, messageOf, refusedIf, type Violation } from './rules.ts';
 import { type Context, nameViolations, owns, type Scope } from './scope.ts';
 
 interface ServiceSubject {
@@ -116,7 +116,7 @@ export function judge(scope: Scope, subject: Subject): string[] {
     ...(stored?.name === name ? [] : nameViolations(context, `the ${subject.kind}`, name)),
     ...labelViolations(labels, context, stored?.labels),
     ...specViolations(context, subject, stored),
-  ];
+  ].map(messageOf);
 }
 
 /** A rollback may keep what an admin has granted, but not bring back what an admin has taken away. */
@@ -129,7 +129,7 @@ function* specViolations(
   context: Context,
   subject: Subject,
   stored: Annotations | undefined,
-): Iterable<string> {
+): Iterable<Violation> {
   if (subject.kind === 'service') return yield* serviceViolations(context, subject);
   if (subject.kind === 'network') return yield* networkViolations(subject.spec, context);
   yield* file(subject.spec, context);
@@ -140,7 +140,7 @@ function* specViolations(
   }
 }
 
-function* serviceViolations(context: Context, subject: ServiceSubject): Iterable<string> {
+function* serviceViolations(context: Context, subject: ServiceSubject): Iterable<Violation> {
   const { spec, stored, preStart = [], credentialsFrom } = subject;
   yield* service(spec, context);
   yield* attachmentViolations(context, spec, stored);

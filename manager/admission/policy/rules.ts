@@ -1,11 +1,41 @@
 // The building blocks of the allow-list.
 import type { Context } from './scope.ts';
 
-/** Yields what is wrong with a value. */
-export type Rule<V> = (value: V, context: Context) => Iterable<string>;
+/** Something that only an admin may put in a spec. Capability and value identify it. */
+export interface Privilege {
+  /** Such as `host path`, `log driver` or `network`. */
+  readonly capability: string;
+  /** Plain data, compared deeply. It may hold credentials, so no message quotes it. */
+  readonly value: unknown;
+  /** The same privilege without this flag includes it. */
+  readonly readOnly?: boolean;
+  readonly message: string;
+}
+
+/** A string is a refusal that no privilege of the current spec lifts. */
+export type Violation = Privilege | string;
+
+/** Yields what a value needs beyond a deployer's rights. */
+export type Rule<V> = (value: V, context: Context) => Iterable<Violation>;
 
 /** For a field whose every value stays within the workload. */
 export const harmless: Rule<unknown> = () => [];
+
+export function privilege(capability: string, value: unknown, message: string): Privilege {
+  return { capability, value, message };
+}
+
+export function messageOf(violation: Violation): string {
+  return typeof violation === 'string' ? violation : violation.message;
+}
+
+/** Turns each of `reasons` into the need for one privilege. */
+export function* asPrivilege(
+  needed: Omit<Privilege, 'message'>,
+  reasons: Iterable<Violation>,
+): Iterable<Privilege> {
+  for (const reason of reasons) yield { ...needed, message: messageOf(reason) };
+}
 
 /** A rule for each field: a new one does not compile until it has its own, and is refused at run time. */
 export function fields<T extends object>(
@@ -33,7 +63,7 @@ export function refusedIf<V>(isRefused: (value: V) => unknown, violation: string
 /** For a map of options. Its values may be credentials, and are never quoted. */
 export function keysAmong(allowed: RegExp, what: string): Rule<Readonly<Record<string, string>>> {
   return (options) =>
-    Object.keys(options)
-      .filter((key) => !allowed.test(key))
-      .map((key) => `it sets the ${what} ${key}`);
+    Object.entries(options)
+      .filter(([key]) => !allowed.test(key))
+      .map(([key, value]) => privilege(what, [key, value], `it sets the ${what} ${key}`));
 }
