@@ -10,6 +10,7 @@ export type AlertKind =
   | 'job-failed'
   | 'job-blocked'
   | 'data-left-behind'
+  | 'quorum-lost'
   | 'node-down'
   | 'disk-nearly-full';
 

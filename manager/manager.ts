@@ -1,11 +1,11 @@
 import { setMaxListeners } from 'node:events';
+import type { AlertObject } from '../common/alerts.ts';
 import { deadline, endsWithin } from '../common/async/deadline.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
 import { writeBackup } from './backup/write-backup.ts';
-import { AutolockReconciler } from './ca/autolock-reconciler.ts';
 import {
   accessProfile,
   type ExternalCaComponents,
@@ -18,10 +18,10 @@ import {
 } from './ca/index.ts';
 import type { AccessSubject } from './ca/types.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
-import { ControllerRunner } from './controller/runner.ts';
 import { LeaderRole } from './leader/leader-role.ts';
 import { waitForLeader, waitForNextLeader } from './leader/leader-wait.ts';
 import { LeadershipFollower } from './leader/leadership-follower.ts';
+import { LocalControllers } from './leader/local-controllers.ts';
 import type { RpcListener } from './rpc/rpc-server.ts';
 import { callUnary } from './rpc/unary.ts';
 import { forwardingControl } from './server/control/forwarding-control.ts';
@@ -68,8 +68,7 @@ export class Manager implements ManagerApi {
   readonly #closing = new AbortController();
   #keys: KeyFile | undefined;
   #consensus: Consensus | undefined;
-  #autolock: AutolockReconciler | undefined;
-  #autolockRunner: ControllerRunner | undefined;
+  #controllers: LocalControllers | undefined;
   #failure: SwarmError | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -116,6 +115,10 @@ export class Manager implements ManagerApi {
     return this.#keys?.unlockKey;
   }
 
+  get quorumAlert(): AlertObject | undefined {
+    return this.#controllers?.quorum.current();
+  }
+
   get isLeader(): boolean {
     return this.#consensus?.isLeader ?? false;
   }
@@ -156,7 +159,9 @@ export class Manager implements ManagerApi {
         consensus.setSwarmSize(this.#store.view((tx) => tx.count('node')));
       });
       await consensus.start();
-      await this.#startAutolock(consensus, this.#keys);
+      const local = { ...components, store: this.#store, consensus };
+      this.#controllers = new LocalControllers(local, this.#init.stateDir);
+      await this.#controllers.start();
       await this.#serving(consensus);
     } catch (error) {
       await this.stop();
@@ -240,7 +245,7 @@ export class Manager implements ManagerApi {
     const cluster = await this.read((tx) => tx.get('cluster', clusterId));
     const key = cluster && unlockKeyOf(cluster);
     if (!key) return '';
-    this.#autolock?.told(key);
+    this.#controllers?.autolock.told(key);
     return formatUnlockKey(key);
   }
 
@@ -297,7 +302,7 @@ export class Manager implements ManagerApi {
 
   async #stop(): Promise<void> {
     this.#closing.abort(new SwarmError('SWM_UNAVAILABLE', 'This manager is stopping.'));
-    await this.#autolockRunner?.stop();
+    await this.#controllers?.stop();
     await this.#consensus?.stop();
     await this.#stopLeading();
     this.#leaderCalls.close();
@@ -343,20 +348,6 @@ export class Manager implements ManagerApi {
     } finally {
       limit.cancel();
     }
-  }
-
-  #startAutolock(consensus: Consensus, keys: KeyFile): Promise<void> {
-    const { logger, securityConfig } = this.#components;
-    const components = {
-      ...this.#components,
-      logger: logger.child({ module: 'lock' }),
-      store: this.#store,
-      keys,
-      consensus,
-    };
-    this.#autolock = new AutolockReconciler(components, securityConfig.identity);
-    this.#autolockRunner = new ControllerRunner(components, this.#autolock);
-    return this.#autolockRunner.start();
   }
 
   #createRole(): LeaderRole {

@@ -1,3 +1,4 @@
+import type { AlertObject } from '../common/alerts.ts';
 import type { SwarmError } from '../common/errors.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import type { KeyFile } from './ca/index.ts';
@@ -32,6 +33,8 @@ export interface ManagerApi {
   readonly isLeader: boolean;
   /** Why it takes part in Raft no more: its disk failed, say. Reads go on if it is the only manager. */
   readonly failure: SwarmError | undefined;
+  /** Set while this manager has no leader. */
+  readonly quorumAlert?: AlertObject | undefined;
   leader(): MemberStatus | undefined;
   members(): readonly MemberStatus[];
   /** Cheap. Undefined while the manager is being prepared. */

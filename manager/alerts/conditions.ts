@@ -73,6 +73,7 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'job-failed': 0,
   'job-blocked': 0,
   'data-left-behind': 0,
+  'quorum-lost': 0,
   'node-down': 30_000,
   'disk-nearly-full': 60_000,
 };

@@ -1,7 +1,13 @@
+import type { BackoffPolicy } from '../../common/async/backoff.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import type { Delivery } from './deliver.ts';
 
 export type BatchOutcome = 'delivered' | 'retry' | 'split' | 'drop';
+
+export const DELIVERY_BACKOFF: BackoffPolicy = {
+  initialMs: 1_000,
+  maxMs: ALERT_LIMITS.backoff.max * 1_000,
+};
 
 /** The size or one alert may be the cause, so a part of the batch may be accepted. */
 const CONTENT_REJECTED = [400, 413, 422];

@@ -1,4 +1,4 @@
-import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
+import { backoffMs } from '../../common/async/backoff.ts';
 import { newId } from '../../common/ids.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -10,7 +10,7 @@ import type { ReadTx, Store, StoreChange, WriteTx } from '../store/types.ts';
 import { type DeliveryComponents, deliver } from './deliver.ts';
 import { alertNotification } from './notification.ts';
 import { describeTransition, undelivered } from './outbox.ts';
-import { type BatchOutcome, outcomeOf } from './retry-policy.ts';
+import { type BatchOutcome, DELIVERY_BACKOFF, outcomeOf } from './retry-policy.ts';
 
 export interface WebhookNotifierComponents extends DeliveryComponents {
   readonly store: Store;
@@ -19,10 +19,6 @@ export interface WebhookNotifierComponents extends DeliveryComponents {
   readonly clusterId: string;
 }
 
-const DELIVERY_BACKOFF: BackoffPolicy = {
-  initialMs: 1_000,
-  maxMs: ALERT_LIMITS.backoff.max * 1_000,
-};
 /** The pause after a delivery, so that a burst of alerts shares few requests. */
 const PAUSE_MS = 5_000;
 const DROP_COUNT_LEVEL = 3;

@@ -121,6 +121,10 @@ export function keyPath(stateDir: string): string {
   return join(raftDir(stateDir), 'keys.json');
 }
 
+export function quorumAlertPath(stateDir: string): string {
+  return join(raftDir(stateDir), 'quorum-alert.json');
+}
+
 function raftDir(stateDir: string): string {
   return join(stateDir, 'raft');
 }

@@ -22,8 +22,14 @@ import { clusterOf, lookUp } from '../lookup.ts';
 export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn }) => {
   app.get('/alerts', async (): Promise<AlertObject[]> => {
     const manager = requireManager(node);
-    await manager.read(() => undefined);
-    return activeAlerts({ clock, yieldTurn, view: (read) => manager.readLocal(read) });
+    await manager.readLatest(() => undefined);
+    const alerts = await activeAlerts({
+      clock,
+      yieldTurn,
+      view: (read) => manager.readLocal(read),
+    });
+    const { quorumAlert } = manager;
+    return quorumAlert ? [quorumAlert, ...alerts] : alerts;
   });
 
   app.get('/webhooks', async () =>

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, noLab } from '../lab.ts';
-import { startWebhookReceiver } from '../webhook-receiver.ts';
+import { startWebhookReceiver, type WebhookReceiver } from '../webhook-receiver.ts';
 
 /** Webhooks, cluster events and cluster metrics with three managers, across a failover. */
 const skip = noLab;
 let lab: Lab;
+let survivor: { host: string; receiver: WebhookReceiver };
 
 before(async () => {
   if (!skip) lab = await Lab.up({ managers: 3, workers: 0 });
@@ -24,6 +25,7 @@ test('an alert starts once and ends once, although the leader is killed between'
   const host = lab.hosts.find((each) => each !== leader)!;
   const swarmctl = (...args: string[]) => lab.swarmctl(host, ...args);
   const receiver = await startWebhookReceiver(lab, host);
+  survivor = { host, receiver };
   const receives = (name: string, ...expected: string[]) =>
     converges(async () => assert.deepEqual(await receiver.alertsOf(name), expected));
 
@@ -77,4 +79,22 @@ test('an alert starts once and ends once, although the leader is killed between'
   await receives(leader, 'firing node-down', 'resolved node-down');
   await swarmctl('webhook', 'rm', 'ops');
   await converges(async () => assert.doesNotMatch(await swarmctl('alert', 'ls'), /firing/));
+});
+
+test('the last manager reports the lost quorum, and its recovery', { skip }, async () => {
+  const { host, receiver } = survivor;
+  const receives = (...expected: string[]) =>
+    converges(async () => {
+      const alerts = await receiver.alertsOf(host);
+      assert.deepEqual(
+        alerts.filter((alert) => alert.endsWith('quorum-lost')),
+        expected,
+      );
+    });
+  await lab.swarmctl(host, 'webhook', 'create', 'pager', receiver.url);
+  for (const other of lab.hosts) if (other !== host) await lab.verb('poweroff', other);
+  await receives('firing quorum-lost');
+  assert.match(await lab.swarmctl(host, 'alert', 'ls'), /quorum-lost +node \S+ +firing/);
+  await lab.swarmctl(host, 'init', '--force-new-cluster', '--advertise-addr', lab.address(host));
+  await receives('firing quorum-lost', 'resolved quorum-lost');
 });

@@ -44,14 +44,15 @@ export class AlertWorld extends World {
     return (await createWebhook(this.context, { spec })).webhookId;
   }
 
+  readonly postWebhook = async ({ url, body }: WebhookRequest) => {
+    const status = this.respond(url, body);
+    this.requests.push({ url, status, notification: JSON.parse(body) });
+    return status;
+  };
+
   async failover(): Promise<void> {
     await this.#stop();
-    const postWebhook = async ({ url, body }: WebhookRequest) => {
-      const status = this.respond(url, body);
-      this.requests.push({ url, status, notification: JSON.parse(body) });
-      return status;
-    };
-    const components = { ...this.context, logger: silentLogger, postWebhook };
+    const components = { ...this.context, logger: silentLogger, postWebhook: this.postWebhook };
     this.#loops = [
       runnerOf(AlertEvaluator, components),
       runnerOf(AlertPruner, components),

@@ -62,6 +62,8 @@ export class WebhookReceiver {
     }
     this.#bodies.set(id, body);
     for (const alert of alerts) {
+      // This alert is not in the store, and never ends if its manager is destroyed.
+      if (alert.kind === 'quorum-lost') continue;
       const key = `${alert.kind} of ${alert.object.id}`;
       if (alert.status === 'firing') {
         if (this.#open.has(key) || this.#started.has(alert.id)) fail(`starts ${key} again`);
