@@ -1,15 +1,16 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
 import type { ReadTx, Store } from '../store/types.ts';
-import { noteDiskUsage } from './disk-condition.ts';
+import { withDiskUsage } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
-import { noteUnreachablePeers } from './overlay-condition.ts';
+import { withUnreachablePeers } from './overlay-condition.ts';
 import type { Session } from './session.ts';
 
 /** Between two writes for one session: a node may beat as often as it likes. */
-const REST_MS = 4_000;
+const MIN_INTERVAL_MS = { disk: 10_000, peers: 4_000, conntrack: 4_000 };
 
 interface ShutdownStatus {
   readonly state: NodeState;
@@ -34,11 +35,18 @@ export function noteCondition(
   session: Session,
   { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers }: Condition,
 ): void {
-  if (diskUsedPercent !== undefined) noteDiskUsage(components, session, diskUsedPercent);
-  noteUnreachablePeers(components, session, unreachablePeers?.ids ?? []);
+  writeThrottled(components, session, 'disk', (tx, node) =>
+    withDiskUsage(tx, node, diskUsedPercent),
+  );
+  writeThrottled(components, session, 'peers', (tx, node) =>
+    withUnreachablePeers(tx, node, unreachablePeers?.ids),
+  );
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
-  else noteConntrack(components, session, conntrackFull);
+  else
+    writeThrottled(components, session, 'conntrack', (_, node) =>
+      withConntrack(node, conntrackFull),
+    );
 }
 
 /** Only a new registration makes the node ready again. */
@@ -55,22 +63,28 @@ function noteShutdown({ clock, store }: Components, nodeId: string, next: Shutdo
   written.catch(() => undefined);
 }
 
-function noteConntrack(
+function withConntrack(node: Node, isFull: boolean): Node | undefined {
+  if (node.status?.state !== NodeState.READY || isConntrackFull(node) === isFull) return undefined;
+  return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
+}
+
+function writeThrottled(
   { clock, store }: Components,
-  session: Session,
-  conntrackFull: boolean,
+  { nodeId, writtenAt }: Session,
+  condition: keyof typeof MIN_INTERVAL_MS,
+  change: (tx: ReadTx, node: Node) => Node | undefined,
 ): void {
-  const { nodeId, notedAt } = session;
-  const isNews = (tx: ReadTx) => {
+  const changed = (tx: ReadTx): Node | undefined => {
     const node = tx.get('node', nodeId);
-    return node?.status?.state === NodeState.READY && isConntrackFull(node) !== conntrackFull;
+    return node && change(tx, node);
   };
-  if (clock.monotonic() - notedAt < REST_MS || !store.view(isNews)) return;
-  session.notedAt = clock.monotonic();
-  const message = conntrackFull ? CONNTRACK_FULL : '';
+  const elapsedMs = clock.monotonic() - (writtenAt.get(condition) ?? -Infinity);
+  if (elapsedMs < MIN_INTERVAL_MS[condition] || !store.view(changed)) return;
+  writtenAt.set(condition, clock.monotonic());
   const written = store.update((tx) => {
-    if (isNews(tx)) setNodeState(tx, nodeId, NodeState.READY, message, new Date(clock.now()));
+    const node = changed(tx);
+    if (node) tx.update('node', node);
   });
-  // The next heartbeat says it again.
+  // The next heartbeat repeats it.
   written.catch(() => undefined);
 }

@@ -15,12 +15,8 @@ export class Session {
   readonly dirtyClaims = new Set<string>();
   /** During a full report: the recorded volumes that no page has listed yet. */
   unlistedVolumes: Set<string> | undefined;
-  /** When a heartbeat last led to a write, in milliseconds of the monotonic clock. */
-  notedAt = Number.NEGATIVE_INFINITY;
-  /** The same for its disk usage. */
-  diskNotedAt = Number.NEGATIVE_INFINITY;
-  /** The same for its unreachable peers. */
-  peersNotedAt = Number.NEGATIVE_INFINITY;
+  /** When each condition of its heartbeats was last stored, on the monotonic clock. */
+  readonly writtenAt = new Map<string, number>();
   /** Its registration or last heartbeat, on the monotonic clock. */
   heardAt = 0;
   heartbeats = 0;

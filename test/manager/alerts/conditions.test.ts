@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { activeAlerts } from '../../../manager/alerts/active-alerts.ts';
 import { noteCondition } from '../../../manager/dispatcher/node-condition.ts';
-import type { Session } from '../../../manager/dispatcher/session.ts';
+import { Session } from '../../../manager/dispatcher/session.ts';
 import {
   NodeSpec_Availability as Availability,
   RestartPolicy_RestartCondition as Restart,
@@ -187,7 +187,7 @@ test('a failed job fires until a run succeeds', async (t) => {
 
 test('disk usage has hysteresis, and is stored only while there is a webhook', async (t) => {
   const world = await AlertWorld.start(t, []);
-  const session = { nodeId: 'a', notedAt: -Infinity, diskNotedAt: -Infinity } as Session;
+  const session = new Session('a', 'session');
   const report = (diskUsedPercent: number) => {
     noteCondition(world, session, { diskUsedPercent });
     return world.after(70);
