@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Lab, noLab } from './lab.ts';
+import { Lab, noLab } from '../lab.ts';
 
 /** What a user sees of joins that fail after the machine was admitted: nothing, and the reason. */
 const skip = noLab;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { FaultKind } from '../storm/plan.ts';
-import { runStorm } from '../storm/storm.ts';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
-import { Traffic } from './traffic.ts';
+import type { FaultKind } from '../../storm/plan.ts';
+import { runStorm } from '../../storm/storm.ts';
+import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { Traffic } from '../traffic.ts';
 
 /** Daemons are killed; containers and objects are not. */
 const skip = noLab;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runExtremes } from '../extremes/run.ts';
-import { noLab } from './lab.ts';
+import { runExtremes } from '../../extremes/run.ts';
+import { noLab } from '../lab.ts';
 
 // A sample; `npm run extremes` covers every field.
 const SEED = 1;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { converges, image, Lab, noLab } from './lab.ts';
+import { converges, image, Lab, noLab } from '../lab.ts';
 
 /** Needs its own lab: a manager that had queried the node earlier would still have connections to it. */
 const skip = noLab;

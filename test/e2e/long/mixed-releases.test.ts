@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
-import { checkoutOf, noHistory } from '../compat/checkout.ts';
-import { converges, Lab, lines, noLab } from './lab.ts';
-import { installOn, joinArgs, waitUntilReady } from './upgrade-steps.ts';
+import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
+import { checkoutOf, noHistory } from '../../compat/checkout.ts';
+import { converges, Lab, lines, noLab } from '../lab.ts';
+import { installOn, joinArgs, waitUntilReady } from '../upgrade-steps.ts';
 
 /** Release 582bb62b beside this one, which it cannot talk to. Each test continues from the one before. */
 const skip = noLab ?? noHistory('582bb62b');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /** A manager whose disk is full: real daemons on a real, small file system. */
 const skip = noLab;

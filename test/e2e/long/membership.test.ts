@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { converges, Lab, lines, noLab } from './lab.ts';
+import { converges, Lab, lines, noLab } from '../lab.ts';
 
 /** Managers that move, die, are replaced, and are too few. */
 const skip = noLab;
