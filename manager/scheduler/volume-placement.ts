@@ -34,7 +34,14 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   // A node takes a stack's task without an owner for one from before the upgrade.
   if ((volumes.length > 0 || stackOf('task', task)) && hasStamps(tx, nodeId)) {
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
-    return { required, warnings, owner: ownerOf(service, task), volumes, keepsImageVolumes };
+    return {
+      required,
+      warnings,
+      owner: ownerOf(service, task),
+      volumes,
+      keepsImageVolumes,
+      permits: [],
+    };
   }
   if (required.length + warnings.length === 0) return undefined;
   return VolumePlacement.fromPartial({ required, warnings });

@@ -43,6 +43,8 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
       return [...keys, ...moveKeys(object as VolumeMove)];
     case 'hold':
       return [...keys, ...copyKeys(object as VolumeHold)];
+    case 'volumeAccess':
+      return object.id.includes('{{') ? [...keys, '{'] : keys;
     case 'claim':
       return [...keys, ...claimKeys(object as VolumeClaim)];
     default:
@@ -82,6 +84,7 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
   if ('volume' in by) return { key: `v${by.volume}` };
+  if ('isTemplate' in by) return { key: '{' };
   if ('dataId' in by) return { key: `g${by.dataId}` };
   if ('slotVolumesOf' in by) return { key: `t${by.slotVolumesOf}` };
   if ('stack' in by) return { key: `k${by.stack}` };

@@ -16,6 +16,7 @@ import {
 import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
 import { User } from '../../proto/gen/swarm/users.ts';
+import { VolumeAccess } from '../../proto/gen/swarm/volume_access.ts';
 import type { Kind, ObjectTypes } from './types.ts';
 
 const messages = {
@@ -31,6 +32,7 @@ const messages = {
   claim: VolumeClaim,
   move: VolumeMove,
   hold: VolumeHold,
+  volumeAccess: VolumeAccess,
   user: User,
   webhook: Webhook,
   alert: Alert,

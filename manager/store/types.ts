@@ -16,6 +16,7 @@ import type {
 import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 import type { User } from '../../proto/gen/swarm/users.ts';
+import type { VolumeAccess } from '../../proto/gen/swarm/volume_access.ts';
 
 /** The kinds of objects, by the name that addresses them everywhere. */
 export interface ObjectTypes {
@@ -31,6 +32,7 @@ export interface ObjectTypes {
   claim: VolumeClaim;
   move: VolumeMove;
   hold: VolumeHold;
+  volumeAccess: VolumeAccess;
   user: User;
   webhook: Webhook;
   alert: Alert;
@@ -54,6 +56,7 @@ export type Selector =
   | { readonly volume: string } // claims, holds and moves
   | { readonly dataId: string } // claims, by their reported or desired stamp
   | { readonly slotVolumesOf: string } // claims, by service name
+  | { readonly isTemplate: true } // volume access records
   | { readonly stack: string } // stack parts, and what has a stack's label
   | { readonly slot: { readonly serviceId: string; readonly slot: number } } // tasks
   | { readonly desiredState: TaskState } // tasks

@@ -56,6 +56,7 @@ export const STAMP_SHAPE = object<VolumeStamp>({
   users: listOf(object({ service: string, slot: number, isPinned: boolean })),
   target: string,
   isRemote: boolean,
+  origin: optional(object({ stack: string, sharedWith: listOf(string), hasOptions: boolean })),
 });
 
 type StoredStamp = StampEntry & { readonly name: string };

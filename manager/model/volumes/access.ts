@@ -1,0 +1,163 @@
+// The access record of a volume: the stored one, or the one that its copies and mounts imply.
+import { originFrom } from '../../../common/volume-origin.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import type { Mount } from '../../../proto/gen/swarm/specs.ts';
+import { type StackMount, VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
+import { VolumeOrigin } from '../../../proto/gen/swarm/volumes.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { raiseRequiredLevel } from '../cluster-level.ts';
+import { owningStack } from '../owners.ts';
+import { isTemplate, mayOverlap, namedMounts } from './named-mounts.ts';
+
+/** A mount in a stored service. The stack is empty for a service of the admins. */
+export interface StoredMount {
+  readonly stack: string;
+  readonly mount: Mount;
+}
+
+export type MountIndex = ReadonlyMap<string, readonly StoredMount[]>;
+
+const NO_ORIGIN = VolumeOrigin.fromPartial({});
+
+/** By key. It visits every service, so callers with many keys build it once. */
+export function indexMounts(tx: ReadTx, only?: string): MountIndex {
+  const index = new Map<string, StoredMount[]>();
+  for (const service of tx.all('service')) {
+    for (const { key, mount } of namedMounts(service.spec)) {
+      if (only !== undefined && key !== only) continue;
+      const mounts = index.get(key) ?? [];
+      mounts.push({ stack: owningStack('service', service) ?? '', mount });
+      index.set(key, mounts);
+    }
+  }
+  return index;
+}
+
+/** Undefined for a name that is free. */
+export function accessOf(tx: ReadTx, key: string, index?: MountIndex): VolumeAccess | undefined {
+  const stored = tx.get('volumeAccess', key);
+  if (stored) return stored;
+  const mounts = (index ?? indexMounts(tx, key)).get(key);
+  return mounts ? fromMounts(tx, key, mounts) : fromCopies(tx, key);
+}
+
+/** One for each reported copy. */
+export function originsOf(tx: ReadTx, volume: string): VolumeOrigin[] {
+  return tx
+    .find('claim', { volume })
+    .flatMap(({ stamp }) => (stamp ? [stamp.origin ?? NO_ORIGIN] : []));
+}
+
+export function sharedWith(access: VolumeAccess, origins: readonly VolumeOrigin[]): string[] {
+  const sources = access.overridesLabels ? [access] : [access, ...origins];
+  return [...new Set(sources.flatMap((source) => source.sharedWith))];
+}
+
+/** The records of the templates that may name the same volume as `key`. */
+export function templatesOver(tx: ReadTx, key: string): VolumeAccess[] {
+  return tx.find('volumeAccess', { isTemplate: true }).filter(({ id }) => mayOverlap(id, key));
+}
+
+export function stackMount(
+  { stack, mount }: StoredMount,
+  confinedTo: readonly string[] = [],
+): StackMount {
+  const subpath = mount.volumeOptions?.subpath ?? '';
+  return { stack, isReadOnly: mount.readonly, subpath, confinedTo: [...confinedTo] };
+}
+
+export function isGrant({ confinedTo }: StackMount): boolean {
+  return confinedTo.length === 0;
+}
+
+/** Whether an admin has given the stack this mount, or a wider one. */
+export function isGranted(
+  access: Pick<VolumeAccess, 'mounts'> | undefined,
+  use: StoredMount,
+): boolean {
+  const { stack, isReadOnly, subpath } = stackMount(use);
+  return (access?.mounts ?? []).some(
+    (one) =>
+      isGrant(one) &&
+      one.stack === stack &&
+      (isReadOnly || !one.isReadOnly) &&
+      (one.subpath === '' || one.subpath === subpath),
+  );
+}
+
+/** The grants that cover `uses`. */
+export function grantsFor(uses: readonly StoredMount[]): StackMount[] {
+  const mounts: StackMount[] = [];
+  for (const use of uses)
+    if (use.stack && !isGranted({ mounts }, use)) mounts.push(stackMount(use));
+  return mounts;
+}
+
+export function declaredOrigin({ volumeOptions }: Mount): VolumeOrigin {
+  return originFrom(volumeOptions?.labels, volumeOptions?.driverConfig?.options);
+}
+
+/** The owner of a volume that this mount creates. An external volume with another name is the admins'. */
+export function declaringStack(key: string, { stack, mount }: StoredMount): string {
+  return declaredOrigin(mount).stack || (key.startsWith(`${stack}_`) ? stack : '');
+}
+
+export function putAccess(tx: WriteTx, access: VolumeAccess): void {
+  raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+  tx[tx.get('volumeAccess', access.id) ? 'update' : 'create']('volumeAccess', access);
+}
+
+/** Only an earlier release leaves mounts without a record. Each stack keeps its own as grants. */
+function fromMounts(tx: ReadTx, id: string, uses: readonly StoredMount[]): VolumeAccess {
+  const declared = uses.map(({ mount }) => declaredOrigin(mount));
+  const origins = originsOf(tx, id);
+  const labelled = distinct([...origins, ...declared].map(({ stack }) => stack));
+  const stacks =
+    labelled.length > 0 ? labelled : distinct(uses.map((use) => declaringStack(id, use)));
+  const users = distinct(uses.map(({ stack }) => stack));
+  const shared = distinct(declared.flatMap((origin) => origin.sharedWith));
+  const isShared = [...origins, ...declared].some((origin) => origin.sharedWith.length > 0);
+  const isGuess = labelled.length === 0 && users.length > 0 && !isShared;
+  return VolumeAccess.fromPartial({
+    id,
+    ...ownerAmong(stacks),
+    ...(isGuess && { undecided: `it has no stack label, and is mounted by ${users.join(', ')}` }),
+    sharedWith: shared,
+    coversAllCopies: labelled.length === 0,
+    hasOptions: declared.some(({ hasOptions }) => hasOptions),
+    mounts: grantsFor(uses),
+  });
+}
+
+function fromCopies(tx: ReadTx, id: string): VolumeAccess | undefined {
+  const claims = isTemplate(id) ? [] : tx.find('claim', { volume: id });
+  if (claims.length === 0) return undefined;
+  const stacks = distinct(originsOf(tx, id).map(({ stack }) => stack));
+  if (stacks.length > 0) return VolumeAccess.fromPartial({ id, ...ownerAmong(stacks) });
+  // Tasks created these copies without an origin, or have yet to create them.
+  const older = claims.filter(({ stamp }) => !stamp?.origin);
+  const users = distinct(
+    older
+      .flatMap(({ owners, stamp }) => [...owners, ...(stamp?.users ?? [])])
+      .map(({ service }) => service),
+  );
+  const services = users.flatMap((name) => tx.find('service', { name }));
+  const owners = distinct(services.map((service) => owningStack('service', service) ?? ''));
+  const [stack] = owners;
+  if (owners.length === 1 && id.startsWith(`${stack}_`))
+    return VolumeAccess.fromPartial({ id, stack, coversAllCopies: true });
+  const undecided =
+    users.length > services.length
+      ? `it has no stack label, and was mounted by ${users.join(', ')}`
+      : '';
+  return VolumeAccess.fromPartial({ id, undecided });
+}
+
+function ownerAmong(stacks: readonly string[]): Partial<VolumeAccess> {
+  if (stacks.length <= 1) return { stack: stacks[0] ?? '' };
+  return { undecided: `several stacks declare it: ${stacks.join(', ')}` };
+}
+
+function distinct(names: readonly string[]): string[] {
+  return [...new Set(names)].filter(Boolean).sort();
+}

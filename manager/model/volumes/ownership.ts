@@ -1,0 +1,117 @@
+// Volume ownership as admins see and change it.
+import { isVolumeName } from '../../../common/docker/volume-name.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { belongsTo } from '../../../common/volume-origin.ts';
+import { isBindName } from '../../../common/volume-stamp.ts';
+import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import {
+  accessOf,
+  indexMounts,
+  isGrant,
+  type MountIndex,
+  originsOf,
+  putAccess,
+  sharedWith,
+} from './access.ts';
+import { hasStamps } from './copy-state.ts';
+
+export interface VolumeOwnership {
+  /** A volume's name, or a template of names. */
+  readonly name: string;
+  /** Undefined for the admins. */
+  readonly stack: string | undefined;
+  /** Stacks, or `*`. */
+  readonly sharedWith: readonly string[];
+  /** The other stacks into which an admin has mounted it. */
+  readonly grantedTo: readonly string[];
+  /** Why an admin should confirm the owner. */
+  readonly undecided: string | undefined;
+}
+
+export function volumeOwnership(
+  tx: ReadTx,
+  name: string,
+  index?: MountIndex,
+): VolumeOwnership | undefined {
+  const access = isBindName(name) ? undefined : accessOf(tx, name, index);
+  if (!access) return undefined;
+  const origins = originsOf(tx, name);
+  const foreign = access.coversAllCopies
+    ? []
+    : origins.filter(({ stack }) => stack !== access.stack);
+  const [other] = foreign;
+  // A stack that only reserved the name does not own what somebody else created under it.
+  const stack =
+    other && foreign.length === origins.length && access.stack ? other.stack : access.stack;
+  const granted = access.mounts.filter(isGrant).map((mount) => mount.stack);
+  const conflict =
+    other && `the name ${belongsTo(access.stack)}, but a copy ${belongsTo(other.stack)}`;
+  return {
+    name,
+    stack: stack || undefined,
+    sharedWith: sharedWith(access, origins),
+    grantedTo: [...new Set(granted)].filter((one) => one !== stack),
+    undecided: access.undecided || conflict,
+  };
+}
+
+export function* volumeOwnerships(tx: ReadTx): Iterable<VolumeOwnership> {
+  const index = indexMounts(tx);
+  for (const name of knownVolumes(tx, index)) {
+    const ownership = volumeOwnership(tx, name, index);
+    if (ownership) yield ownership;
+  }
+}
+
+/** Names and templates. */
+export function knownVolumes(tx: ReadTx, index: MountIndex): Set<string> {
+  const names = new Set(index.keys());
+  for (const { id } of tx.all('volumeAccess')) names.add(id);
+  for (const { volume } of tx.all('claim')) if (!isBindName(volume)) names.add(volume);
+  return names;
+}
+
+/** Hands over every copy. Like the next two, it requires feature level 3 on all managers. */
+export function setVolumeOwner(tx: WriteTx, name: string, stack: string | undefined): void {
+  const access = requireAccess(tx, name);
+  const { mounts } = access.stack === stack ? access : withoutGrants(access, [access.stack]);
+  putAccess(tx, { ...access, stack: stack ?? '', mounts, coversAllCopies: true, undecided: '' });
+}
+
+export function shareVolume(tx: WriteTx, name: string, stacks: readonly string[]): void {
+  const access = requireAccess(tx, name);
+  const all = new Set([...sharedWith(access, originsOf(tx, name)), ...stacks]);
+  putAccess(tx, { ...access, sharedWith: [...all], overridesLabels: true });
+}
+
+/** Also revokes the grants of these stacks. */
+export function unshareVolume(tx: WriteTx, name: string, stacks: readonly string[]): void {
+  const access = withoutGrants(requireAccess(tx, name), stacks);
+  const left = sharedWith(access, originsOf(tx, name)).filter((one) => !stacks.includes(one));
+  putAccess(tx, { ...access, sharedWith: left, overridesLabels: true });
+}
+
+/** False while a node may have volumes that the store does not know. */
+export function knowsAllVolumes(tx: ReadTx): boolean {
+  return [...tx.all('node')].every(
+    ({ id, description, volumesUnreported }) =>
+      !description || (hasStamps(tx, id) && !volumesUnreported),
+  );
+}
+
+function withoutGrants(access: VolumeAccess, stacks: readonly string[]): VolumeAccess {
+  return {
+    ...access,
+    mounts: access.mounts.filter((one) => !isGrant(one) || !stacks.includes(one.stack)),
+  };
+}
+
+function requireAccess(tx: ReadTx, name: string): VolumeAccess {
+  const access = isBindName(name) ? undefined : accessOf(tx, name);
+  if (access) return access;
+  if (isVolumeName(name) && !knowsAllVolumes(tx)) return VolumeAccess.fromPartial({ id: name });
+  throw new SwarmError('SWM_NOT_FOUND', `volume ${name} not found`, {
+    hint: 'Give its name without a node. "swarmctl volume ls --cluster" lists the volumes.',
+  });
+}
