@@ -27,6 +27,12 @@ export function versionPrefix(base: string): string {
   return base.slice(0, STEM_LENGTH);
 }
 
+/** Whether `nextVersion` could give a later version of `base` this name. */
+export function isVersionName(base: string, name: string): boolean {
+  const prefix = versionPrefix(base);
+  return name.startsWith(prefix) && /^\.v\d+$/.test(name.slice(prefix.length));
+}
+
 /**
  * The name and version labels of the first version of `base` after `latest` whose name is free:
  * `base`, `base.v2`, `base.v3`. A counter, since a hash of the data would expose a short password.

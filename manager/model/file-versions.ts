@@ -1,13 +1,59 @@
-import { type NamedFile, versionsOf } from '../../common/docker/file-versions.ts';
+// A series is the versions of a secret or config. They all have one owner.
+
+import { type NamedFile, versionOf, versionsOf } from '../../common/docker/file-versions.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
+import { owningStack } from './owners.ts';
 
-/** The stored versions of the secret or config `base`, newest first. */
+/** The versions of the series `base`, newest first. */
 export function storedVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
+  const files = labelledVersions(tx, kind, base).filter(({ owner }) => !owner?.isDetached);
+  const ownerOf = (file: Config) => owningStack('config', file);
+  // Owners differ only in a series of release 0.2.0 that is not migrated yet.
+  const first =
+    files.find((file) => namedFile(file).name === base) ??
+    files.find((file) => ownerOf(file) === undefined) ??
+    files.toSorted((a, b) => createdAt(a) - createdAt(b))[0];
+  return first ? files.filter((file) => ownerOf(file) === ownerOf(first)) : [];
+}
+
+/** The series that `file` is a version of, or `file` alone. */
+export function seriesOf(tx: ReadTx, kind: FileKind, file: Config): Config[] {
+  const versions = storedVersions(tx, kind, versionIn(file).base);
+  return versions.some(({ id }) => id === file.id) ? versions : [file];
+}
+
+/** The latest version. A stack that mounts a detached one keeps it until the series gets a newer one. */
+export function referencedVersion(
+  tx: ReadTx,
+  stack: string | undefined,
+  kind: FileKind,
+  base: string,
+): Config | undefined {
+  const [latest] = storedVersions(tx, kind, base);
+  const isMounted = ({ id }: Config) =>
+    tx
+      .find('service', kind === 'secret' ? { secretId: id } : { configId: id })
+      .some((service) => owningStack('service', service) === stack);
+  return labelledVersions(tx, kind, base).find(
+    (file) => file.id === latest?.id || (createdAt(file) >= createdAt(latest) && isMounted(file)),
+  );
+}
+
+/** Every object whose name and labels make it a version of `base`, whoever owns it; newest first. */
+export function labelledVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
   const files = [...tx.find(kind, { name: base }), ...tx.find(kind, { versionOf: base })];
   return versionsOf<Config>(base, files, namedFile);
 }
 
-export function namedFile({ spec }: Config): NamedFile {
+export function namedFile({ spec }: Pick<Config, 'spec'>): NamedFile {
   return spec?.annotations ?? { name: '', labels: {} };
+}
+
+export function versionIn(file: Pick<Config, 'spec'>): ReturnType<typeof versionOf> {
+  return versionOf(namedFile(file));
+}
+
+function createdAt(file: Config | undefined): number {
+  return file?.meta?.createdAt?.getTime() ?? 0;
 }

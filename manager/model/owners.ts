@@ -1,7 +1,22 @@
-import { stackOf } from '../store/index-keys.ts';
-import type { ObjectTypes } from '../store/types.ts';
+// Ownership says who may change and use an object. Membership (`stackOf`) says which stack lists it.
 
-export type OwnedKind = 'service' | 'network' | 'secret' | 'config';
+import { SHARED_LABEL } from '../../common/access.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import type { Owner } from '../../proto/gen/swarm/owners.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ObjectTypes, ReadTx } from '../store/types.ts';
+
+export const OWNERS_FEATURE_LEVEL = 3;
+export const OWNED_KINDS = ['service', 'network', 'secret', 'config'] as const;
+export type OwnedKind = (typeof OWNED_KINDS)[number];
+export type OwnedObject = ObjectTypes[OwnedKind];
+
+export interface Ownership {
+  /** Undefined for the admins. */
+  readonly stack: string | undefined;
+  /** Stacks, or `*`. */
+  readonly sharedWith: readonly string[];
+}
 
 /** The stack that owns an object; undefined for the admins. The label decides until an owner is stored. */
 export function owningStack<K extends OwnedKind>(
@@ -9,4 +24,41 @@ export function owningStack<K extends OwnedKind>(
   object: ObjectTypes[K],
 ): string | undefined {
   return (object.owner ? object.owner.stack : stackOf(kind, object)) || undefined;
+}
+
+/** The owner of a task's service. The tasks of a removed service are the admins'. */
+export function owningStackOfTask(tx: ReadTx, { serviceId }: Task): string | undefined {
+  const service = tx.get('service', serviceId);
+  return service && owningStack('service', service);
+}
+
+export function ownershipOf<K extends OwnedKind>(kind: K, object: ObjectTypes[K]): Ownership {
+  return {
+    stack: owningStack(kind, object),
+    sharedWith: sharesOf(object.owner, object.spec?.annotations?.labels),
+  };
+}
+
+/** The stacks that an admin has named, in the label or with `owner share`. */
+export function sharesOf(
+  owner: Owner | undefined,
+  labels: Readonly<Record<string, string>> = {},
+): string[] {
+  const labelled = (labels[SHARED_LABEL] ?? '')
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '' && !owner?.unsharedWith.includes(name));
+  return [...new Set([...labelled, ...(owner?.sharedWith ?? [])])].sort();
+}
+
+export function isSharedWith({ sharedWith }: Ownership, stack: string | undefined): boolean {
+  return sharedWith.includes('*') || (stack !== undefined && sharedWith.includes(stack));
+}
+
+export function isUsableBy(ownership: Ownership, stack: string | undefined): boolean {
+  return ownership.stack === stack || isSharedWith(ownership, stack);
+}
+
+export function describeOwner(stack: string | undefined): string {
+  return stack ? `stack ${stack}` : 'the admins';
 }

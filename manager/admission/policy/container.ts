@@ -1,7 +1,6 @@
 // The allow-list of a container spec.
 
 import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
-import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import {
   type ContainerSpec,
   type Mount,
@@ -10,10 +9,9 @@ import {
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver } from '../../../proto/gen/swarm/types.ts';
-import { namedFile, storedVersions } from '../../model/file-versions.ts';
 import { labelViolations } from './labels.ts';
+import { fileViolations } from './ownership.ts';
 import { each, fields, harmless, keysAmong, type Rule, refusedIf } from './rules.ts';
-import { type Context, nameViolations, useViolations } from './scope.ts';
 import { volumeViolations } from './volumes.ts';
 
 /** Those of the IPC and network namespaces. */
@@ -109,21 +107,3 @@ export const containerViolations = fields<ContainerSpec>({
   ),
   oomScoreAdj: refusedIf((score) => score < 0, 'it lowers its OOM score'),
 });
-
-/** Judges every object that a reference may mean: a stack resolves a name to its latest version. */
-function* fileViolations(
-  context: Context,
-  kind: 'secret' | 'config',
-  id: string,
-  name: string,
-): Iterable<string> {
-  const { tx } = context;
-  const files: Config[] = [
-    ...[tx.get(kind, id), tx.get(kind, name)].filter((file) => file !== undefined),
-    ...tx.find(kind, { name }),
-    ...storedVersions(tx, kind, name),
-  ];
-  if (files.length === 0) yield* nameViolations(context, `${kind} ${name}`, name);
-  for (const file of files)
-    yield* useViolations(context, `${kind} ${name}`, namedFile(file).labels);
-}

@@ -1,7 +1,5 @@
 // The policy for deployers: a workload reaches neither a host nor another stack. Pure.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { VERSION_OF_LABEL } from '../../../common/docker/file-versions.ts';
 import type {
   ConfigSpec,
   ContainerSpec,
@@ -11,19 +9,22 @@ import type {
   ServiceSpec,
   TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import type {
-  Annotations,
-  Driver,
-  PortConfig,
-  ResourceRequirements,
-} from '../../../proto/gen/swarm/types.ts';
+import type { Driver, PortConfig, ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
 import { containerOf, registryOf } from '../../model/specs.ts';
-import { stackOf } from '../../store/index-keys.ts';
 import { containerViolations } from './container.ts';
 import { labelViolations } from './labels.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
-import { each, fields, harmless, keysAmong, messageOf, refusedIf, type Violation } from './rules.ts';
-import { type Context, nameViolations, owns, type Scope } from './scope.ts';
+import { judgeOwnership } from './ownership.ts';
+import {
+  each,
+  fields,
+  harmless,
+  keysAmong,
+  messageOf,
+  refusedIf,
+  type Violation,
+} from './rules.ts';
+import { type Context, owns, type Scope } from './scope.ts';
 
 interface ServiceSubject {
   readonly kind: 'service';
@@ -105,17 +106,13 @@ const file = fields<SecretSpec>({
 
 /** Why the caller may not store `subject`; empty if it may. */
 export function judge(scope: Scope, subject: Subject): string[] {
-  const { name = '', labels = {} } = subject.spec.annotations ?? {};
-  const context = { ...scope, name, stack: labels[STACK_LABEL] };
-  if (!owns(scope, context.stack)) {
-    const stacks = scope.caller.Stacks?.join(' or ');
-    return [`it needs the label ${STACK_LABEL} with the value ${stacks}`];
-  }
-  const stored = storedAnnotations(context, subject);
+  const { labels = {} } = subject.spec.annotations ?? {};
+  const { context, stored, violations } = judgeOwnership(scope, subject);
+  if (!owns(scope, context.stack)) return [...violations];
   return [
-    ...(stored?.name === name ? [] : nameViolations(context, `the ${subject.kind}`, name)),
+    ...violations,
     ...labelViolations(labels, context, stored?.labels),
-    ...specViolations(context, subject, stored),
+    ...specViolations(context, subject),
   ].map(messageOf);
 }
 
@@ -125,19 +122,10 @@ export function judgeRollback(scope: Scope, from: Subject, to: Subject): string[
   return judge(scope, to).filter((violation) => !granted.has(violation));
 }
 
-function* specViolations(
-  context: Context,
-  subject: Subject,
-  stored: Annotations | undefined,
-): Iterable<Violation> {
+function* specViolations(context: Context, subject: Subject): Iterable<Violation> {
   if (subject.kind === 'service') return yield* serviceViolations(context, subject);
   if (subject.kind === 'network') return yield* networkViolations(subject.spec, context);
   yield* file(subject.spec, context);
-  // The label makes it the latest version of that name.
-  const base = subject.spec.annotations?.labels[VERSION_OF_LABEL];
-  if (base && base !== stored?.labels[VERSION_OF_LABEL]) {
-    yield* nameViolations(context, `${subject.kind} ${base}`, base);
-  }
 }
 
 function* serviceViolations(context: Context, subject: ServiceSubject): Iterable<Violation> {
@@ -149,13 +137,4 @@ function* serviceViolations(context: Context, subject: ServiceSubject): Iterable
   if (source?.pullOptions?.registryAuth && registryOf(source.image) !== registryOf(image)) {
     yield `it would send the stored credentials of ${registryOf(source.image)} to another registry (use --with-registry-auth)`;
   }
-}
-
-/** Of the caller's object that `subject` updates. It keeps a name or label that an admin gave it. */
-function storedAnnotations(context: Context, subject: Subject): Annotations | undefined {
-  if (subject.kind === 'service') return subject.stored?.annotations;
-  const { kind, id } = subject;
-  const { tx, name } = context;
-  const object = id === undefined ? tx.find(kind, { name })[0] : tx.get(kind, id);
-  return object && owns(context, stackOf(kind, object)) ? object.spec?.annotations : undefined;
 }

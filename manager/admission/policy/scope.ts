@@ -2,6 +2,8 @@
 
 import { type Caller, SHARED_LABEL } from '../../../common/access.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { describeOwner, isSharedWith, type Ownership, owningStack } from '../../model/owners.ts';
+import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -19,7 +21,7 @@ export interface KnownVolume {
 export interface Scope {
   readonly tx: ReadTx;
   readonly caller: Caller;
-  /** All stacks of the swarm. */
+  /** The stacks whose names the caller must respect. */
   readonly stacks: readonly string[];
   readonly volumes: readonly KnownVolume[];
 }
@@ -28,6 +30,33 @@ export interface Scope {
 export interface Context extends Scope {
   readonly name: string;
   readonly stack: string | undefined;
+}
+
+export function scopeOf(tx: ReadTx, caller: Caller): Scope {
+  return { tx, caller, stacks: caller.Stacks ? knownStacks(tx, caller.Stacks) : [], volumes: [] };
+}
+
+/** The stacks that exist, and those that a user's list announces. */
+function knownStacks(tx: ReadTx, own: readonly string[]): string[] {
+  const names = new Set(Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)));
+  for (const kind of ['service', 'network'] as const)
+    for (const object of tx.all(kind)) names.add(owningStack(kind, object) ?? '');
+  // Of two announced names that differ only in case, the first to deploy wins: else neither could.
+  const folded = new Set(own.map((name) => name.toLowerCase()));
+  for (const { spec } of tx.all('user'))
+    for (const name of spec?.stacks ?? []) if (!folded.has(name.toLowerCase())) names.add(name);
+  names.delete('');
+  return [...names];
+}
+
+/** Why an existing object cannot be used. */
+export function* accessViolations(
+  context: Context,
+  what: string,
+  ownership: Ownership,
+): Iterable<string> {
+  if (owns(context, ownership.stack) || isSharedWith(ownership, context.stack)) return;
+  yield `${what} belongs to ${describeOwner(ownership.stack)} and is not shared with stack ${context.stack} (see "swarmctl owner share" and the label ${SHARED_LABEL})`;
 }
 
 export function owns({ caller }: Scope, stack: string | undefined): boolean {
