@@ -38,6 +38,8 @@ export interface AuditRecord extends AuditEvent {
   readonly Node: string;
   /** Increases with each record of that node. */
   readonly Sequence: number;
+  /** Of a request that was sent to the leader. Its copies in the store and in a file share it. */
+  readonly ID?: string | undefined;
 }
 
 /**

@@ -56,6 +56,7 @@ export { isConntrackFull } from './model/nodes.ts';
 export { ownershipOf, owningStack, owningStackOfTask } from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestart } from './model/restart-policy.ts';
+export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
 export { containerIn, containerOf, imageOf, networksOf, withContainer } from './model/specs.ts';
 export { taskName } from './model/task-name.ts';
 export { isRunnable, isRunning } from './model/tasks.ts';
@@ -78,7 +79,15 @@ export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { outOfSequence } from './store/errors.ts';
 export { isFrozen } from './store/footprint.ts';
 export { stackOf } from './store/index-keys.ts';
-export type { Commit, Kind, ObjectTypes, ReadTx, Selector, StoreChange } from './store/types.ts';
+export type {
+  AuditTrail,
+  Commit,
+  Kind,
+  ObjectTypes,
+  ReadTx,
+  Selector,
+  StoreChange,
+} from './store/types.ts';
 export type * from './types.ts';
 export { tasksMounting } from './volumes/holds/holds.ts';
 export { holdVolume, type LeasedHold } from './volumes/holds/leased-hold.ts';

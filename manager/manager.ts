@@ -37,7 +37,7 @@ import { openConsensus, openManagerKeys, removeManagerState } from './startup/ra
 import { kinds } from './store/kinds.ts';
 import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';
-import type { Commit, Kind, ReadTx, RequestId } from './store/types.ts';
+import type { AuditTrail, Commit, Kind, ReadTx, RequestId } from './store/types.ts';
 import type { ManagerApi, ManagerComponents, ManagerStats } from './types.ts';
 
 /** How long a manager that comes back waits for the others before it serves without them. */
@@ -117,6 +117,10 @@ export class Manager implements ManagerApi {
 
   get quorumAlert(): AlertObject | undefined {
     return this.#controllers?.quorum.current();
+  }
+
+  get auditTrail(): AuditTrail {
+    return this.#store.auditTrail;
   }
 
   get isLeader(): boolean {

@@ -9,7 +9,7 @@ import type { LeaderComponents } from './leader/components.ts';
 import type { ServerComponents } from './server/manager-services.ts';
 import type { ControlApi } from './server/operations.ts';
 import type { StartupComponents } from './startup/raft-state.ts';
-import type { Commit, Kind, ReadTx } from './store/types.ts';
+import type { AuditTrail, Commit, Kind, ReadTx } from './store/types.ts';
 
 /** The optional I/O defaults to this machine's; the simulator passes its own disk and network. */
 export interface ManagerComponents extends StartupComponents, LeaderComponents, ServerComponents {
@@ -48,6 +48,8 @@ export interface ManagerApi {
   readLatest<T>(view: (tx: ReadTx) => T): Promise<T>;
   /** Reads this manager's own copy without asking anyone; may lag. */
   readLocal<T>(view: (tx: ReadTx) => T): T;
+  /** The audit records in this manager's own copy of the store. */
+  readonly auditTrail: AuditTrail;
   /** Every commit of this manager's store, e.g. for GET /events. */
   subscribe(listener: (commit: Commit) => void): () => void;
   /** Logs of services and tasks, relayed from the nodes. Ends by itself unless `options.follow`. */

@@ -2,8 +2,17 @@ import type { LimitTable } from './limit.ts';
 
 const MIB = 1024 * 1024;
 
-/** The audit log of one node, and `GET /audit`. */
+/** The audit log of one node, the records in the Raft store, and `GET /audit`. */
 export const AUDIT_LIMITS = {
+  storedRecords: {
+    subject: 'audit records in the Raft store; the user with the most loses the oldest',
+    max: 8_192,
+  },
+  storedBytes: {
+    subject: 'audit records in the Raft store, in total',
+    max: 2 * MIB,
+    unit: 'bytes',
+  },
   changeBytes: {
     subject: 'audit records of changes and execs on a node; the oldest are deleted',
     max: 32 * MIB,

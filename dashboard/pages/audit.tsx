@@ -57,7 +57,7 @@ function Records({ records }: { records: readonly AuditRecord[] }) {
     <List
       noun="records"
       rows={records}
-      keyOf={({ Node, Sequence }) => `${Node} ${Sequence}`}
+      keyOf={({ ID, Node, Sequence }) => ID ?? `${Node} ${Sequence}`}
       textOf={(record) => Object.values(record).join(' ')}
       columns={[
         { title: 'Time', cell: (record) => <Time at={record.Time} /> },

@@ -6,6 +6,7 @@ import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { outOfSequence } from '../store/errors.ts';
 import type { Kind, ObjectTypes, ReadTx, RequestId, Store, WriteTx } from '../store/types.ts';
+import { auditChange } from './audit.ts';
 import { admitFeatures } from './feature-gate.ts';
 
 /** What the control operations of a leader work with. */
@@ -36,13 +37,18 @@ export function requireObject<K extends Kind>(tx: ReadTx, kind: K, id: string): 
 
 /**
  * Runs `write`, which returns the id of the object that it is about, unless an earlier attempt of the
- * same request did; resolves with that id after the commit.
+ * same request did; resolves with that id after the commit, which includes the request's audit record.
  */
 export function writeOnce(
-  { store, request }: Pick<ControlContext, 'store' | 'request'>,
+  context: Pick<ControlContext, 'store' | 'request' | 'origin'>,
   write: (tx: WriteTx) => string,
 ): Promise<string> {
-  return request ? store.updateOnce(request, write) : store.update(write);
+  const { store, request } = context;
+  const audited = (tx: WriteTx): string => {
+    auditChange(context, tx);
+    return write(tx);
+  };
+  return request ? store.updateOnce(request, audited) : store.update(audited);
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   type VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, NodeSpec } from '../../proto/gen/swarm/specs.ts';
+import { auditChange } from '../admission/audit.ts';
 import { admitFeatures, checkFeatures } from '../admission/feature-gate.ts';
 import { type ControlContext, now, requireObject, writeObject } from '../admission/write.ts';
 import { modeOf } from '../model/modes.ts';
@@ -108,7 +109,8 @@ function servicesOf(tx: ReadTx, ids: readonly string[]): Service[] {
   });
 }
 
-async function writePlan({ store }: ControlContext, plan: RebalancePlan): Promise<void> {
+async function writePlan(context: ControlContext, plan: RebalancePlan): Promise<void> {
+  const { store } = context;
   const marks = new Map<string, PlannedMove | undefined>();
   for (const { id } of plan.superseded) marks.set(id, undefined);
   for (const [order, { taskId, toNodeId }] of plan.moves.entries()) {
@@ -116,6 +118,7 @@ async function writePlan({ store }: ControlContext, plan: RebalancePlan): Promis
   }
   if (plan.moves.length > 0) await store.update((tx) => admitFeatures(tx, 'task', PLANNED));
   await store.batch(marks, (tx, [id, plannedMove]) => {
+    auditChange(context, tx);
     const task = tx.get('task', id);
     if (task && isRunnable(task)) tx.update('task', { ...task, plannedMove });
   });

@@ -10,6 +10,7 @@ import {
 } from '../../proto/gen/swarm/control.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
+import { auditChange } from '../admission/audit.ts';
 import { required } from '../admission/required.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
 import {
@@ -25,6 +26,7 @@ import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
+import { serviceChanges } from '../model/spec-changes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 
@@ -59,12 +61,14 @@ export async function updateService(
   const service = await writeAdmitted(context, 'service', (tx) => {
     const stored = requireObject(tx, 'service', id);
     refuseStale(stored, version);
-    return putService(
+    const updated = putService(
       context,
       tx,
       stored,
       rollback ? rollbackOf(stored) : { source: 'client', spec },
     );
+    auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
+    return updated;
   });
   return { service };
 }

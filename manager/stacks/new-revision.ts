@@ -16,6 +16,7 @@ import {
   type StackSpec,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
 import { serviceWarnings } from '../admission/stored-problems.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
@@ -35,7 +36,7 @@ import { ensureNetwork, writeFile, writeStep } from './writes.ts';
 
 export type StackContext = Pick<
   ControlContext,
-  'store' | 'clock' | 'random' | 'yieldTurn' | 'request'
+  'store' | 'clock' | 'random' | 'yieldTurn' | 'request' | 'origin'
 >;
 
 export interface RevisionRequest {
@@ -95,7 +96,10 @@ export async function commitRevision(
       if (plan.content.entries.some(needsVolumeRecords))
         raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     },
-    ...plan.fileWrites.map((write) => (tx: WriteTx) => writeFile(context, tx, write)),
+    ...plan.fileWrites.map((write) => (tx: WriteTx) => {
+      auditChange(context, tx, { detail: 'secrets and configs', isPartial: true });
+      writeFile(context, tx, write);
+    }),
     ...parts.map((part) => (tx: WriteTx) => tx.create('stackPart', part)),
   ];
   await store.batch(writes, (tx, write) => write(tx));
@@ -116,6 +120,7 @@ export async function commitRevision(
       revisions: appendRevision(history, revision),
       failures: [...failures],
     });
+    auditChange(context, tx, { detail: `revision ${next - 1} → ${next}` });
     return `${next}`;
   });
   return Number(number);

@@ -1,4 +1,5 @@
 import protobuf from 'protobufjs/minimal.js';
+import { type AuditEntry, ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import {
   StoreActionKind,
@@ -16,6 +17,8 @@ import type { Kind } from './types.ts';
 const ITEM_TAG = 10;
 /** `StoreRequest request = 2` of StoreTransaction, `repeated StoreRequest requests = 2` of a chunk. */
 const REQUEST_TAG = 18;
+/** `audit = 3` of both. */
+const AUDIT_TAG = 26;
 /** `StoreActionKind action = 1` and `StoreObject target = 2` of StoreAction. */
 const ACTION_TAG = 8;
 const TARGET_TAG = 18;
@@ -53,15 +56,17 @@ export function encodeRemoval(kind: Kind, id: string): Uint8Array {
 }
 
 /**
- * A `StoreTransaction` from its actions, which are encoded already. The request comes first, where it is
- * found without a look at the rest.
+ * A `StoreTransaction` from its actions, which are encoded already. The request and the audit record
+ * come first, where they are found without a scan. Older releases require the request at offset 0.
  */
 export function encodeTransaction(
   actions: Iterable<Uint8Array>,
   request?: StoreRequest,
+  audit?: ChangeRecord,
 ): Uint8Array {
   const writer = protobuf.Writer.create();
   if (request) writer.uint32(REQUEST_TAG).bytes(StoreRequest.encode(request).finish());
+  if (audit) ChangeRecord.encode(audit, writer.uint32(AUDIT_TAG).fork()).ldelim();
   return encodeItems(actions, writer);
 }
 
@@ -71,6 +76,13 @@ export function decodeRequest(data: Uint8Array): StoreRequest | undefined {
   const reader = protobuf.Reader.create(data);
   reader.uint32();
   return StoreRequest.decode(reader.bytes());
+}
+
+/** A transaction's encoded `ChangeRecord`, if it has one. */
+export function auditBytes(data: Uint8Array): Uint8Array | undefined {
+  const reader = protobuf.Reader.create(data);
+  if (data[0] === REQUEST_TAG) reader.skipType(reader.uint32() & 7);
+  return data[reader.pos] === AUDIT_TAG ? reader.skip(1).bytes() : undefined;
 }
 
 /** The actions of a transaction, with `index` as the version of every object. */
@@ -109,12 +121,21 @@ export function* encodeObjects(
 
 /** A chunk of a snapshot that has requests and no objects. */
 export function encodeRequests(requests: readonly StoreRequest[]): Uint8Array {
-  return StoreSnapshotChunk.encode({ objects: [], requests: [...requests] }).finish();
+  return StoreSnapshotChunk.encode({ objects: [], requests: [...requests], audit: [] }).finish();
 }
 
 /** The inverse; none for a chunk of objects. */
 export function decodeRequests(chunk: Uint8Array): readonly StoreRequest[] {
   return chunk[0] === REQUEST_TAG ? StoreSnapshotChunk.decode(chunk).requests : [];
+}
+
+/** A chunk of a snapshot that has only audit records. */
+export function encodeAuditEntries(audit: readonly AuditEntry[]): Uint8Array {
+  return StoreSnapshotChunk.encode({ objects: [], requests: [], audit }).finish();
+}
+
+export function decodeAuditEntries(chunk: Uint8Array): readonly AuditEntry[] {
+  return chunk[0] === AUDIT_TAG ? StoreSnapshotChunk.decode(chunk).audit : [];
 }
 
 /** The objects of a chunk, without those of kinds that this version does not know. */

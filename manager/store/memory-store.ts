@@ -4,10 +4,12 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import { nextTurn, type YieldTurn } from '../../common/async/yield-turn.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
+import { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { Proposer, StateMachine } from '../consensus/types.ts';
 import { AppliedIndex } from './applied-index.ts';
-import { type Action, decodeRequest, decodeTransaction } from './codec.ts';
+import { AuditRing } from './audit-ring.ts';
+import { type Action, auditBytes, decodeRequest, decodeTransaction } from './codec.ts';
 import { tooLarge } from './errors.ts';
 import type { AnyObject } from './kinds.ts';
 import { Overlay } from './overlay.ts';
@@ -16,7 +18,16 @@ import { SharedParts } from './shared-parts.ts';
 import { readSnapshot, writeSnapshot } from './snapshot.ts';
 import { newTables, type Table, type Tables } from './table.ts';
 import { Transaction } from './transaction.ts';
-import type { Commit, Kind, ReadTx, RequestId, Store, StoreChange, WriteTx } from './types.ts';
+import type {
+  AuditTrail,
+  Commit,
+  Kind,
+  ReadTx,
+  RequestId,
+  Store,
+  StoreChange,
+  WriteTx,
+} from './types.ts';
 import { CommittedView, ProposedView } from './views.ts';
 
 /** Objects that one transaction may change. */
@@ -71,6 +82,7 @@ export class MemoryStore implements Store, StateMachine {
   #newest: Promise<void> = Promise.resolve();
   #tables: Tables = newTables();
   #requests = new Requests();
+  #audit = new AuditRing();
   /** Of pending transactions: the object that each is about. */
   readonly #requested = new Map<string, string>();
   #committed: ReadTx = new CommittedView(this.#tables);
@@ -85,6 +97,10 @@ export class MemoryStore implements Store, StateMachine {
 
   get appliedIndex(): number {
     return this.#applied.index;
+  }
+
+  get auditTrail(): AuditTrail {
+    return this.#audit;
   }
 
   waitApplied(index: number, signal?: AbortSignal): Promise<void> {
@@ -150,6 +166,8 @@ export class MemoryStore implements Store, StateMachine {
     const changes = actions.flatMap((action) => applyAction(this.#tables, action));
     const request = own ? own.request : decodeRequest(data);
     if (request) this.#requests.add(request);
+    const audit = auditBytes(data);
+    if (audit) this.#audit.add(index, ChangeRecord.decode(audit), audit.length);
     this.#committedUpTo({ index, changes, restored: false });
   }
 
@@ -162,14 +180,18 @@ export class MemoryStore implements Store, StateMachine {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return writeSnapshot({ tables: this.#tables, requests: this.#requests }, this.#pacing);
+    return writeSnapshot(
+      { tables: this.#tables, requests: this.#requests, audit: this.#audit },
+      this.#pacing,
+    );
   }
 
   async restore(index: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { tables, requests } = await readSnapshot(chunks, this.#pacing, this.#shared);
+    const { tables, requests, audit } = await readSnapshot(chunks, this.#pacing, this.#shared);
     this.discardProposals();
     this.#tables = tables;
     this.#requests = requests;
+    this.#audit = audit;
     this.#committed = new CommittedView(tables);
     this.#proposed = new ProposedView(tables, this.#overlay);
     this.#committedUpTo({ index, changes: [], restored: true });

@@ -1,11 +1,19 @@
 import protobuf from 'protobufjs/minimal.js';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { decodeObjects, decodeRequests, encodeObjects, encodeRequests } from './codec.ts';
+import { AuditRing } from './audit-ring.ts';
+import {
+  decodeAuditEntries,
+  decodeObjects,
+  decodeRequests,
+  encodeAuditEntries,
+  encodeObjects,
+  encodeRequests,
+} from './codec.ts';
 import { type AnyObject, kinds } from './kinds.ts';
 import { Requests } from './requests.ts';
 import { SharedParts } from './shared-parts.ts';
 import { newTables, type Tables, tableOf } from './table.ts';
-import type { Kind, ObjectTypes } from './types.ts';
+import type { CommittedRecord, Kind, ObjectTypes } from './types.ts';
 
 /** Objects in one chunk; at 2 KiB an object this is 128 KiB. */
 const CHUNK = { objects: 64, bytes: 512 * 1024 };
@@ -14,6 +22,7 @@ const CHUNK = { objects: 64, bytes: 512 * 1024 };
 export interface StoreState {
   readonly tables: Tables;
   readonly requests: Requests;
+  readonly audit: AuditRing;
 }
 
 /**
@@ -21,11 +30,11 @@ export interface StoreState {
  * state. Each piece is one length-delimited `StoreSnapshotChunk`.
  */
 export function writeSnapshot(
-  { tables, requests }: StoreState,
+  { tables, requests, audit }: StoreState,
   pacing: Pacing,
 ): AsyncIterable<Uint8Array> {
   const captured = kinds.map((kind) => [kind, [...tables[kind].values()]] as const);
-  return encodeChunks(encodeRequests(requests.all()), captured, pacing);
+  return encodeChunks(encodeRequests(requests.all()), captured, audit.after(0), pacing);
 }
 
 /** A new state from the bytes of a snapshot, however they are cut. */
@@ -36,20 +45,23 @@ export async function readSnapshot(
 ): Promise<StoreState> {
   const tables = newTables();
   const requests = new Requests();
+  const audit = new AuditRing();
   const slices = new TimeSlices(pacing, 'store: decode a snapshot');
   for await (const chunk of delimited(pieces)) {
     for (const [kind, object] of decodeObjects(chunk, shared)) {
       tableOf(tables, kind).set(object as ObjectTypes[typeof kind]);
     }
     for (const request of decodeRequests(chunk)) requests.add(request);
+    for (const { index, record } of decodeAuditEntries(chunk)) if (record) audit.add(index, record);
     if (slices.isUsedUp) await slices.next();
   }
-  return { tables, requests };
+  return { tables, requests, audit };
 }
 
 async function* encodeChunks(
   requests: Uint8Array,
   captured: readonly (readonly [Kind, readonly AnyObject[]])[],
+  audit: readonly CommittedRecord[],
   pacing: Pacing,
 ): AsyncGenerator<Uint8Array> {
   const slices = new TimeSlices(pacing, 'store: encode a snapshot');
@@ -59,6 +71,10 @@ async function* encodeChunks(
       yield framed(chunk);
       if (slices.isUsedUp) await slices.next();
     }
+  }
+  for (let at = 0; at < audit.length; at += CHUNK.objects) {
+    yield framed(encodeAuditEntries(audit.slice(at, at + CHUNK.objects)));
+    if (slices.isUsedUp) await slices.next();
   }
 }
 

@@ -1,5 +1,6 @@
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { limitExceeded } from '../../common/limits/limit.ts';
+import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { Meta } from '../../proto/gen/swarm/types.ts';
 import { type Action, atVersion, encodeAction, encodeRemoval, encodeTransaction } from './codec.ts';
@@ -45,6 +46,7 @@ export class Transaction implements WriteTx {
   readonly #changes = new Map<string, Change>();
   readonly #undo: Undo[] = [];
   #byteLength = 0;
+  #audit: ChangeRecord | undefined;
 
   /** `now`: milliseconds since the epoch, for the times in `meta`. */
   constructor(view: ReadTx, overlay: Overlay, now: number) {
@@ -109,6 +111,10 @@ export class Transaction implements WriteTx {
     this.#write({ kind, id, object: undefined, ...this.#removalOf(kind, id) });
   }
 
+  audit(record: ChangeRecord): void {
+    this.#audit = record;
+  }
+
   /** For `rollback`: takes back what was written after this point. */
   mark(): number {
     return this.#undo.length;
@@ -128,7 +134,7 @@ export class Transaction implements WriteTx {
   encode(request?: StoreRequest): Uint8Array {
     const actions = Array.from(this.#changes.values(), ({ bytes }) => bytes);
     const some = actions.filter(({ length }) => length > 0);
-    return some.length > 0 ? encodeTransaction(some, request) : NOTHING;
+    return some.length > 0 ? encodeTransaction(some, request, this.#audit) : NOTHING;
   }
 
   /**

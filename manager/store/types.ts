@@ -1,4 +1,5 @@
 import type { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
+import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import type {
   Cluster,
   Config,
@@ -109,6 +110,21 @@ export interface WriteTx extends ReadTx {
   update<K extends Kind>(kind: K, object: ObjectTypes[K]): void;
   /** Throws SWM_NOT_FOUND. */
   remove(kind: Kind, id: string): void;
+  /** Sets the transaction's audit record. A transaction that changes nothing drops it. */
+  audit(record: ChangeRecord): void;
+}
+
+export interface CommittedRecord {
+  /** The Raft index of the change. */
+  readonly index: number;
+  readonly record: ChangeRecord;
+}
+
+/** The committed audit records that the store still has. */
+export interface AuditTrail {
+  get(id: string): ChangeRecord | undefined;
+  /** In commit order. */
+  after(index: number): CommittedRecord[];
 }
 
 export type StoreChange = {

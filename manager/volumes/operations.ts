@@ -7,6 +7,7 @@ import type {
   ReleaseVolumeRequest,
 } from '../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { auditChange } from '../admission/audit.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
 import { taskName } from '../model/task-name.ts';
@@ -46,10 +47,11 @@ export const ADOPTION = {
 
 /** Chooses the copy of a volume that services use. Idempotent. */
 export function adoptVolume(
-  { store }: ControlContext,
+  context: ControlContext,
   { volume, nodeId }: AdoptVolumeRequest,
 ): Promise<AdoptVolumeResponse> {
-  return store.update((tx) => {
+  return context.store.update((tx) => {
+    auditChange(context, tx);
     requireLevel(tx, ADOPTION);
     const chosen = () => requireObject(tx, 'claim', claimId(nodeId, volume));
     const superseded = adoptCopy(tx, chosen()).map((claim) => claimName(tx, claim));

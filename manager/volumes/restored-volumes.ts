@@ -4,6 +4,7 @@ import type {
   RestoredVolumeResponse,
 } from '../../proto/gen/swarm/control.ts';
 import { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { auditChange } from '../admission/audit.ts';
 import { type ControlContext, requireObject } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../model/volumes/claim-lifecycle.ts';
@@ -16,11 +17,12 @@ import { requireIdle } from './moves/plan.ts';
 
 /** Lets services find a copy that was restored from a backup. Idempotent. */
 export async function claimRestoredVolume(
-  { store }: ControlContext,
+  context: ControlContext,
   request: RestoredVolumeRequest,
 ): Promise<RestoredVolumeResponse> {
   let response: RestoredVolumeResponse = { owners: [], elsewhere: [] };
-  await store.update((tx) => {
+  await context.store.update((tx) => {
+    auditChange(context, tx);
     response = claimRestored(tx, request);
   });
   return response;

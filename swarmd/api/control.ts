@@ -3,6 +3,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { type ControlApi, controlVia, encodeCaller, type ManagerApi } from '../../manager/index.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import { callerOf } from './access/caller.ts';
+import { changeRecordOf } from './audit/hook.ts';
 
 /** The operations on behalf of a request's caller. Routes write only through this. */
 export function controlFor(
@@ -12,8 +13,23 @@ export function controlFor(
   return controlVia((name, message) => control[name](message, originOf(request)));
 }
 
+/** For a step that precedes the request's own change, and so gets its own audit record. */
+export function stepOrigin(request: FastifyRequest, action: string): RequestOrigin {
+  const origin = originOf(request);
+  const { audit } = origin;
+  return {
+    ...origin,
+    audit: audit && {
+      ...audit,
+      id: `${audit.id}-${action}`,
+      action,
+      detail: `for ${audit.action}`,
+    },
+  };
+}
+
 function originOf(request: FastifyRequest): RequestOrigin {
   const caller = callerOf(request.raw);
   if (!caller) throw new SwarmError('SWM_UNAUTHENTICATED', 'the request has no caller');
-  return { caller: encodeCaller(caller) };
+  return { caller: encodeCaller(caller), audit: changeRecordOf(request.raw) };
 }

@@ -1,10 +1,12 @@
-import { abbreviate } from '../../common/abbreviate.ts';
+import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { AuditEvent, AuditRecord, AuditRecorder } from '../../common/audit.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { Logger } from '../../common/logger.ts';
+import type { ChangeStamp } from './change-record.ts';
+import { boundedField } from './field.ts';
 import { type AuditQuery, type AuditResult, matcherOf, newest } from './query.ts';
 import { RefusalLimiter } from './refusal-limiter.ts';
 import { SegmentLog } from './segment-log.ts';
@@ -18,11 +20,18 @@ export interface AuditLogComponents {
   readonly hostname: () => string;
 }
 
+interface RecordOptions {
+  readonly isRead?: boolean;
+  /** The record shares this ID and time with its copy in the store, so a query selects both. */
+  readonly stamp?: ChangeStamp | undefined;
+}
+
 /** The audit records of the requests that this node received: on disk, and in the daemon's log. */
 export class AuditLog implements AuditRecorder, Startable {
   readonly #components: AuditLogComponents;
   readonly #logs: Readonly<Record<Category, SegmentLog>>;
   readonly #limiter: RefusalLimiter;
+  readonly #idPrefix = randomBytes(6).toString('hex');
   #sequence = 0;
 
   constructor(components: AuditLogComponents, directory: string) {
@@ -56,12 +65,23 @@ export class AuditLog implements AuditRecorder, Startable {
     await Promise.all(Object.values(this.#logs).map((log) => log.close()));
   }
 
-  record(event: AuditEvent, { isRead = false } = {}): void {
+  stampChange(): ChangeStamp {
+    const time = this.#advance();
+    const sequence = this.#sequence;
+    return {
+      id: `${this.#idPrefix}-${sequence}`,
+      time,
+      node: this.#components.hostname(),
+      sequence,
+    };
+  }
+
+  record(event: AuditEvent, { isRead = false, stamp }: RecordOptions = {}): void {
     // A viewer's logins must not be able to evict changes.
     const isChange = !isRead && event.Role !== 'viewer';
-    if (event.Outcome === 'ok') this.#append(isChange ? 'changes' : 'reads', event);
-    else if (event.Outcome !== 'refused') this.#append('failures', event);
-    else if (this.#limiter.admit(event)) this.#append('refusals', event);
+    if (event.Outcome === 'ok') this.#append(isChange ? 'changes' : 'reads', event, stamp);
+    else if (event.Outcome !== 'refused') this.#append('failures', event, stamp);
+    else if (this.#limiter.admit(event)) this.#append('refusals', event, stamp);
   }
 
   async read(query: AuditQuery): Promise<AuditResult> {
@@ -84,15 +104,26 @@ export class AuditLog implements AuditRecorder, Startable {
     return { records: newest(found, limit), isTruncated, cursor, problems: [...problems] };
   }
 
-  #append(category: Category, event: AuditEvent): void {
-    const { clock, hostname, logger } = this.#components;
-    const now = Math.floor(clock.now());
+  /** Takes the next sequence number, and returns the time. */
+  #advance(): string {
+    const now = Math.floor(this.#components.clock.now());
     // At least the time in microseconds: `since` can skip old segments by their names, and cursors
     // stay valid if the files are lost.
     this.#sequence = Math.max(this.#sequence + 1, now * 1_000);
+    return new Date(now).toISOString();
+  }
+
+  #append(category: Category, event: AuditEvent, stamp?: ChangeStamp): void {
+    const { hostname, logger } = this.#components;
+    const now = this.#advance();
     const fields = bounded(event);
-    const Time = new Date(now).toISOString();
-    this.#logs[category].append({ Time, Node: hostname(), Sequence: this.#sequence, ...fields });
+    this.#logs[category].append({
+      Time: stamp?.time ?? now,
+      Node: hostname(),
+      Sequence: this.#sequence,
+      ...(stamp && { ID: stamp.id }),
+      ...fields,
+    });
     const { Action, Outcome } = fields;
     const details: Record<string, unknown> = {};
     for (const key of Object.keys(fields) as (keyof AuditEvent)[]) {
@@ -103,22 +134,13 @@ export class AuditLog implements AuditRecorder, Startable {
   }
 }
 
-/** Truncates long fields, and escapes control characters, which a terminal or the journal would act on. */
 function bounded(event: AuditEvent): AuditEvent {
-  const { max } = AUDIT_LIMITS.field;
   const fields: Record<string, string> = {};
   for (const key of Object.keys(event) as (keyof AuditEvent)[]) {
     const text = event[key] ?? '';
-    if (text || key === 'User') fields[key] = abbreviate(escaped(abbreviate(text, max)), max);
+    if (text || key === 'User') fields[key] = boundedField(text);
   }
   return fields as unknown as AuditEvent;
-}
-
-function escaped(text: string): string {
-  return text.replace(
-    /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }
 
 function unreadableText(error: unknown): string {

@@ -1,6 +1,8 @@
 import type { AuditPage } from '../../common/audit.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
+import type { AuditTrail } from '../../manager/index.ts';
 import { type AuditQuery, type AuditResult, newest } from './query.ts';
+import { StoreMerger } from './store-merger.ts';
 
 /** One node's result, or why it has none. */
 export type NodeAudit = { readonly id: string; readonly name: string } & (
@@ -11,15 +13,18 @@ export type NodeAudit = { readonly id: string; readonly name: string } & (
 /** Sends each node the query that `queryFor` returns for its ID. */
 export type QueryNodes = (queryFor: (nodeId: string) => AuditQuery) => Promise<NodeAudit[]>;
 
-/** Merges the audit logs of several nodes, and keeps a cursor for each. */
+/** Merges the audit logs of several nodes and the store, and keeps a cursor for each. */
 export class ClusterReader {
   readonly #queryNodes: QueryNodes;
   readonly #cursors = new Map<string, number>();
+  readonly #trail: () => AuditTrail | undefined;
+  #merger: StoreMerger | undefined;
   #query: AuditQuery;
   #startedAt = 0;
   #warned = new Set<string>();
 
-  constructor(queryNodes: QueryNodes, query: AuditQuery) {
+  constructor(queryNodes: QueryNodes, trail: () => AuditTrail | undefined, query: AuditQuery) {
+    this.#trail = trail;
     this.#queryNodes = queryNodes;
     this.#query = query;
   }
@@ -48,7 +53,12 @@ export class ClusterReader {
     }
     const warned = this.#warned;
     this.#warned = new Set(warnings.map(({ Node }) => Node));
-    const records = results.flatMap((result) => result.records);
+    let records = results.flatMap((result) => result.records);
+    const trail = this.#trail();
+    if (trail) {
+      this.#merger ??= new StoreMerger(isFirst ? query : { ...query, since: this.#startedAt });
+      records = this.#merger.merge(trail, records, now);
+    }
     return {
       Records: newest(records, query.limit),
       Truncated: records.length > query.limit || results.some(({ isTruncated }) => isTruncated),

@@ -10,6 +10,7 @@ const AUDIT_FORMAT = new StoredFormat({
     Time: string,
     Node: string,
     Sequence: number,
+    ID: optional(string),
     User: string,
     Role: optional(oneOf(...ROLES)),
     Via: string as Shape<AuditRecord['Via']>,

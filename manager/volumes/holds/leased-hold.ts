@@ -4,6 +4,7 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
 import type { VolumeHoldRequest } from '../../../proto/gen/swarm/control.ts';
+import type { RequestOrigin } from '../../../proto/gen/swarm/origin.ts';
 import type { Store } from '../../store/types.ts';
 import { waitUntilStopped } from '../stopped.ts';
 import { HOLD_LEASE_MS } from './expiry.ts';
@@ -14,11 +15,13 @@ export interface HoldVolumeComponents {
     readonly subscribe: Store['subscribe'];
     readonly control: Record<
       `${'acquire' | 'renew' | 'release'}VolumeHold`,
-      (request: VolumeHoldRequest) => Promise<unknown>
+      (request: VolumeHoldRequest, origin?: RequestOrigin) => Promise<unknown>
     >;
   };
   readonly clock: Clock;
   readonly random: Random;
+  /** The API request that takes the hold. */
+  readonly origin?: RequestOrigin;
 }
 
 export interface LeasedHold {
@@ -41,7 +44,7 @@ export async function holdVolume(
   const { manager, clock, random } = components;
   const request = { ...target, holder: newId(random) };
   const requestedAt = clock.monotonic();
-  await manager.control.acquireVolumeHold(request);
+  await manager.control.acquireVolumeHold(request, components.origin);
 
   const released = new AbortController();
   const lost = new AbortController();

@@ -7,7 +7,10 @@ export type Annotation = Pick<AuditEvent, 'Object' | 'Stack' | 'Detail'>;
 const annotations = new WeakMap<IncomingMessage, Annotation>();
 const skipped = new WeakSet<IncomingMessage>();
 
-/** Adds what only the handler knows to the request's audit record. Call it before responding. */
+/**
+ * Adds what only the handler knows to the request's audit record. Call it before responding, and before
+ * an operation for the record in the store to have it too.
+ */
 export function annotate({ raw }: FastifyRequest, annotation: Annotation): void {
   annotations.set(raw, { ...annotations.get(raw), ...annotation });
 }

@@ -1,7 +1,10 @@
 import type { ServerResponse } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
+import type { AuditEvent } from '../../../common/audit.ts';
+import type { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
+import { type ChangeStamp, toChangeRecord } from '../../audit/change-record.ts';
 import { callerOf } from '../access/caller.ts';
 import { bufferedJson } from '../http/json-body.ts';
 import { HIJACKED } from '../http/upgrade.ts';
@@ -15,6 +18,7 @@ import { createdSubject, requestDetails, resolveSubject } from './subject.ts';
 
 /** How long to wait for a handler's outcome after its client has disconnected. */
 const HANDLER_TIMEOUT_MS = 30_000;
+const COMMITTED: Ending = { status: 200, body: {} };
 const CREATED_MAX = 1_000;
 /** Their responses are a container's output, which must not pass for an error. */
 const SESSIONS = ['container.attach', 'exec.start'];
@@ -39,6 +43,7 @@ export class AuditedRequest {
   readonly #subject: Annotation;
   #closedBy: Ending['closedBy'];
   #timer: Timer | undefined;
+  #stamp: ChangeStamp | undefined;
   #isRecorded = false;
 
   constructor(
@@ -58,6 +63,12 @@ export class AuditedRequest {
     // A session is recorded when it starts, since it may last for days.
     response.once(HIJACKED, () => this.#record({ status: 101, body: {} }));
     response.once('close', () => this.#closed(response, lastLine));
+  }
+
+  /** All operations of a request share one ID, so the store keeps one record of it. */
+  changeRecord(): ChangeRecord {
+    this.#stamp ??= this.#components.audit.stampChange();
+    return toChangeRecord(this.#stamp, this.#event(COMMITTED));
   }
 
   responded(status: number, payload: unknown): void {
@@ -84,31 +95,34 @@ export class AuditedRequest {
     if (this.#isRecorded) return;
     this.#isRecorded = true;
     this.#timer?.cancel();
+    const { action, isRead } = this.#operation;
+    const event = this.#event(ending);
+    const subject = { Object: event.Object, Stack: event.Stack };
+    if (action === 'container.exec') remember(ending.body.Id, { ...subject, Detail: event.Detail });
+    if (action === 'container.create') remember(ending.body.Id, subject);
+    this.#components.audit.record(event, { isRead, stamp: this.#stamp });
+  }
+
+  #event(ending: Ending): AuditEvent {
     const { raw } = this.#request;
-    const { action, isRead, ref } = this.#operation;
+    const { action, ref } = this.#operation;
     const query = new URLSearchParams(/\?.*/s.exec(this.#request.url)?.[0]);
     const exchange = { action, query, body: bufferedJson(this.#request), response: ending.body };
     const annotation = annotationOf(raw);
     const subject = { ...(ref ? this.#subject : createdSubject(exchange)), ...annotation };
     const details = [this.#subject.Detail, ...requestDetails(exchange), annotation.Detail];
-    const Detail = details.filter(Boolean).join(', ');
-    if (action === 'container.exec') remember(ending.body.Id, { ...subject, Detail });
-    if (action === 'container.create') remember(ending.body.Id, subject);
     const caller = callerOf(raw);
-    this.#components.audit.record(
-      {
-        User: caller?.Name ?? '',
-        Role: caller?.Role,
-        Via: caller?.Via ?? 'socket',
-        From: this.#from,
-        Action: action,
-        Object: subject.Object?.replace(/(^|\/)([0-9a-f]{12})[0-9a-f]{52}$/, '$1$2'),
-        Stack: subject.Stack,
-        Detail,
-        ...outcomeOf(ending),
-      },
-      { isRead },
-    );
+    return {
+      User: caller?.Name ?? '',
+      Role: caller?.Role,
+      Via: caller?.Via ?? 'socket',
+      From: this.#from,
+      Action: action,
+      Object: subject.Object?.replace(/(^|\/)([0-9a-f]{12})[0-9a-f]{52}$/, '$1$2'),
+      Stack: subject.Stack,
+      Detail: details.filter(Boolean).join(', '),
+      ...outcomeOf(ending),
+    };
   }
 }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
+import type { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { isSkipped } from './annotations.ts';
@@ -15,6 +16,11 @@ export interface AuditHookComponents {
 
 /** Shared by the apps, since the cluster API passes requests on to the node API. */
 const requests = new WeakMap<IncomingMessage, AuditedRequest>();
+
+/** The record to commit with a change that the request makes. */
+export function changeRecordOf(request: IncomingMessage): ChangeRecord | undefined {
+  return requests.get(request)?.changeRecord();
+}
 
 /** Records the app's changes, sensitive reads and refusals, each once. */
 export function auditRequests(app: FastifyInstance, components: AuditHookComponents): void {

@@ -2,11 +2,11 @@
 // query strings also hold secrets.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { shortImage } from '../../../manager/index.ts';
 import { lookUp } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import type { Annotation } from './annotations.ts';
 import { maskedCommand } from './exec-command.ts';
-import { shortImage } from './spec-changes.ts';
 
 const STORE_KINDS = ['config', 'network', 'node', 'secret', 'service'] as const;
 const REFERENCE = /^[\w][\w./:-]*(@sha256:[0-9a-f]+)?$/;

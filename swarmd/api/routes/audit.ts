@@ -17,11 +17,15 @@ const DEFAULT_LIMIT = 100;
 const FOLLOW_INTERVAL_MS = 1_000;
 
 export const auditRoutes: RouteGroup = (app, components) => {
-  const { clock } = components;
+  const { clock, node } = components;
 
   app.get('/audit', async (request, reply) => {
     const query = auditQueryOf(request, clock.now());
-    const reader = new ClusterReader((queryFor) => readNodes(components, request, queryFor), query);
+    const reader = new ClusterReader(
+      (queryFor) => readNodes(components, request, queryFor),
+      () => node.manager?.auditTrail,
+      query,
+    );
     const first = await reader.next(clock.now());
     if (!new Query(request).flag('follow')) return first;
     const signal = clientSignal(reply);
@@ -63,7 +67,9 @@ async function readNodes(
   const remote = node.manager && readRemoteAudit?.(request, queryFor);
   const [result, others = []] = await Promise.all([audit.read(queryFor(own.id)), remote]);
   if (remote || node.state().localNodeState === 'inactive') return [{ ...own, result }, ...others];
-  const reason = node.manager ? 'cluster-api is disabled' : 'it is not an active manager';
-  const problems = [...result.problems, `only this node's records are shown: ${reason}`];
+  const problem = node.manager
+    ? "only this node's records and the swarm's changes are shown: cluster-api is disabled"
+    : "only this node's records are shown: it is not an active manager";
+  const problems = [...result.problems, problem];
   return [{ ...own, result: { ...result, problems } }];
 }

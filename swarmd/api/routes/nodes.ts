@@ -1,9 +1,9 @@
 import type { MemberStatus, ReadTx } from '../../../manager/index.ts';
+import { nodeChanges } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { annotate } from '../audit/annotations.ts';
-import { nodeChanges } from '../audit/spec-changes.ts';
 import type { RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { nodeSpecFromApi, nodeToApi, roles } from '../convert/node.ts';
@@ -44,10 +44,10 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const spec = nodeSpecFromApi(await readJson(request));
     const id = await manager.read(idOf(request.params.id));
     const before = manager.readLocal((tx) => tx.get('node', id)?.spec);
+    annotate(request, { Detail: nodeChanges(before, spec) });
     await fromManager(
       controlFor(manager, request).updateNode({ nodeId: id, version: { index: version }, spec }),
     );
-    annotate(request, { Detail: nodeChanges(before, spec) });
     return reply.send();
   });
 

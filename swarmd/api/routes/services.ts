@@ -7,6 +7,7 @@ import {
   isFrozen,
   type ManagerApi,
   type ReadTx,
+  serviceChanges,
   serviceWarnings,
   withContainer,
 } from '../../../manager/index.ts';
@@ -16,7 +17,6 @@ import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
 import { authorizeServiceCreate, authorizeServiceUpdate } from '../access/service-writes.ts';
 import { annotate } from '../audit/annotations.ts';
-import { serviceChanges } from '../audit/spec-changes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { mountWarnings } from '../convert/mount.ts';
@@ -115,6 +115,7 @@ async function create(
   const named = annotations?.name
     ? spec
     : { ...spec, annotations: { ...annotations!, name: generatedName(random) } };
+  if (named !== spec) annotate(request, { Object: named.annotations?.name });
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
   const access = restrictedAccess(request);

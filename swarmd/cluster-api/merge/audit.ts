@@ -29,7 +29,7 @@ export async function readRemoteAudit(
     ...unreachable.map(({ node: { id, name }, reason }) => ({
       id,
       name,
-      error: `its records are missing: ${reason}`,
+      error: `its records are missing, except for changes to the swarm: ${reason}`,
     })),
   ];
 }

@@ -22,6 +22,7 @@ import {
   resolveClaim,
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { controlFor, stepOrigin } from '../../api/control.ts';
 import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
@@ -75,16 +76,24 @@ class ArchiveCall {
   readonly stops: boolean;
   readonly #components: ClusterRouteComponents;
   readonly #call: ClusterCall;
+  readonly #request: FastifyRequest;
   readonly #target: Target;
   readonly #signal: AbortSignal;
   readonly #params: Readonly<Record<string, string>>;
 
   private constructor(
     components: ClusterRouteComponents,
-    init: { call: ClusterCall; target: Target; query: Query; signal: AbortSignal },
+    init: {
+      call: ClusterCall;
+      request: FastifyRequest;
+      target: Target;
+      query: Query;
+      signal: AbortSignal;
+    },
   ) {
     this.#components = components;
     this.#call = init.call;
+    this.#request = init.request;
     this.#target = init.target;
     this.#signal = init.signal;
     this.stops = init.query.flag('stop');
@@ -105,7 +114,13 @@ class ArchiveCall {
         hint: 'To use another node, specify NODE/NAME.',
       });
     }
-    return new ArchiveCall(components, { call, target, query, signal: clientSignal(reply) });
+    return new ArchiveCall(components, {
+      call,
+      request,
+      target,
+      query,
+      signal: clientSignal(reply),
+    });
   }
 
   /** A move would discard what is restored to its source after the final pass. */
@@ -119,7 +134,8 @@ class ArchiveCall {
     if (!this.stops) return work(this.#signal);
     const { clock } = this.#components;
     const { node, volume } = this.#target;
-    const parts = { manager: this.#call.manager, clock, random: systemRandom };
+    const origin = stepOrigin(this.#request, 'volume.hold');
+    const parts = { manager: this.#call.manager, clock, random: systemRandom, origin };
     const hold = await holdVolume(parts, { volume, nodeId: node.id, reason }, this.#signal);
     const either = deadline(clock, Infinity, this.#signal, hold.signal);
     try {
@@ -174,7 +190,7 @@ class ArchiveCall {
     const { node, volume } = this.#target;
     const Name = `${node.name}/${volume}`;
     try {
-      const { owners, elsewhere } = await manager.control.claimRestoredVolume({
+      const { owners, elsewhere } = await controlFor(manager, this.#request).claimRestoredVolume({
         volume,
         nodeId: node.id,
       });

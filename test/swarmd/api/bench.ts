@@ -248,6 +248,10 @@ class FakeManager implements ManagerApi {
     this.#bench = bench;
   }
 
+  get auditTrail() {
+    return this.#bench.store.auditTrail;
+  }
+
   get control() {
     return this.#bench.control;
   }

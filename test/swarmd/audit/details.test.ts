@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { serviceChanges } from '../../../manager/model/spec-changes.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { maskedCommand } from '../../../swarmd/api/audit/exec-command.ts';
 import { type Ending, outcomeOf } from '../../../swarmd/api/audit/outcome.ts';
-import { serviceChanges } from '../../../swarmd/api/audit/spec-changes.ts';
 
 test('an exec keeps its program, option names and paths', () => {
   const cases: [string[], string][] = [

@@ -1,13 +1,14 @@
 // What an update changed, in a few words. Only counts, images and field names: other values may be secret.
 
-import { comparisonKey } from '../../../common/docker/spec-diff.ts';
-import { containerOf, replicasOf } from '../../../manager/index.ts';
+import { comparisonKey } from '../../common/docker/spec-diff.ts';
 import {
   type NodeSpec,
   NodeSpec_Availability,
   type ServiceSpec,
-} from '../../../proto/gen/swarm/specs.ts';
-import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+} from '../../proto/gen/swarm/specs.ts';
+import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { replicasOf } from './modes.ts';
+import { containerOf } from './specs.ts';
 
 /** `scale 2 → 5, image web:1 → web:2, env` */
 export function serviceChanges(before: ServiceSpec | undefined, after: ServiceSpec): string {
@@ -65,5 +66,5 @@ function changedFields<T extends object>(
 
 /** Clients send back absent fields as empty ones, which is no change. */
 function isSame(a: unknown, b: unknown): boolean {
-  return comparisonKey(a) === comparisonKey(b);
+  return a === b || comparisonKey(a) === comparisonKey(b);
 }
