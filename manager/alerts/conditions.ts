@@ -1,7 +1,6 @@
 // Which alert conditions hold for an object right now. Hold-down times are applied by `HoldDown`.
 
 import type { AlertKind, AlertSubject, Problem } from '../../common/alerts.ts';
-import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
 import {
   type Node,
   JobRun_State as RunState,
@@ -183,7 +182,7 @@ function isReportedByStack(tx: ReadTx, service: Service): boolean {
 
 function jobFailed(context: Context, service: Service, isFiring: IsFiring): Found | undefined {
   // A failed pre-start step fails its stack's deploy.
-  if (service.spec?.annotations?.labels[PRE_START_LABEL]) return undefined;
+  if (service.stackStamp?.preStartOf) return undefined;
   const base = { kind: 'job-failed', causes: after(0) } as const;
   if (service.cronStatus) {
     const finding = cronFindings(context, service).find(({ kind }) => kind === 'cron-run-failed');

@@ -1,4 +1,3 @@
-import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
 import {
   isOomKill,
   isSeedConflict,
@@ -183,7 +182,7 @@ function stoppedProblem(
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';
   const command = service.cronStatus ? 'job run' : 'service update --force';
-  const retry = service.spec?.annotations?.labels[PRE_START_LABEL]
+  const retry = service.stackStamp?.preStartOf
     ? 'The next deploy of the stack runs this step again.'
     : `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
   const isIntended = state === TaskState.COMPLETE && !isCounted;

@@ -29,8 +29,8 @@ export function preStartName(service: string, step: number): string {
 }
 
 /** The name of the service that a job is a pre-start step of. */
-export function preStartOf({ spec }: Service): string | undefined {
-  return spec?.annotations?.labels[PRE_START_LABEL];
+export function preStartOf({ stackStamp }: Service): string | undefined {
+  return stackStamp?.preStartOf || undefined;
 }
 
 /** Changes when the steps have to run again: with their definition, or with the service's tasks. */

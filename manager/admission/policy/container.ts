@@ -42,7 +42,7 @@ const mountFields = fields<Mount>({
   volumeOptions: fields<VolumeOptions>({
     nocopy: harmless,
     subpath: harmless,
-    labels: labelViolations,
+    labels: (labels, context) => labelViolations('volume', labels, context),
     driverConfig: fields<Driver>({
       name: (name) => (['', 'local'].includes(name) ? [] : [`it uses the volume driver ${name}`]),
       // The local driver passes them to mount(2): binds, devices, NFS.
@@ -87,7 +87,7 @@ export const containerViolations = fields<ContainerSpec>({
   // An option is judged by its label, whether it is enabled or not.
   enabledOptions: harmless,
   *labels(labels, context) {
-    yield* labelViolations(labels, context);
+    yield* labelViolations('container', labels, context);
     for (const name of hostOptions(labels)) {
       yield `it has the option ${name}=${optionValues(labels, name).join()}`;
     }

@@ -111,7 +111,7 @@ export function judge(scope: Scope, subject: Subject): string[] {
   if (!owns(scope, context.stack)) return [...violations];
   return [
     ...violations,
-    ...labelViolations(labels, context, stored?.labels),
+    ...labelViolations(subject.kind, labels, context, stored?.labels),
     ...specViolations(context, subject),
   ].map(messageOf);
 }

@@ -1,17 +1,62 @@
-import { SHARED_LABEL } from '../../../common/access.ts';
+// Applies the label table to what a deployer writes.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import {
+  DOCKER_SWARM_PREFIX,
+  isReservedLabel,
+  LABEL_TABLE,
+  type LabelledKind,
+} from '../../../common/docker/labels.ts';
+import { closestWord } from '../../../common/spelling.ts';
+import { containerOf } from '../../model/specs.ts';
 import type { Context, Labels } from './scope.ts';
 
-/** Labels that decide ownership, or that swarmd trusts. Those of `stored` may stay. */
+/** Compose's `labels` and `deploy.labels` are easily confused. That is harmless, so it is not refused. */
+const OF_WORKLOAD: readonly LabelledKind[] = ['service', 'container'];
+
+/** Why the caller may not put `labels` on an object of `kind`. Those of `stored` may stay. */
 export function* labelViolations(
+  kind: LabelledKind,
   labels: Labels,
-  { stack }: Context,
+  context: Context,
   stored: Labels = {},
 ): Iterable<string> {
   for (const [key, value] of Object.entries(labels)) {
     if (stored[key] === value) continue;
-    if (key === SHARED_LABEL || key.startsWith('com.docker.swarm.'))
+    if (key === STACK_LABEL && value !== context.stack) yield `it has the label of stack ${value}`;
+    if (!isReservedLabel(key)) continue;
+    // These grant something, so a stored one must not be copied to another mount or container.
+    if (LABEL_TABLE.get(key)?.writer === 'admin' || key.startsWith(DOCKER_SWARM_PREFIX)) {
       yield `it sets the label ${key}`;
-    if (key === STACK_LABEL && value !== stack) yield `it has the label of stack ${value}`;
+      continue;
+    }
+    const reason = refusalOf(kind, key);
+    if (reason && !storedInService(kind, context).some((other) => other[key] === value)) {
+      yield `it sets the label ${key}, ${reason}`;
+    }
   }
+}
+
+function refusalOf(kind: LabelledKind, key: string): string | undefined {
+  const rule = LABEL_TABLE.get(key);
+  if (!rule) {
+    const meant = closestWord(key, [...LABEL_TABLE.keys()]);
+    return meant ? `which is unknown (did you mean ${meant}?)` : 'whose prefix is reserved';
+  }
+  if (rule.writer === 'server') return 'which only the managers write';
+  const kinds = OF_WORKLOAD.includes(kind) ? OF_WORKLOAD : [kind];
+  if (rule.on.some((one) => kinds.includes(one))) return undefined;
+  return `which belongs on a ${rule.on.join(' or ')}, not on a ${kind}`;
+}
+
+/** The container or volume labels that the judged service and its pre-start steps already have. */
+function storedInService(kind: LabelledKind, { tx, name, stack }: Context): Labels[] {
+  if (kind !== 'container' && kind !== 'volume') return [];
+  const members = stack ? tx.find('service', { stack }) : [];
+  const steps = members.filter(({ stackStamp }) => stackStamp?.preStartOf === name);
+  const containers = [...tx.find('service', { name }), ...steps]
+    .flatMap(({ spec, previousSpec }) => [spec, previousSpec])
+    .flatMap((spec) => containerOf(spec) ?? []);
+  return containers.flatMap(({ labels, mounts }) =>
+    kind === 'container' ? labels : mounts.flatMap((mount) => mount.volumeOptions?.labels ?? []),
+  );
 }

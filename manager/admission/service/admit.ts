@@ -9,6 +9,7 @@ import { admitFeatures } from '../feature-gate.ts';
 import { refuseNew, type Violations } from '../violations.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
+import { serverLabelViolations } from './labels.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
 import {
   attachmentsOf,
@@ -52,6 +53,8 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite): Serv
     check(specOverLimits);
   } else {
     check(serviceViolations);
+    // A stack's model was checked before its pre-start jobs got their label.
+    if (write.source === 'client') check(serverLabelViolations);
     spec = resolveReferences(tx, spec);
     // Early, since this conflict is what a user who repeats a command should hear of.
     if (!stored) refuseTakenName(tx, 'service', { ...base, spec });

@@ -46,10 +46,12 @@ export function withVolumeDefaults(tx: ReadTx, write: Write): Service {
     rules.set(mount.source, decide(tx, { ...write, service }, mount));
   }
   const { name = '', labels = {} } = service.spec?.annotations ?? {};
+  // A new pre-start job is stamped after admission; no client can give it the label.
+  const stepOf = stored ? stored.stackStamp?.preStartOf : labels[PRE_START_LABEL];
   const volumeDefaults = {
     mounts: [...rules].flatMap(([source, rule]) => (rule === undefined ? [] : [{ source, rule }])),
     pinsSlotVolumes: stored ? (stored.volumeDefaults?.pinsSlotVolumes ?? false) : isInStack,
-    slotTargets: isInStack ? slotTargetsOf(tx, labels[PRE_START_LABEL] ?? name) : [],
+    slotTargets: isInStack ? slotTargetsOf(tx, stepOf || name) : [],
     group: group ?? stored?.volumeDefaults?.group,
   };
   return { ...service, volumeDefaults };

@@ -2,6 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { UndoStack } from '../../../common/async/undo.ts';
+import { inheritedLabels } from '../../../common/docker/labels.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -192,7 +193,9 @@ export class Creator {
     };
     // Docker shows null for a container without a limit, and 0 once an update has lifted one.
     if ((hostConfig.PidsLimit ?? 0) <= 0) delete hostConfig.PidsLimit;
-    const config = mergeConfig(own, image.config.config ?? {});
+    const defaults = { ...image.config.config };
+    if (options.task) defaults.Labels = inheritedLabels(defaults.Labels ?? {});
+    const config = mergeConfig(own, defaults);
     checkMergedLimits(config, hostConfig);
     validate(config, hostConfig, { cpus: this.#cpus, cpuset: runtime.features.cpuset });
     const { apparmorProfile = '' } = containerSecurity(hostConfig, runtime.features);

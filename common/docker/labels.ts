@@ -1,0 +1,77 @@
+// Who writes which `swarm.*` label. `npm run docs:api` turns the table into docs/reference/labels.md.
+import { SHARED_LABEL } from '../access.ts';
+import { CRON_LABELS } from '../cron/labels.ts';
+import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
+import { VERSION_LABEL, VERSION_OF_LABEL } from './file-versions.ts';
+import { LISTEN_TIMEOUT_LABEL } from './listen-timeout.ts';
+import { REBALANCE_LABEL } from './rebalance-label.ts';
+import { optionLabel } from './service-option-labels.ts';
+import { SERVICE_OPTION_NAMES, SERVICE_OPTIONS } from './service-options.ts';
+import { INCLUDE_UNREADY_LABEL } from './unready-tasks.ts';
+import { SEED_LABEL, VOLUME_POLICY_LABEL } from './volume-policy.ts';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** `volume` includes the volume labels of a mount. */
+export type LabelledKind = 'service' | 'container' | 'volume' | 'network' | 'secret' | 'config';
+
+/** An admin may also write a deployer's labels. */
+export type LabelWriter = 'server' | 'admin' | 'deployer';
+
+export interface LabelRule {
+  readonly writer: LabelWriter;
+  /** The kinds on which the label has an effect. */
+  readonly on: readonly LabelledKind[];
+  readonly summary: string;
+}
+
+type Row = readonly [
+  key: string,
+  writer: LabelWriter,
+  on: readonly LabelledKind[],
+  summary: string,
+];
+
+const FILES = ['secret', 'config'] as const;
+
+const ROWS: readonly Row[] = [
+  [PRE_START_LABEL, 'server', ['service', 'container'], 'The service of a pre-start step'],
+  [SHARED_LABEL, 'admin', [...FILES, 'network', 'volume'], 'The stacks that may use the object'],
+  [VERSION_OF_LABEL, 'deployer', FILES, 'The series of a version; only its owner adds to it'],
+  [VERSION_LABEL, 'deployer', FILES, 'The number of a version'],
+  [CRON_LABELS.schedule, 'deployer', ['service'], 'The cron expression of a job'],
+  [CRON_LABELS.timezone, 'deployer', ['service'], 'The time zone of the schedule'],
+  [CRON_LABELS.overlap, 'deployer', ['service'], 'The policy for overlapping runs'],
+  [CRON_LABELS.catchUp, 'deployer', ['service'], 'The policy for missed runs'],
+  [CRON_LABELS.timeout, 'deployer', ['service'], 'The timeout of a run'],
+  [CRON_LABELS.history, 'deployer', ['service'], 'The number of runs to keep'],
+  [CRON_LABELS.suspend, 'deployer', ['service'], 'Suspends the schedule'],
+  [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],
+  [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
+  [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],
+  [SEED_LABEL, 'deployer', ['volume'], 'The project directory that seeds the volume'],
+  [INCLUDE_UNREADY_LABEL, 'deployer', ['container'], 'Lists unready tasks in DNS'],
+  // The policy judges an option by its value, with the `reachesHost` of its own table.
+  ...SERVICE_OPTION_NAMES.map(
+    (name): Row => [optionLabel(name), 'deployer', ['container'], SERVICE_OPTIONS[name].summary],
+  ),
+];
+
+/** Closed: only an admin may write a reserved label that is missing here. */
+export const LABEL_TABLE: ReadonlyMap<string, LabelRule> = new Map(
+  ROWS.map(([key, writer, on, summary]) => [key, { writer, on, summary }]),
+);
+
+/** Docker's own labels for tasks and predefined networks. */
+export const DOCKER_SWARM_PREFIX = 'com.docker.swarm.';
+
+export function isReservedLabel(key: string): boolean {
+  return key.startsWith('swarm.') || key.startsWith(DOCKER_SWARM_PREFIX);
+}
+
+/** The image labels that a task's container inherits. No policy has judged an image's labels. */
+export function inheritedLabels(image: Labels): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(image).filter(([key]) => !isReservedLabel(key) && key !== STACK_LABEL),
+  );
+}
