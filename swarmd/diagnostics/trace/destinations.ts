@@ -7,6 +7,7 @@ import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import {
   findContainer,
+  findInOwnStack,
   findOverlay,
   findPublisher,
   findService,
@@ -67,10 +68,10 @@ export class DestinationResolver {
       const unknown = down.length > 0 ? ` (not searched, because down: ${down.join(', ')})` : '';
       throw notFound(`no such container, task or node: ${text}${hint}${unknown}`);
     }
-    const { id, name } = found;
+    const { id, name, serviceId } = found;
     const netState = await tracing.ask(found.node, 'station', id);
     const label = `${name} on ${found.node.name}`;
-    const place = { nodeId: found.node.id, containerId: id, label };
+    const place = { nodeId: found.node.id, containerId: id, label, serviceId };
     const from = { ...place, netns: netState?.netns ?? HOST, netState };
     const problem = obstacleOf(found, netState);
     return problem ? { problem, from } : from;
@@ -97,7 +98,9 @@ export class DestinationResolver {
       return target.family === 6 ? { problem: withoutIpv6(name) } : named(target, addresses);
     }
     const networks = (from.netState?.endpoints ?? []).map(({ network }) => network);
-    const service = call.manager.readLocal((tx) => findService(tx, name));
+    const service = call.manager.readLocal(
+      (tx) => findInOwnStack(tx, from.serviceId, name) ?? findService(tx, name),
+    );
     if (service) {
       const problem =
         whyNotFound(service, { label: from.label, networks }) ?? missingEndpoints(own, service);

@@ -1,7 +1,7 @@
 import { isSwarmError } from '../../../common/errors.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
 import { bindTargetsOf } from '../../../common/net/published-ports.ts';
-import type { ReadTx } from '../../../manager/index.ts';
+import { networksOf, type ReadTx, stackOf } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { PortConfig_Protocol } from '../../../proto/gen/swarm/types.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
@@ -18,6 +18,8 @@ export interface TracedContainer {
   /** The ID of the container that owns the network namespace, which may be another one. */
   readonly id: string;
   readonly isRunning: boolean;
+  /** Set if the owner of the namespace is a task. */
+  readonly serviceId?: string | undefined;
 }
 
 const SHARED = /^container:(.+)$/;
@@ -39,7 +41,9 @@ export async function findContainer(
       owner = await inspect(call, node, other);
     }
     const name = /^[0-9a-f]{64}$/.test(found.name) ? asked.Name.replace(/^\//, '') : found.name;
-    return { node, name, id: owner.Id, isRunning: owner.State.Running && asked.State.Running };
+    const isRunning = owner.State.Running && asked.State.Running;
+    const serviceId = owner.Config?.Labels?.['com.docker.swarm.service.id'];
+    return { node, name, id: owner.Id, isRunning, serviceId };
   } catch (error) {
     if (isSwarmError(error, 'SWM_NOT_FOUND')) return undefined;
     throw error;
@@ -50,6 +54,7 @@ interface Inspected {
   readonly Id: string;
   readonly Name: string;
   readonly State: { readonly Paused: boolean; readonly Running: boolean };
+  readonly Config?: { readonly Labels?: Readonly<Record<string, string>> | null };
   readonly HostConfig?: { readonly NetworkMode?: string };
 }
 
@@ -82,6 +87,27 @@ export function findPublisher(
 /** Finds a service by name or ID. */
 export function findService(tx: ReadTx, text: string): TracedService | undefined {
   const service = tx.get('service', text) ?? tx.find('service', { name: text })[0];
+  return service && tracedService(tx, service);
+}
+
+/** The service in the stack of the service `askerId` that has `name` as an alias. */
+export function findInOwnStack(
+  tx: ReadTx,
+  askerId: string | undefined,
+  name: string,
+): TracedService | undefined {
+  const asker = tx.get('service', askerId ?? '');
+  const stack = asker && stackOf('service', asker);
+  if (!stack) return undefined;
+  const wanted = name.toLowerCase().replace(/^tasks\./, '');
+  const service = tx.find('service', { stack }).find(({ spec }) =>
+    networksOf(spec).some(({ aliases, target }) => {
+      const network = tx.get('network', target)?.spec?.annotations?.name;
+      return aliases
+        .flatMap((alias) => [alias, `${alias}.${network}`])
+        .some((form) => form.toLowerCase() === wanted);
+    }),
+  );
   return service && tracedService(tx, service);
 }
 

@@ -23,6 +23,8 @@ export interface Source extends NodeNamespace {
   readonly label: string;
   /** '' for a node. */
   readonly containerId: string;
+  /** Set for a task. */
+  readonly serviceId?: string | undefined;
   /** Set for a container. */
   readonly netState?: InterfaceState | undefined;
 }
