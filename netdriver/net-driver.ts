@@ -2,6 +2,7 @@ import { errorMessage, SwarmError } from '../common/errors.ts';
 import { isLoopback } from '../common/net/loopback.ts';
 import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
+import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import { meshNetwork, numberOf } from './base/dual-stack.ts';
 import { newerGrant } from './base/newer-grant.ts';
@@ -226,6 +227,7 @@ export class NetDriver implements NetDriverApi {
     const endpoint = await this.#parts.wiring.connect(sandbox, this.#asHere(ipv4Only(config)));
     const { network, taskId = '' } = config;
     if (network.ingress) await this.#parts.wiring.followIngress(sandbox);
+    this.#parts.names.assignStack(sandbox);
     this.#parts.names.invalidate(network.id);
     // The grant in `config` may have been renewed since it was read, even during the wiring.
     this.#parts.announcer.announce(sandbox, sandbox.endpoints.get(network.id) ?? endpoint);
@@ -256,6 +258,10 @@ export class NetDriver implements NetDriverApi {
 
   readGrantsFrom(source: GrantSource): void {
     this.#currentGrant = source;
+  }
+
+  setStackNames(stacks: readonly StackNames[]): void {
+    this.#parts.names.setStacks(stacks);
   }
 
   rename(containerId: string, containerName: string): void {

@@ -1,5 +1,6 @@
 import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
+import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
@@ -287,6 +288,8 @@ export interface NetDriverApi {
   renewGrant(taskId: string, networkId: string, grant: string): void;
   /** Where `connect` finds a grant that was renewed before its endpoint existed. */
   readGrantsFrom(source: GrantSource): void;
+  /** The declared names of all stacks with tasks on this node. Those tasks resolve their own stack first. */
+  setStackNames(stacks: readonly StackNames[]): void;
   /** Changes the container's DNS name. Does nothing if it has no sandbox. */
   rename(containerId: string, containerName: string): void;
   /** A network is removed from the node with its last endpoint. */

@@ -42,6 +42,10 @@ export class AssignmentSet {
     return changes;
   }
 
+  tasks(): Iterable<Task> {
+    return this.#sent.values();
+  }
+
   #assign(tx: ReadTx, task: Task, changes: AssignmentChange[]): void {
     const sent = this.#sent.get(task.id);
     if (!hasEnded(task)) this.#hold(tx, task, changes);

@@ -10,28 +10,40 @@ import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
 import type { Grants } from './grants.ts';
 import type { SendPacer } from './send-pacer.ts';
 import type { Session } from './session.ts';
+import { SentStackNames, type StackNamesCache } from './stack-names.ts';
 
 export interface AssignmentStreamComponents {
   readonly store: Store;
   readonly clock: Clock;
   readonly grants: Grants;
   readonly pacer: SendPacer;
+  readonly stackNames: StackNamesCache;
 }
 
 /** All assignments of the session's node, then their changes. Ends the session's previous stream. */
 export async function* assignmentStream(
-  { clock, grants, pacer, store }: AssignmentStreamComponents,
+  { clock, grants, pacer, stackNames, store }: AssignmentStreamComponents,
   { session, grantKey }: { readonly session: Session } & Pick<AssignmentsRequest, 'grantKey'>,
   signal: AbortSignal,
 ): AsyncGenerator<AssignmentsMessage> {
   const { nodeId, dirtyTasks: dirty } = session;
   const ended = AbortSignal.any([signal, session.openAssignments()]);
   const set = new AssignmentSet(nodeId);
+  const stacks = new SentStackNames(stackNames);
+  ended.throwIfAborted();
+  const unsubscribe = stackNames.onInvalidated((stack) => {
+    if (stack === undefined || stacks.has(stack)) session.assignmentsChanged.fire();
+  });
+  ended.addEventListener('abort', unsubscribe, { once: true });
   let sequence = 0;
   await pacer.admit();
   let changes = store.view((tx) => {
     const taskIds = tx.find('task', { nodeId }).map(({ id }) => id);
-    return [...stampChanges(tx.find('claim', { nodeId })), ...set.reconcile(tx, taskIds)];
+    return [
+      ...stampChanges(tx.find('claim', { nodeId })),
+      ...set.reconcile(tx, taskIds),
+      ...stacks.reconcile(tx, set.tasks()),
+    ];
   });
   let type = AssignmentsMessage_Type.COMPLETE;
   for (;;) {
@@ -52,6 +64,7 @@ export async function* assignmentStream(
     changes = store.view((tx) => [
       ...stampChanges([...session.dirtyClaims].flatMap((id) => tx.get('claim', id) ?? [])),
       ...set.reconcile(tx, taskIds),
+      ...stacks.reconcile(tx, set.tasks()),
     ]);
     session.dirtyClaims.clear();
   }

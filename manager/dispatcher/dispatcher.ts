@@ -54,6 +54,7 @@ import {
   type SharedContent,
   sharedContent,
 } from './session-message.ts';
+import { StackNamesCache } from './stack-names.ts';
 import { type Report, StatusQueue } from './status-queue.ts';
 import { recordReport } from './volume-reports.ts';
 
@@ -101,6 +102,7 @@ export class Dispatcher implements Startable {
   readonly #sessions = new Map<string, Session>();
   readonly #orphans: OrphanTimers;
   readonly #grants: Grants;
+  readonly #stackNames = new StackNamesCache();
   readonly #broadcasts: BroadcastTimer;
   readonly #pacer: SendPacer;
   readonly #down: DownWriter;
@@ -235,8 +237,8 @@ export class Dispatcher implements Startable {
     signal: AbortSignal,
   ): AsyncGenerator<AssignmentsMessage> {
     const session = this.#require(caller, sessionId);
-    const components = { ...this.#components, grants: this.#grants, pacer: this.#pacer };
-    yield* assignmentStream(components, { session, grantKey }, signal);
+    const shared = { grants: this.#grants, pacer: this.#pacer, stackNames: this.#stackNames };
+    yield* assignmentStream({ ...this.#components, ...shared }, { session, grantKey }, signal);
   }
 
   neededImages(keys: readonly string[], isLocalOnly: boolean): string[] {
@@ -395,6 +397,7 @@ export class Dispatcher implements Startable {
   }
 
   #onChange(change: StoreChange): void {
+    this.#stackNames.note(change);
     if (change.kind === 'task') this.#onTask(change);
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));

@@ -1,9 +1,11 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { GrantSigner } from '../../common/crypto/grants.ts';
+import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { includesUnready } from '../../common/docker/unready-tasks.ts';
 import { ordinalOf } from '../../common/net/dual-stack.ts';
 import { bindTargetsOf, isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
 import type { AssignmentChange } from '../../proto/gen/swarm/dispatcher.ts';
+import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type { EndpointGrant, ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
 import type {
   Network,
@@ -13,6 +15,7 @@ import type {
   Task,
 } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
+import { deployerNamesOn, hostnameOf } from '../model/dns-names.ts';
 import { portKey } from '../model/networks.ts';
 import { taskName } from '../model/task-name.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
@@ -124,7 +127,7 @@ function signed(
  * What the task may say of its service on a network. Of a virtual address and published ports it gets
  * those that the service still has: they may be another service's by now.
  */
-function serviceGrant(
+export function serviceGrant(
   task: Task,
   service: Service | undefined,
   { network, aliases }: NetworkAttachment,
@@ -144,11 +147,31 @@ function serviceGrant(
     taskName: taskName(task),
     virtualIp: network && vip === vipOf(service) ? numbered(network, vip) : '',
     aliases,
+    restrictions: restrictionsOf(task, service, network?.id ?? '', aliases),
     includeUnready: runtime?.$case === 'container' && includesUnready(runtime.container.labels),
     ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
     ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
     ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),
   };
+}
+
+function restrictionsOf(
+  task: Task,
+  service: Service | undefined,
+  networkId: string,
+  aliases: readonly string[],
+): NameRestrictions | undefined {
+  if (!service?.deployerNames) return undefined;
+  const restricted = deployerNamesOn(service, networkId);
+  const hostname = hostnameOf(task.spec, task.serviceAnnotations?.name ?? '');
+  const select = (isPrivate: boolean): string[] => {
+    const matches = (name: string): boolean => restricted.get(name)?.isPrivate === isPrivate;
+    const names = aliases.map((alias) => alias.toLowerCase()).filter(matches);
+    return matches(hostname) ? [...names, OWN_HOSTNAME] : names;
+  };
+  return restricted.size > 0
+    ? { fallbackNames: select(false), privateNames: select(true) }
+    : undefined;
 }
 
 function ingressPorts(holder: Task | Service | undefined): PortConfig[] {

@@ -108,17 +108,14 @@ export class Tracer implements TracerApi {
     if (fixed) return { addresses: [fixed], isSilent: false, isFixed: true };
     const stranger = sandbox.wantsResolver ? foreignNameserver(files.resolvConf) : undefined;
     if (stranger) return { addresses: [], isSilent: false, stranger };
-    const type = family === 6 ? 'AAAA' : 'A';
-    const { kind } = resolveQuery(
-      { name, type, class: 'IN' },
-      {
-        tables: this.#components.names.tablesFor(sandbox),
-        random: this.#components.random,
-        keepSingleLabels: false,
-      },
-    );
+    const question = { name, type: family === 6 ? 'AAAA' : 'A', class: 'IN' } as const;
+    const { kind } = resolveQuery(question, {
+      tables: this.#components.names.tablesFor(sandbox, question),
+      random: this.#components.random,
+      keepSingleLabels: false,
+    });
     if (kind === 'forward' && !isForeign) return { addresses: [], isSilent: false };
-    return this.#ask(sandbox, { name, type, class: 'IN' });
+    return this.#ask(sandbox, question);
   }
 
   destination(containerId: string, address: string, port: number): Destination {

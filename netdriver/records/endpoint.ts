@@ -1,6 +1,8 @@
 import { isAlias } from '../../common/docker/container-names.ts';
+import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
+import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type { EndpointGrant, EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { isIp } from '../base/ipv4.ts';
 
@@ -17,6 +19,8 @@ export interface Endpoint {
   /** Without prefix; '' in dnsrr mode. */
   readonly virtualIp: string;
   readonly serviceAliases: readonly string[];
+  /** The aliases and hostname that a deployer added, in lower case. */
+  readonly restrictions?: NameRestrictions;
   readonly ingressPorts: readonly GossipPort[];
 
   readonly containerId: string;
@@ -87,6 +91,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     serviceName: service?.name ?? '',
     virtualIp,
     serviceAliases: service?.aliases ?? [],
+    ...(service?.restrictions && { restrictions: withHostname(service.restrictions, hostname) }),
     ingressPorts,
     containerId,
     name: service?.taskName ?? name,
@@ -98,6 +103,14 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     includeUnready: service?.includeUnready ?? false,
     ipv6,
   };
+}
+
+function withHostname(
+  { fallbackNames, privateNames }: NameRestrictions,
+  hostname: string,
+): NameRestrictions {
+  const expand = (name: string): string => (name === OWN_HOSTNAME ? hostname.toLowerCase() : name);
+  return { fallbackNames: fallbackNames.map(expand), privateNames: privateNames.map(expand) };
 }
 
 function isPort(port: GossipPort): boolean {

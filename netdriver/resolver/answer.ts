@@ -14,6 +14,7 @@ export type Resolution =
   /** Not a name of ours. */
   | { kind: 'forward' };
 
+const SRV_NAME = /^_([^.]+)\._(tcp|udp|sctp)\.(.+)$/;
 const FORWARD: Resolution = { kind: 'forward' };
 
 export interface ResolveInit {
@@ -27,7 +28,7 @@ export interface ResolveInit {
 /** The answer to one question from what this container can see. */
 export function resolveQuery(question: Question, init: ResolveInit): Resolution {
   if (question.class !== undefined && question.class !== 'IN') return FORWARD;
-  const name = question.name.toLowerCase().replace(/\.$/, '');
+  const name = normalized(question.name);
   if (question.type === 'PTR') return resolvePointer(question.name, name, init.tables);
   if (question.type === 'SRV') return resolveService(question.name, name, init);
   const found = lookUp(name, init.tables);
@@ -37,6 +38,20 @@ export function resolveQuery(question: Question, init: ResolveInit): Resolution 
     return { kind: 'answer', answers: [] };
   }
   return FORWARD;
+}
+
+/** The service or container that a query asks about, in lower case. */
+export function subjectOf(question: Question): string {
+  const name = normalized(question.name);
+  return (question.type === 'SRV' && SRV_NAME.exec(name)?.[3]) || name;
+}
+
+export function hasName(tables: readonly NameTable[], name: string): boolean {
+  return lookUp(name, tables).length > 0;
+}
+
+function normalized(name: string): string {
+  return name.toLowerCase().replace(/\.$/, '');
 }
 
 interface Found extends Pick<NameTable, 'ipv6Of'> {
@@ -111,9 +126,9 @@ function pointedAt(name: string): string | undefined {
  * record for each task, with the tasks' addresses to be asked for under the target's name.
  */
 function resolveService(asked: string, name: string, init: ResolveInit): Resolution {
-  const match = /^_([^.]+)\._(tcp|udp|sctp)\.(.+)$/.exec(name);
+  const match = SRV_NAME.exec(name);
   if (!match) {
-    return lookUp(name, init.tables).length > 0 ? { kind: 'answer', answers: [] } : FORWARD;
+    return hasName(init.tables, name) ? { kind: 'answer', answers: [] } : FORWARD;
   }
   const [, label = '', protocol = '', service = ''] = match;
   for (const table of init.tables) {

@@ -1,4 +1,5 @@
 import { append } from '../../common/group-by.ts';
+import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import { parseIp } from '../base/ipv4.ts';
 
 /** An endpoint as the resolver needs to know it, local or from gossip. */
@@ -14,6 +15,10 @@ export interface NamedEndpoint {
   readonly retiring?: boolean;
   /** A task that has not been ready yet: its own names resolve, its service's do not. */
   readonly unready?: boolean;
+  /** The aliases and hostname that a deployer added, in lower case. */
+  readonly restrictions?: NameRestrictions | undefined;
+  /** On a bridge, where a task has no `service`: the name of its service. */
+  readonly taskOf?: string | undefined;
   readonly service?: {
     readonly name: string;
     readonly aliases: readonly string[];

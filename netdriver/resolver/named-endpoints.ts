@@ -31,6 +31,7 @@ export function namedEndpoints(
       ].filter(Boolean),
       retiring,
       unready: record.unready,
+      ...(record.restrictions && { restrictions: record.restrictions }),
       ...(record.serviceId
         ? {
             service: {

@@ -7,6 +7,7 @@ import {
   type NamedEndpoint,
   type NameTable,
 } from './name-table.ts';
+import { ALL_NAMES, type NetworkTable, type Selection } from './selections.ts';
 
 /** The endpoints of a service, or one standalone container: see `groupOf`. A bridge has a single group. */
 export interface EndpointGroup {
@@ -19,10 +20,19 @@ export interface NetworkNames extends Pick<NetworkConfig, 'id' | 'name' | 'drive
   readonly groups: readonly EndpointGroup[];
 }
 
-export function networkTable(network: NetworkNames): NameTable {
+export function networkTable(network: NetworkNames): NetworkTable {
   const endpoints = network.groups.flatMap((group) => group.endpoints);
   const pairing = network.driver === 'overlay' ? overlayPairing(network) : bridgePairing(endpoints);
-  return buildNameTable(network.name, endpoints, pairing);
+  const tables = new WeakMap<Selection, NameTable>();
+  const select = (selection: Selection): NameTable => {
+    const known = tables.get(selection);
+    if (known) return known;
+    const picked = endpoints.flatMap((endpoint) => selection.pick(endpoint, network.name) ?? []);
+    const table = buildNameTable(network.name, picked, pairing);
+    tables.set(selection, table);
+    return table;
+  };
+  return { ...select(ALL_NAMES), select };
 }
 
 export function overlayPairing(network: Pick<NetworkConfig, 'subnets'>): AddressPairing {

@@ -14,6 +14,7 @@ import {
 } from './name-table.ts';
 import { namedEndpoints } from './named-endpoints.ts';
 import type { EndpointGroup } from './network-names.ts';
+import { ALL_NAMES, type NetworkTable, type Selection } from './selections.ts';
 
 /** Bounds the memory of a network in which everything is looked up and nothing changes. */
 const CACHED_TABLES_MAX = 1_000;
@@ -37,7 +38,7 @@ export class OverlayNames {
   readonly #network: string;
   readonly #dirty: DirtyKeys;
   readonly #groups = new Contributions<string>();
-  /** By the groups that they were built from; cleared by any change. */
+  /** By the selection and groups that they were built from; cleared by any change. */
   readonly #tables = new Map<string, BuiltNameTable>();
   #lastKnown = new LastKnownNames();
   #ingressVersion = 0;
@@ -85,14 +86,19 @@ export class OverlayNames {
     return groups.filter(({ endpoints }) => endpoints.length > 0);
   }
 
-  table(pairing: AddressPairing): NameTable {
+  table(pairing: AddressPairing): NetworkTable {
     const { records, ingress } = this.#components;
     records.settle();
     if (this.#dirty.size > 0) this.#indexChunk();
     if (this.#dirty.size > 0) void this.#catchUp();
     if (ingress.version() !== this.#ingressVersion) this.#tables.clear();
     this.#ingressVersion = ingress.version();
-    const of = (key: string) => this.#tableOf(key);
+    const select = (selection: Selection): NameTable => this.#select(selection, pairing);
+    return { ...select(ALL_NAMES), select };
+  }
+
+  #select(selection: Selection, pairing: AddressPairing): NameTable {
+    const of = (key: string) => this.#tableOf(key, selection);
     return {
       ...pairing,
       network: this.#network,
@@ -136,13 +142,15 @@ export class OverlayNames {
     }
   }
 
-  #tableOf(key: string): BuiltNameTable | undefined {
+  #tableOf(key: string, selection: Selection): BuiltNameTable | undefined {
     const groups = this.#groups.get(key);
     if (groups.length === 0) return undefined;
-    const id = groups.join();
+    const id = `${selection.id} ${groups.join()}`;
     const known = this.#tables.get(id);
     if (known) return known;
-    const endpoints = groups.flatMap((group) => this.#endpoints(group));
+    const endpoints = groups
+      .flatMap((group) => this.#endpoints(group))
+      .flatMap((endpoint) => selection.pick(endpoint, this.#network) ?? []);
     const table = buildNameTable(this.#network, endpoints);
     if (this.#tables.size >= CACHED_TABLES_MAX) this.#tables.clear();
     this.#tables.set(id, table);

@@ -236,7 +236,7 @@ export class Resolver {
   async #answerTo(query: Query, data: Buffer, from?: Sender): Promise<Buffer> {
     const transport = from ? 'udp' : 'tcp';
     const resolution = resolveQuery(query.question, {
-      tables: this.#view.tables(),
+      tables: this.#view.tables(query.question),
       random: this.#components.random,
       keepSingleLabels: this.#view.keepSingleLabels,
     });

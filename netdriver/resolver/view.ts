@@ -1,8 +1,19 @@
+import type { Question } from 'dns-packet';
+import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
+import { hasName, subjectOf } from './answer.ts';
 import type { Upstream } from './forwarder.ts';
 import type { HostResolvConf } from './host-resolv-conf.ts';
 import { linkTable, type NameTable } from './name-table.ts';
 import type { ResolvConf } from './resolv-conf.ts';
+import {
+  ADMIN_NAMES,
+  FULL_NAMES,
+  type NetworkTable,
+  PUBLIC_NAMES,
+  type Selection,
+} from './selections.ts';
+import { StackScope } from './stack-scope.ts';
 
 /**
  * The facts about a container that its answers depend on. The daemon and the standby resolver both apply
@@ -14,6 +25,8 @@ export interface Asker {
   readonly isInternal: boolean;
   /** Its networks that have names. */
   readonly networks: readonly AskerNetwork[];
+  /** Of the stack whose task it is. */
+  readonly stack?: StackNames | undefined;
 }
 
 export interface AskerNetwork {
@@ -23,13 +36,13 @@ export interface AskerNetwork {
 }
 
 export interface ResolverView {
-  tables(): readonly NameTable[];
+  tables(question: Question): readonly NameTable[];
   /** None: names that are not ours are refused. */
   upstreams(): readonly Upstream[];
   readonly keepSingleLabels: boolean;
 }
 
-export type TableSource = (networkId: string) => NameTable | undefined;
+export type TableSource = (networkId: string) => NetworkTable | undefined;
 
 export function viewOf(
   asker: () => Asker,
@@ -37,14 +50,21 @@ export function viewOf(
   host: Pick<HostResolvConf, 'read'>,
 ): ResolverView {
   return {
-    tables: () => visibleTables(asker(), tableOf),
+    tables: (question) => visibleTables(asker(), tableOf, question),
     upstreams: () => upstreamsOf(asker(), host),
     keepSingleLabels: asker().dns.options.some((option) => /^ndots:[1-9]/.test(option)),
   };
 }
 
-/** In search order: the container's links, then overlays, then local networks. */
-export function visibleTables({ networks }: Asker, tableOf: TableSource): NameTable[] {
+/**
+ * The tables that answer a query, in search order: the container's links, then overlays, then local networks.
+ * All are of the first selection that has the name, so that A and AAAA never lead to different stacks.
+ */
+export function visibleTables(
+  { networks, stack }: Pick<Asker, 'networks' | 'stack'>,
+  tableOf: TableSource,
+  question: Question,
+): NameTable[] {
   const rank = ({ driver }: AskerNetwork) => (driver === 'overlay' ? 0 : 1);
   const tables = networks
     .toSorted((a, b) => rank(a) - rank(b))
@@ -52,8 +72,39 @@ export function visibleTables({ networks }: Asker, tableOf: TableSource): NameTa
       const table = tableOf(id);
       return table ? [{ table, links }] : [];
     });
-  const linked = tables.flatMap(({ table, links }) => (links ? [linkTable(table, links)] : []));
-  return [...linked, ...tables.map(({ table }) => table)];
+  // An address has one holder, and its PTR record has the full name.
+  if (question.type === 'PTR') return tables.map(({ table }) => table);
+  const linked = tables.flatMap(({ table, links }) =>
+    links ? [linkTable(table.select(PUBLIC_NAMES), links)] : [],
+  );
+  const name = subjectOf(question);
+  const attached = tables.map(({ table }) => table.network);
+  for (const selection of precedence(name, stack, attached)) {
+    const selected = tables.map(({ table }) => table.select(selection));
+    if (hasName(selected, name)) return [...linked, ...selected];
+  }
+  return linked;
+}
+
+/** A name that the asker's stack declares never falls through to another stack's alias. */
+function precedence(
+  name: string,
+  stack: StackNames | undefined,
+  attached: readonly string[],
+): Selection[] {
+  if (!stack) return [FULL_NAMES, ADMIN_NAMES, PUBLIC_NAMES];
+  const own = StackScope.of(stack);
+  switch (own.declaration(name, attached)) {
+    case 'full-name':
+      return [FULL_NAMES];
+    case 'short-name':
+      return [own];
+    case 'alias':
+      return [FULL_NAMES, own];
+    default:
+      // If the stack's own service is on none of the asker's networks, only an admin can supply another.
+      return [FULL_NAMES, own, ADMIN_NAMES, ...(own.declaration(name) ? [] : [PUBLIC_NAMES])];
+  }
 }
 
 /** Servers that the user named are asked from inside the container, the host's from the host. */

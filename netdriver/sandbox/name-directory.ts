@@ -1,3 +1,5 @@
+import type { Question } from 'dns-packet';
+import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { endpointIpv6 } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
@@ -10,6 +12,7 @@ import {
   overlayPairing,
 } from '../resolver/network-names.ts';
 import { OverlayNames } from '../resolver/overlay-names.ts';
+import type { NetworkTable } from '../resolver/selections.ts';
 import type { ResolverStandby } from '../resolver/standby/standby.ts';
 import { type Asker, type TableSource, visibleTables } from '../resolver/view.ts';
 import type { EndpointConfig, NetworkConfig } from '../types.ts';
@@ -27,10 +30,11 @@ interface Components {
 /** The name tables of all networks. That of a bridge is built at the first query after a change. */
 export class NameDirectory {
   readonly #components: Components;
-  readonly #localTables = new Map<string, NameTable>();
+  readonly #localTables = new Map<string, NetworkTable>();
   readonly #overlays = new WeakMap<NetworkRecords, OverlayNames>();
   /** Counts the changes of the ingress network, whose named ports are found through every overlay. */
   #ingressVersion = 0;
+  #stackByService: ReadonlyMap<string, StackNames> = new Map();
 
   constructor(components: Components) {
     this.#components = components;
@@ -49,9 +53,23 @@ export class NameDirectory {
     this.#components.standby?.namesChanged();
   }
 
-  /** What a container sees, in search order. */
-  tablesFor(sandbox: Sandbox): NameTable[] {
-    return visibleTables(askerOf(sandbox), this.sourceFor(sandbox));
+  setStacks(stacks: readonly StackNames[]): void {
+    if (stacks.length === 0 && this.#stackByService.size === 0) return;
+    this.#stackByService = new Map(
+      stacks.flatMap((stack) => stack.services.map(({ name }) => [name, stack] as const)),
+    );
+    for (const sandbox of this.#components.sandboxes()) this.assignStack(sandbox);
+    this.#components.standby?.containersChanged();
+  }
+
+  /** The task of a removed service keeps its last names while it stops, as do all under an older leader. */
+  assignStack(sandbox: Sandbox): void {
+    sandbox.stack = this.#stackByService.get(sandbox.serviceName ?? '') ?? sandbox.stack;
+  }
+
+  /** The tables that answer a container's query, in search order. */
+  tablesFor(sandbox: Sandbox, question: Question): NameTable[] {
+    return visibleTables(askerOf(sandbox), this.sourceFor(sandbox), question);
   }
 
   sourceFor(sandbox: Sandbox): TableSource {
@@ -96,7 +114,7 @@ export class NameDirectory {
     return names;
   }
 
-  #table(network: NetworkConfig): NameTable {
+  #table(network: NetworkConfig): NetworkTable {
     if (network.driver === 'overlay') return this.ofOverlay(network).table(overlayPairing(network));
     const table =
       this.#localTables.get(network.id) ??
@@ -110,20 +128,21 @@ export class NameDirectory {
       const endpoint = sandbox.endpoints.get(network.id);
       if (!endpoint?.address) return [];
       const ipv6 = endpointIpv6(network, endpoint);
-      return [{ ip: ipOf(endpoint.address), ipv6, names: sandbox.dnsNames(endpoint.config) }];
+      const names = sandbox.dnsNames(endpoint.config);
+      return [{ ip: ipOf(endpoint.address), ipv6, names, taskOf: sandbox.serviceName }];
     });
     return { id: network.id, endpoints };
   }
 }
 
 export function askerOf(sandbox: Sandbox): Asker {
-  const { config, isInternal, netns } = sandbox;
+  const { config, isInternal, netns, stack } = sandbox;
   const networks = withNames(sandbox).map(({ network: { id, driver }, links }) => ({
     id,
     driver,
     links,
   }));
-  return { netns, dns: config.dns, isInternal, networks };
+  return { netns, dns: config.dns, isInternal, networks, stack };
 }
 
 /** The ingress network and the default bridge have no names. */

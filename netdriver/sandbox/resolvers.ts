@@ -78,6 +78,7 @@ export class Resolvers {
   async takeOver(): Promise<void> {
     const { names, overlays, standby } = this.#components;
     if (!standby) return;
+    names.setStacks(standby.lastKnownStacks());
     for (const network of standby.lastKnownNames()) {
       if (overlays.get(network.id)) await names.ofOverlay(network).restore(network.groups);
     }

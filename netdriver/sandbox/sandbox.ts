@@ -1,3 +1,4 @@
+import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { containerNetns } from '../base/names.ts';
@@ -68,6 +69,8 @@ export class Sandbox {
   /** The task has been in its service's load balancers, and may be draining now. */
   wasReady = false;
   resolver: { server: Resolver; udpPort: number; tcpPort: number } | undefined;
+  /** The DNS names of the task's stack. */
+  stack: StackNames | undefined;
   rules: TableWriter | undefined;
   /** The address that the rules lead datagrams of the mesh to. */
   outside = '';
@@ -101,6 +104,17 @@ export class Sandbox {
   /** `HOST` when the container lives in the host's namespace. */
   get netns(): Netns {
     return this.config.mode === 'host' ? HOST : containerNetns(this.id);
+  }
+
+  /** Undefined for a standalone container. */
+  get serviceName(): string | undefined {
+    for (const { config } of this.endpoints.values()) {
+      if (config.service) return config.service.name;
+      // On a bridge, a task has its service's name as its first alias.
+      const isTask = config.taskId && this.config.containerName.endsWith(`.${config.taskId}`);
+      if (isTask) return config.aliases[0];
+    }
+    return undefined;
   }
 
   get ingress(): SandboxEndpoint | undefined {

@@ -15,7 +15,7 @@ import { balancerNetnsOf } from '../../netdriver/overlay/balancer-endpoint.ts';
 import { holdingTheirAddress, withoutConflicts } from '../../netdriver/records/conflicts.ts';
 import { type EndpointEntry, endpointOf } from '../../netdriver/records/endpoint.ts';
 import { forNames, forNewConnections } from '../../netdriver/records/new-connections.ts';
-import { buildNameTable } from '../../netdriver/resolver/name-table.ts';
+import { buildNameTable, type NameTable } from '../../netdriver/resolver/name-table.ts';
 import { namedEndpoints } from '../../netdriver/resolver/named-endpoints.ts';
 import { Resolver } from '../../netdriver/resolver/resolver.ts';
 import { NameDirectory } from '../../netdriver/sandbox/name-directory.ts';
@@ -351,7 +351,7 @@ function checkSandbox(
     'back',
     namedEndpoints(holders, forNewConnections(onIngress, world.silent)),
   );
-  const [table] = names.tablesFor(sandbox);
+  const table: NameTable | undefined = names.sourceFor(sandbox)(back.id);
   assert.ok(table, 'no name table');
   // Names that existed earlier must be gone, too.
   for (const key of [...expected.addresses.keys(), ...expected.pointers.keys()]) asked.add(key);

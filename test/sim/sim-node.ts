@@ -91,6 +91,7 @@ export class SimNode {
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
+          setStackNames: () => undefined,
           readGrantsFrom: () => undefined,
           disableService: () => sleep(clock, DRAIN_MS),
         },

@@ -32,6 +32,7 @@ import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
 import { Reporter } from './reporter.ts';
 import { runSession, type SessionHandlers } from './session.ts';
+import { AssignedStackNames } from './stack-names.ts';
 import type { TaskDb } from './task-db.ts';
 import type { AgentApi, SessionState } from './types.ts';
 import { VolumeReporter } from './volume-reporter.ts';
@@ -45,6 +46,7 @@ export interface AgentComponents {
     | 'listeners'
     | 'setBackup'
     | 'disableService'
+    | 'setStackNames'
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'
@@ -114,6 +116,7 @@ export class Agent implements AgentApi {
   #connection: ManagerConnection | undefined;
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #shutdown = HostShutdown.NONE;
+  readonly #stackNames = new AssignedStackNames();
   readonly #grantRenewal: GrantRenewal;
   #loop: Promise<void> = Promise.resolve();
 
@@ -313,6 +316,8 @@ export class Agent implements AgentApi {
         this.#learn(message, addr);
       },
       onAssignments: async (message) => {
+        const stacks = this.#stackNames.take(message);
+        if (stacks) this.#components.netdriver.setStackNames(stacks);
         await this.#volumeReporter.apply(message);
         await this.#worker.apply(message);
         this.attacher.onAssignments();

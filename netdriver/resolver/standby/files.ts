@@ -2,10 +2,12 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { append } from '../../../common/group-by.ts';
 import type { Logger } from '../../../common/logger.ts';
 import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import type { NetworkAliases, ServiceNames, StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { CHUNK_SIZE } from '../../base/steps.ts';
 import type { SubnetConfig } from '../../types.ts';
 import type { NamedEndpoint } from '../name-table.ts';
@@ -34,6 +36,16 @@ export interface Manifest extends HolderId {
   readonly resolvers: readonly HeldResolver[];
 }
 
+/** On disk, each stack is listed once instead of in each of its askers. */
+interface StoredManifest extends Manifest {
+  readonly stacks?: readonly StoredStack[] | undefined;
+}
+
+interface StoredStack {
+  readonly names: StackNames;
+  readonly containerIds: readonly string[];
+}
+
 const strings = is.listOf(is.string);
 const dns = is.object<ResolvConf>({ nameservers: strings, search: strings, options: strings });
 const socket = is.object<ResolverSocket>({ fd: is.number, port: is.number, inode: is.number });
@@ -47,12 +59,24 @@ const resolver = is.object<HeldResolver>({
     networks: is.listOf(is.object<AskerNetwork>({ id: is.string, driver: is.string })),
   }),
 });
+const serviceNames = is.object<ServiceNames>({
+  name: is.string,
+  hostname: is.string,
+  networks: is.listOf(
+    is.object<NetworkAliases>({ network: is.string, aliases: strings, shared: strings }),
+  ),
+});
+const storedStack = is.object<StoredStack>({
+  names: is.object<StackNames>({ stack: is.string, services: is.listOf(serviceNames) }),
+  containerIds: strings,
+});
 const MANIFEST_FORMAT = new StoredFormat({
-  shape: is.object<Manifest>({
+  shape: is.object<StoredManifest>({
     pid: is.number,
     stdinInode: is.number,
     dns: is.optional(dns),
     resolvers: is.listOf(resolver),
+    stacks: is.optional(is.listOf(storedStack)),
   }),
 });
 
@@ -100,11 +124,15 @@ export class StandbyFiles {
   }
 
   readManifest(): Manifest | undefined {
-    return this.#read(this.#manifest, MANIFEST_FORMAT);
+    const stored = this.#read(this.#manifest, MANIFEST_FORMAT);
+    return stored && fromStored(stored);
   }
 
   writeManifest(manifest: Manifest): void {
-    writeFileSync(`${this.#manifest}.new`, JSON.stringify(MANIFEST_FORMAT.stamp(manifest)));
+    writeFileSync(
+      `${this.#manifest}.new`,
+      JSON.stringify(MANIFEST_FORMAT.stamp(toStored(manifest))),
+    );
     renameSync(`${this.#manifest}.new`, this.#manifest);
   }
 
@@ -135,6 +163,27 @@ export class StandbyFiles {
       return undefined;
     }
   }
+}
+
+function toStored(manifest: Manifest): StoredManifest {
+  const members = new Map<StackNames, string[]>();
+  const resolvers = manifest.resolvers.map(({ asker: { stack, ...asker }, ...held }) => {
+    if (stack) append(members, stack, held.containerId);
+    return { ...held, asker };
+  });
+  const stacks = [...members].map(([names, containerIds]) => ({ names, containerIds }));
+  return { ...manifest, resolvers, stacks };
+}
+
+function fromStored({ stacks = [], ...manifest }: StoredManifest): Manifest {
+  const byContainer = new Map(
+    stacks.flatMap(({ names, containerIds }) => containerIds.map((id) => [id, names] as const)),
+  );
+  const resolvers = manifest.resolvers.map((held) => {
+    const stack = byContainer.get(held.containerId);
+    return stack ? { ...held, asker: { ...held.asker, stack } } : held;
+  });
+  return { ...manifest, resolvers };
 }
 
 /** In chunks, so that a large network does not block the event loop. */

@@ -4,6 +4,7 @@ import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import type { StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { Coalescer } from '../../base/coalescer.ts';
 import { duplicateFrom, isInNamespace } from '../../kernel/sockets/shared-sockets.ts';
 import type { NetworkNames } from '../network-names.ts';
@@ -68,6 +69,12 @@ export class ResolverStandby {
 
   lastKnownNames(): readonly NetworkNames[] {
     return this.#files.readNames();
+  }
+
+  /** They apply until a manager is reachable. */
+  lastKnownStacks(): StackNames[] {
+    const resolvers = this.#files.readManifest()?.resolvers ?? [];
+    return [...new Set(resolvers.flatMap(({ asker }) => asker.stack ?? []))];
   }
 
   /** Duplicates a container's sockets from the previous daemon's holder; undefined if it has none. */

@@ -57,6 +57,7 @@ const netdriver: AgentComponents['netdriver'] = {
   disableService: async () => void counts.stopped++,
   setDataPathPort: async () => undefined,
   renewGrant: () => undefined,
+  setStackNames: () => undefined,
   readGrantsFrom: () => undefined,
 };
 

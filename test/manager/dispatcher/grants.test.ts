@@ -99,6 +99,7 @@ test('a node can prove to others what it was assigned, with the keys that all ar
       ingressPortsOn: [],
       ingressPortsProxied: [],
       includeUnready: false,
+      restrictions: undefined,
     },
   });
   const own = verifier.open(session.last.node?.attachments[0]?.grant ?? Buffer.alloc(0));

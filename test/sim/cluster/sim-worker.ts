@@ -139,6 +139,7 @@ export class SimWorker {
           enableService: async () => undefined,
           setDataPathPort: async () => undefined,
           renewGrant: () => undefined,
+          setStackNames: () => undefined,
           readGrantsFrom: () => undefined,
           disableService: async () => undefined,
         },

@@ -49,7 +49,11 @@ function dialOf(clock: VirtualClock, register: Register): Dial {
 async function lastRegistration(register: Register): Promise<number> {
   const clock = new VirtualClock();
   const start = clock.monotonic();
-  const netdriver = { setDataPathPort: async () => undefined, readGrantsFrom: () => undefined };
+  const netdriver = {
+    setDataPathPort: async () => undefined,
+    setStackNames: () => undefined,
+    readGrantsFrom: () => undefined,
+  };
   const peers = ['frozen', 'b', 'c'].map((addr) => ({ nodeId: addr, addr }));
   const times = Array.from({ length: AGENTS }, async (_, seed) => {
     const agent = new Agent(

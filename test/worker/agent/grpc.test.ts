@@ -40,6 +40,7 @@ test('dispatcher and agent meet over gRPC, and again after the server was away',
     disableService: async () => {},
     setDataPathPort: async () => undefined,
     renewGrant: () => {},
+    setStackNames: () => undefined,
     readGrantsFrom: () => {},
   };
   const agent = new Agent(

@@ -4,6 +4,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../../manager/logbroker/log-broker.ts';
 import type { Listener } from '../../../netdriver/index.ts';
+import type { StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { NodeDescription, type Peer, type TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
 import { type Harness, harness } from '../../manager/dispatcher/harness.ts';
@@ -22,6 +23,7 @@ export class AgentWorld {
   readonly warnings: string[] = [];
   readonly netCalls: string[] = [];
   /** By task, the key that its last grant is signed with. */
+  stackNames: readonly StackNames[] = [];
   grantSource = (_taskId: string, _networkId: string) => '';
   readonly grants = new Map<string, string>();
   /** The managers that the agent wants to be kept for its next start. */
@@ -115,6 +117,9 @@ export class AgentWorld {
             if (this.enableError) throw this.enableError;
           },
           setDataPathPort: async () => undefined,
+          setStackNames: (stacks) => {
+            this.stackNames = stacks;
+          },
           readGrantsFrom: (source) => {
             this.grantSource = source;
           },
