@@ -103,6 +103,10 @@ export function cleanPath(path: string): string {
   return posix.normalize(path).replace(/(.)\/$/, '$1');
 }
 
+export function isSlotVolumeName(name: string): boolean {
+  return !isBindName(name) && /\.\d+-[a-zA-Z0-9-]*-[0-9a-f]{8}$/.test(name);
+}
+
 /** The volume in which a stack keeps an anonymous or image volume of one slot. */
 export function slotVolumeName({ service, slot }: Slot, target: string): string {
   const path = cleanPath(target);

@@ -18,4 +18,12 @@ export const VOLUME_RECORD_LIMITS = {
   },
   users: { subject: "slots that a volume's stamp lists; unpinned ones are dropped first", max: 32 },
   slotVolumes: { subject: "volumes of a service's image that a stack keeps", max: 32 },
+  addedMounts: {
+    subject: 'named volumes that a deployer with a list of stacks adds to a service at once',
+    max: 96,
+  },
+  grants: {
+    subject: "admins' mounts that a volume's access record lists; the oldest is dropped",
+    max: 1_024,
+  },
 } as const satisfies LimitTable;

@@ -16,6 +16,7 @@ import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { StackReconciler } from '../stacks/controller.ts';
+import { AccessKeeper } from '../volumes/access-keeper.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
 import { HoldExpiry } from '../volumes/holds/expiry.ts';
 import { VolumeMover } from '../volumes/moves/mover.ts';
@@ -27,6 +28,7 @@ export const CONTROLLERS = [
   [ConflictLog, 'allocator'],
   [LimitLog, 'limits'],
   [ClaimKeeper, 'volumes'],
+  [AccessKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
   [CronScheduler, 'cron'],
   [ConstraintEnforcer, 'constraints'],

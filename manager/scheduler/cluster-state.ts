@@ -236,6 +236,7 @@ export class ClusterState {
 
 /** A volume record changed, or what decides a service's volume policies. */
 function mayUnpin(change: StoreChange): boolean {
+  if (change.kind === 'volumeAccess') return true;
   if (change.kind !== 'service' || change.type !== 'update') return change.kind === 'claim';
   const { object, old } = change;
   if (object.volumeDefaults !== old.volumeDefaults) return true;

@@ -13,11 +13,13 @@ import { readyFilter } from './filters/ready.ts';
 import { resourceFilter } from './filters/resource.ts';
 import { volumeFilter } from './filters/volume.ts';
 import { volumeClaimFilter } from './filters/volume-claim.ts';
+import { volumeOwnerFilter } from './filters/volume-owner.ts';
 import type { NodeInfo } from './node-info.ts';
 
 /** In the order in which they are asked; the first that refuses is the reason. */
 const FILTERS: readonly Filter[] = [
   holdFilter,
+  volumeOwnerFilter,
   volumeClaimFilter,
   readyFilter,
   resourceFilter,

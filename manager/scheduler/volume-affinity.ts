@@ -5,6 +5,7 @@ import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** A copy of a volume, with its node. */
@@ -33,6 +34,8 @@ export interface VolumeAffinity {
   readonly preferred: readonly string[];
   /** Why it can run nowhere, as "problem: remedy". */
   readonly obstacle?: string | undefined;
+  /** Rules out the nodes where a volume has another owner. */
+  readonly refusalOn?: NodeRefusal | undefined;
 }
 
 export const NO_AFFINITY: VolumeAffinity = { pins: [], choices: [], stale: [], preferred: [] };
@@ -57,6 +60,8 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
     if (anchor) pinned.push(anchor);
     else choices.push(...groupChoice(tx, task, group, created.volume.name));
   }
+  const refusalOn = ownerRefusal(tx, task);
+  obstacle ??= pinned.map(({ nodeId }) => refusalOn?.(nodeId)).find(Boolean);
   const found = located.filter(({ location }) => location.kind !== 'new');
   const own = found.filter(({ volume }) => volume.claim);
   return {
@@ -67,18 +72,20 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
       location.copies.map(nodeOf),
     ),
     obstacle,
+    refusalOn,
   };
 }
 
 export function admitsNode(
-  { obstacle, pins, choices, stale }: VolumeAffinity,
+  { obstacle, pins, choices, stale, refusalOn }: VolumeAffinity,
   id: string,
 ): boolean {
   return (
     obstacle === undefined &&
     pins.every(({ nodeId }) => nodeId === id) &&
     choices.every(({ nodeIds }) => nodeIds.has(id)) &&
-    stale.every(({ nodeId }) => nodeId !== id)
+    stale.every(({ nodeId }) => nodeId !== id) &&
+    !refusalOn?.(id)
   );
 }
 

@@ -1,4 +1,5 @@
 // What an assigned task tells its node, and its user, about its data.
+
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import { type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
 import { VolumeUse } from '../../proto/gen/swarm/volumes.ts';
@@ -10,6 +11,7 @@ import { copyState, hasStamps, stampOf } from '../model/volumes/copy-state.ts';
 import { ownerOf, slotVolumePolicy, slotVolumesOf } from '../model/volumes/local-volumes.ts';
 import { type LocatedVolume, locateVolumes } from '../model/volumes/locate-volume.ts';
 import { describeData } from '../model/volumes/obstacles.ts';
+import { coverUnlabelledCopies, permitsOf } from '../model/volumes/permits.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 
@@ -31,8 +33,9 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   // A job often borrows a database's image for its client, and would be pinned to an empty volume.
   const keepsImageVolumes =
     (mode === 'replicated' || mode === 'global') && slotVolumePolicy(service) !== 'any';
+  const permits = permitsOf(tx, task);
   // A node takes a stack's task without an owner for one from before the upgrade.
-  if ((volumes.length > 0 || stackOf('task', task)) && hasStamps(tx, nodeId)) {
+  if ((volumes.length + permits.length > 0 || stackOf('task', task)) && hasStamps(tx, nodeId)) {
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     return {
       required,
@@ -40,9 +43,10 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
       owner: ownerOf(service, task),
       volumes,
       keepsImageVolumes,
-      permits: [],
+      permits,
     };
   }
+  coverUnlabelledCopies(tx, task);
   if (required.length + warnings.length === 0) return undefined;
   return VolumePlacement.fromPartial({ required, warnings });
 }

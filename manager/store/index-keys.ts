@@ -1,5 +1,6 @@
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VERSION_OF_LABEL, versionPrefix } from '../../common/docker/file-versions.ts';
+import { isSlotVolumeName } from '../../common/volume-stamp.ts';
 import type {
   Config,
   NetworkAttachment,
@@ -156,7 +157,8 @@ function* claimKeys(claim: VolumeClaim): Iterable<string> {
   if (stamp) yield `g${stamp.id}`;
   if (desiredStamp && desiredStamp.id !== stamp?.id) yield `g${desiredStamp.id}`;
   // A slot volume's name has its last dot after the service's name.
-  if (stamp?.target) yield `t${volume.slice(0, volume.lastIndexOf('.'))}`;
+  if (stamp?.target || isSlotVolumeName(volume))
+    yield `t${volume.slice(0, volume.lastIndexOf('.'))}`;
 }
 
 function moveKeys({ volumes, fromNodeId, toNodeId }: VolumeMove): string[] {

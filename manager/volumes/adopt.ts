@@ -1,8 +1,10 @@
 // A user's choice among the copies of a volume.
+
 import { SwarmError } from '../../common/errors.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../model/node-name.ts';
+import { coverAllCopies } from '../model/volumes/access.ts';
 import {
   claimVolume,
   includesOwner,
@@ -63,6 +65,7 @@ export function makeCurrent(
   replaced?: VolumeClaim,
 ): VolumeClaim[] {
   updateClaim(tx, chosen.id, { isRestored: true, isReleased: false, isReplaced: false });
+  coverAllCopies(tx, chosen.volume);
   const all = generationsOf(tx, replaced?.stamp ? replaced : chosen);
   const older = all.filter(({ id }) => id !== chosen.id);
   const superseded = older.filter((one) => ['current', 'moving'].includes(copyState(one)));

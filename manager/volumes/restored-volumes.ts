@@ -7,6 +7,7 @@ import { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { auditChange } from '../admission/audit.ts';
 import { type ControlContext, requireObject } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { coverAllCopies } from '../model/volumes/access.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../model/volumes/claims.ts';
 import { copyState, isOnLostNode } from '../model/volumes/copy-state.ts';
@@ -49,7 +50,11 @@ function claimRestored(
   };
   if (stored) tx.update('claim', claim);
   else tx.create('claim', claim);
-  if (claim.owners.length > 0) return { owners: claim.owners, elsewhere: [] };
+  if (claim.owners.length > 0) {
+    if (claim.stamp?.origin?.stack !== tx.get('volumeAccess', volume)?.stack)
+      coverAllCopies(tx, volume);
+    return { owners: claim.owners, elsewhere: [] };
+  }
   const owned = tx.find('claim', { volume }).filter(({ owners }) => owners.length > 0);
   const [lost, ...alsoLost] = owned.filter(
     (other) => isOnLostNode(tx, other) || copyState(other) === 'missing',

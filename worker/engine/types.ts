@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
+import type { VolumePermit } from '../../proto/gen/swarm/volumes.ts';
 import type {
   ContainerConfig,
   ContainerCreateBody,
@@ -49,6 +50,7 @@ export interface InjectedFile {
 /** What only the agent can ask of a container: it belongs to a swarm task. */
 export interface TaskContainerOptions {
   readonly slotVolumes?: SlotVolumes;
+  readonly permits?: readonly VolumePermit[] | undefined;
   readonly taskId: string;
   readonly endpoints: readonly EndpointConfig[];
   readonly files: readonly InjectedFile[];

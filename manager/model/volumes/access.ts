@@ -15,16 +15,24 @@ export interface StoredMount {
   readonly mount: Mount;
 }
 
-export type MountIndex = ReadonlyMap<string, readonly StoredMount[]>;
+export type MountIndex = Pick<ReadonlyMap<string, readonly StoredMount[]>, 'get' | 'keys'>;
 
 const NO_ORIGIN = VolumeOrigin.fromPartial({});
 
-/** By key. It visits every service, so callers with many keys build it once. */
-export function indexMounts(tx: ReadTx, only?: string): MountIndex {
+/** By key. Its first use visits every service, so callers with many keys share one. */
+export function indexMounts(tx: ReadTx): MountIndex {
+  let index: MountIndex | undefined;
+  const built = () => {
+    index ??= buildIndex(tx);
+    return index;
+  };
+  return { get: (key) => built().get(key), keys: () => built().keys() };
+}
+
+function buildIndex(tx: ReadTx): MountIndex {
   const index = new Map<string, StoredMount[]>();
   for (const service of tx.all('service')) {
     for (const { key, mount } of namedMounts(service.spec)) {
-      if (only !== undefined && key !== only) continue;
       const mounts = index.get(key) ?? [];
       mounts.push({ stack: owningStack('service', service) ?? '', mount });
       index.set(key, mounts);
@@ -37,7 +45,7 @@ export function indexMounts(tx: ReadTx, only?: string): MountIndex {
 export function accessOf(tx: ReadTx, key: string, index?: MountIndex): VolumeAccess | undefined {
   const stored = tx.get('volumeAccess', key);
   if (stored) return stored;
-  const mounts = (index ?? indexMounts(tx, key)).get(key);
+  const mounts = (index ?? indexMounts(tx)).get(key);
   return mounts ? fromMounts(tx, key, mounts) : fromCopies(tx, key);
 }
 
@@ -51,6 +59,15 @@ export function originsOf(tx: ReadTx, volume: string): VolumeOrigin[] {
 export function sharedWith(access: VolumeAccess, origins: readonly VolumeOrigin[]): string[] {
   const sources = access.overridesLabels ? [access] : [access, ...origins];
   return [...new Set(sources.flatMap((source) => source.sharedWith))];
+}
+
+/** A stack that has only reserved the name does not own what somebody else created under it. */
+export function ownerOfData(
+  { stack, coversAllCopies }: VolumeAccess,
+  origins: readonly VolumeOrigin[],
+): string {
+  if (!stack || coversAllCopies || origins.some((origin) => origin.stack === stack)) return stack;
+  return origins[0]?.stack ?? stack;
 }
 
 /** The records of the templates that may name the same volume as `key`. */
@@ -107,6 +124,11 @@ export function putAccess(tx: WriteTx, access: VolumeAccess): void {
   tx[tx.get('volumeAccess', access.id) ? 'update' : 'create']('volumeAccess', access);
 }
 
+export function coverAllCopies(tx: WriteTx, key: string): void {
+  const access = tx.get('volumeAccess', key);
+  if (access?.stack && !access.coversAllCopies) putAccess(tx, { ...access, coversAllCopies: true });
+}
+
 /** Only an earlier release leaves mounts without a record. Each stack keeps its own as grants. */
 function fromMounts(tx: ReadTx, id: string, uses: readonly StoredMount[]): VolumeAccess {
   const declared = uses.map(({ mount }) => declaredOrigin(mount));
@@ -123,7 +145,7 @@ function fromMounts(tx: ReadTx, id: string, uses: readonly StoredMount[]): Volum
     ...ownerAmong(stacks),
     ...(isGuess && { undecided: `it has no stack label, and is mounted by ${users.join(', ')}` }),
     sharedWith: shared,
-    coversAllCopies: labelled.length === 0,
+    coversAllCopies: labelled.length === 0 && stacks.length === 1,
     hasOptions: declared.some(({ hasOptions }) => hasOptions),
     mounts: grantsFor(uses),
   });
@@ -143,9 +165,16 @@ function fromCopies(tx: ReadTx, id: string): VolumeAccess | undefined {
   );
   const services = users.flatMap((name) => tx.find('service', { name }));
   const owners = distinct(services.map((service) => owningStack('service', service) ?? ''));
-  const [stack] = owners;
+  const [stack = ''] = owners;
+  const coversAllCopies = older.some(({ stamp }) => stamp);
   if (owners.length === 1 && id.startsWith(`${stack}_`))
-    return VolumeAccess.fromPartial({ id, stack, coversAllCopies: true });
+    return VolumeAccess.fromPartial({ id, stack, coversAllCopies });
+  const template =
+    older.length > 0 &&
+    templatesOver(tx, id).find(
+      (one) => one.coversAllCopies && users.some((user) => user.startsWith(`${one.stack}_`)),
+    );
+  if (template) return VolumeAccess.fromPartial({ id, stack: template.stack, coversAllCopies });
   const undecided =
     users.length > services.length
       ? `it has no stack label, and was mounted by ${users.join(', ')}`

@@ -15,7 +15,7 @@ export function learnFromStamp(tx: WriteTx, claim: VolumeClaim): void {
 export function slotTargetsOf(tx: ReadTx, service: string): string[] {
   const targets = tx
     .find('claim', { slotVolumesOf: service })
-    .flatMap(({ stamp, isReleased }) => (stamp && !isReleased ? [stamp.target] : []));
+    .flatMap(({ stamp, isReleased }) => (stamp?.target && !isReleased ? [stamp.target] : []));
   return [...new Set(targets)].sort().slice(0, VOLUME_RECORD_LIMITS.slotVolumes.max);
 }
 

@@ -11,6 +11,7 @@ import {
   isGrant,
   type MountIndex,
   originsOf,
+  ownerOfData,
   putAccess,
   sharedWith,
 } from './access.ts';
@@ -37,13 +38,10 @@ export function volumeOwnership(
   const access = isBindName(name) ? undefined : accessOf(tx, name, index);
   if (!access) return undefined;
   const origins = originsOf(tx, name);
-  const foreign = access.coversAllCopies
-    ? []
-    : origins.filter(({ stack }) => stack !== access.stack);
-  const [other] = foreign;
-  // A stack that only reserved the name does not own what somebody else created under it.
-  const stack =
-    other && foreign.length === origins.length && access.stack ? other.stack : access.stack;
+  const other = access.coversAllCopies
+    ? undefined
+    : origins.find(({ stack }) => stack !== access.stack);
+  const stack = ownerOfData(access, origins);
   const granted = access.mounts.filter(isGrant).map((mount) => mount.stack);
   const conflict =
     other && `the name ${belongsTo(access.stack)}, but a copy ${belongsTo(other.stack)}`;

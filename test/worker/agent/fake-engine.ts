@@ -204,7 +204,13 @@ export class FakeEngine {
       task?.slotVolumes,
     );
     const mounts = await Promise.all(
-      requests.map((request) => this.volumes.mountPoint(request, task !== undefined)),
+      requests.map((request) =>
+        this.volumes.mountPoint(
+          request,
+          task !== undefined,
+          task?.permits?.find(({ name }) => name === request.source)?.stack,
+        ),
+      ),
     );
     const id = `${this.#next++}`.padStart(64, '0');
     const health = body.Healthcheck?.Test?.length ? 'starting' : 'none';

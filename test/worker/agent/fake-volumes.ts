@@ -3,6 +3,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
+import { originFrom } from '../../../common/volume-origin.ts';
 import { cleanPath, isBindName } from '../../../common/volume-stamp.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../../../worker/engine/types.ts';
 import type { MountRequest } from '../../../worker/engine/volume/mounts.ts';
@@ -58,7 +59,9 @@ export class FakeVolumes implements VolumesApi {
 
   async create(spec: Parameters<VolumesApi['create']>[0]): Promise<VolumeInfo> {
     const volume = this.#register(spec.name || newHexId(this.#random), spec);
-    if (spec.name) await this.stamps.ensure(spec.name, spec);
+    const labelled = originFrom(spec.labels, spec.options);
+    const origin = { ...labelled, stack: spec.stack ?? labelled.stack };
+    if (spec.name) await this.stamps.ensure(spec.name, { ...spec, origin });
     return volume;
   }
 
@@ -72,7 +75,11 @@ export class FakeVolumes implements VolumesApi {
   }
 
   /** Creates what a new container mounts. Bind sources are always created. */
-  async mountPoint(request: MountRequest, isProvisional: boolean): Promise<MountPoint> {
+  async mountPoint(
+    request: MountRequest,
+    isProvisional: boolean,
+    stack?: string,
+  ): Promise<MountPoint> {
     const { type, source, target, readOnly, labels, driverOptions: options } = request;
     const point = {
       ...request,
@@ -84,7 +91,7 @@ export class FakeVolumes implements VolumesApi {
     if (type === 'bind' && !this.contents.has(cleanPath(source)))
       this.contents.set(cleanPath(source), []);
     if (type !== 'volume') return point;
-    const { name } = await this.create({ name: source, labels, options, isProvisional });
+    const { name } = await this.create({ name: source, labels, options, isProvisional, stack });
     checkActive(name, this.stamps.get(name));
     return { ...point, name, anonymous: source === '' };
   }

@@ -83,6 +83,7 @@ export class ContainerController implements Controller {
     const Image = await puller.ensure(this.#spec.image, auth, { signal, onPullState });
     await volumes.check(this.#task, signal);
     const slotVolumes = volumes.slotVolumes(this.#task);
+    const permits = this.#task.volumePlacement?.permits;
     const endpoints = taskEndpoints(this.#task, () => newHexId(random));
     const hasApiSocket = activeOptions(this.#spec).includes('api-socket');
     await retryable(
@@ -90,7 +91,7 @@ export class ContainerController implements Controller {
         { ...body, Image },
         {
           name: taskName(this.#task),
-          task: { taskId: this.#task.id, endpoints, files, hasApiSocket, slotVolumes },
+          task: { taskId: this.#task.id, endpoints, files, hasApiSocket, slotVolumes, permits },
           signal,
         },
       ),

@@ -221,7 +221,7 @@ export class Creator {
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
     await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
-    const mounts = await makeMountPoints(requests, context, undo);
+    const mounts = await makeMountPoints(requests, { ...context, permits: task?.permits }, undo);
     await populateVolumes(requests, mounts, { ...context, rootfs });
     undo.push(() => files.remove(id));
     const written = await files.write(id, task?.files ?? []);

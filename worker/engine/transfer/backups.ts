@@ -1,3 +1,4 @@
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
 import { checkVolumeName } from '../names.ts';
@@ -35,7 +36,10 @@ export class VolumeBackups {
 
   /** With `isStopped`, fails if a container runs with the volume, and keeps others from starting. */
   async backUp(volume: string, isStopped: boolean, io: OperationIo): Promise<void> {
-    const { labels, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    const { labels: own, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    // The label gives a restored volume its owner.
+    const stack = this.#volumes.stampOf(volume)?.origin?.stack;
+    const labels = stack ? { ...own, [STACK_LABEL]: stack } : own;
     const pack = () => runOperation('pack', { dir, labels }, io);
     await (isStopped ? this.#volumes.whileUnused(volume, pack) : pack());
   }

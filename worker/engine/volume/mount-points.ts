@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import type { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { copyRefusal } from '../../../common/volume-origin.ts';
 import { cleanPath } from '../../../common/volume-stamp.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
+import type { VolumePermit } from '../../../proto/gen/swarm/volumes.ts';
 import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import { MountFlag } from '../../runtime/libc.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
@@ -22,6 +24,7 @@ export interface MountContext extends ImageMountInit {
   readonly runtime: Runtime;
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
+  readonly permits?: readonly VolumePermit[] | undefined;
   /** Cancels waits for remote mounts. */
   readonly signal: AbortSignal;
 }
@@ -100,21 +103,30 @@ async function populate(
 
 async function volumePoint(
   request: MountRequest,
-  { signal, volumes }: MountContext,
+  { permits, signal, volumes }: MountContext,
   undo: UndoStack,
 ): Promise<MountPoint> {
+  const permit = permits?.find(({ name }) => name === request.source);
   const existed = volumes.has(request.source);
   const volume = await volumes.create({
     ...(request.source ? { name: request.source } : {}),
     ...(request.driver ? { driver: request.driver } : {}),
     labels: { ...request.labels },
     options: { ...request.driverOptions },
+    stack: permit?.stack,
     isProvisional: true,
   });
   if (existed) requireSameOptions(request, volume);
   // A reported volume has data: another container used it, or its directory outlived the database.
   else
     undo.push(() => (volumes.stampOf(volume.name) ? undefined : volumes.remove(volume.name, true)));
+  // The managers may not know this copy yet.
+  const refusal = permit && copyRefusal(permit, volumes.stamps.get(volume.name)?.origin);
+  if (refusal)
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `volume ${volume.name} on this node ${refusal}`,
+    );
   await volumes.checkMountable(volume.name, signal);
   return pointOf(request, {
     name: volume.name,

@@ -12,6 +12,7 @@ import {
   type StampChange,
   type StampedVolume,
   VolumeStamp_State as State,
+  type VolumeOrigin,
   VolumeStamp,
   type VolumeUser,
 } from '../../../proto/gen/swarm/volumes.ts';
@@ -57,6 +58,11 @@ export interface StampUse {
 
 /** Atomically replaces a volume's files and its stored stamp. */
 export type Swap = (entry: StampEntry) => Promise<void>;
+
+export interface NewStamp {
+  readonly isProvisional?: boolean | undefined;
+  readonly origin?: VolumeOrigin | undefined;
+}
 
 type Listener = (name: string, isRemoved: boolean) => void;
 
@@ -113,16 +119,16 @@ export class StampTable {
   }
 
   /** Loads or creates a stamp. Without `isProvisional`, an existing one stops being provisional. */
-  ensure(name: string, { isProvisional = false } = {}): Promise<void> {
+  ensure(name: string, { isProvisional = false, origin }: NewStamp = {}): Promise<void> {
     return this.#locks.run(name, async () => {
-      if (!this.#entries.has(name)) await this.#open(name, isProvisional);
+      if (!this.#entries.has(name)) await this.#open(name, isProvisional, origin);
       if (!isProvisional) await this.#use({ name });
     });
   }
 
   /** At the daemon's start. A volume of an earlier release gets its first stamp. */
-  load(name: string): Promise<void> {
-    return this.#locks.run(name, () => this.#open(name, false));
+  load(name: string, origin?: VolumeOrigin): Promise<void> {
+    return this.#locks.run(name, () => this.#open(name, false, origin));
   }
 
   /** Whether the data exists. Notes data that has vanished, returned or become remote. */
@@ -185,7 +191,7 @@ export class StampTable {
   async disown(): Promise<void> {
     for (const { name, stamp } of this.inventory()) {
       if (stamp?.isRemote) continue;
-      const entry: StampEntry = { stamp: this.#newStamp(), isRebuilt: true };
+      const entry: StampEntry = { stamp: this.#newStamp(stamp?.origin), isRebuilt: true };
       await this.#locks.run(name, () => this.#save(name, entry));
     }
   }
@@ -218,7 +224,7 @@ export class StampTable {
   ): Promise<void> {
     return this.#replace(name, swap, (own) => {
       checkReplaceable(name, own, source, content);
-      if (!source) return this.#newStamp();
+      if (!source) return this.#newStamp(own?.origin);
       return { ...source, generation: source.generation + 1, state: State.INCOMING };
     });
   }
@@ -239,7 +245,7 @@ export class StampTable {
     return this.#replace(name, swap, (own) =>
       own?.state === State.ACTIVE && !this.isProvisional(name)
         ? { ...own, generation: own.generation + 1 }
-        : this.#newStamp(),
+        : this.#newStamp(own?.origin),
     );
   }
 
@@ -248,18 +254,22 @@ export class StampTable {
     return this.#locks.run(name, () => this.#remove(name));
   }
 
-  async #open(name: string, isProvisional: boolean): Promise<void> {
+  async #open(
+    name: string,
+    isProvisional: boolean,
+    origin = this.get(name)?.origin,
+  ): Promise<void> {
     const presence = await this.#storage.probe(name);
-    const fresh = () => ({ ...this.#newStamp(), isRemote: presence === 'remote' });
+    const fresh = () => ({ ...this.#newStamp(origin), isRemote: presence === 'remote' });
     const stored = await this.#storage.read(name).catch((error): StampEntry => {
       this.#warn(name, error, 'unreadable volume stamp, treating the data as unknown');
       // The file stays until the volume is used, in case the error is transient.
       this.#unsaved.add(name);
       return { stamp: fresh(), isRebuilt: true };
     });
-    const entry = stored ?? { stamp: fresh(), isProvisional };
+    const entry = stored ? withOrigin(stored, origin) : { stamp: fresh(), isProvisional };
     if (presence === 'missing') await this.#noteMissing(name, entry);
-    else if (stored) this.#publish(name, stored);
+    else if (stored) this.#publish(name, entry);
     else if (!isBindName(name) || this.#reserveBind(name)) await this.#saveOrKeep(name, entry);
   }
 
@@ -356,13 +366,20 @@ export class StampTable {
     if (this.reported(name) !== before) this.#listeners.emit(name, false);
   }
 
-  #newStamp(): VolumeStamp {
-    return VolumeStamp.fromPartial({ id: newId(this.#components.random), generation: 1 });
+  #newStamp(origin: VolumeOrigin | undefined): VolumeStamp {
+    return VolumeStamp.fromPartial({ id: newId(this.#components.random), generation: 1, origin });
   }
 
   #warn(volume: string, error: unknown, message = 'failed to store a volume stamp'): void {
     this.#components.logger.warn({ volume, err: errorMessage(error) }, message);
   }
+}
+
+/** The stored owner stays. The rest follows the volume, whose directory may be older than its options. */
+function withOrigin(entry: StampEntry, origin: VolumeOrigin | undefined): StampEntry {
+  if (!origin) return entry;
+  const { stack } = entry.stamp.origin ?? origin;
+  return { ...entry, stamp: { ...entry.stamp, origin: { ...origin, stack } } };
 }
 
 /** The same object if nothing changes. */

@@ -26,6 +26,8 @@ export interface VolumesApi {
     driver?: string;
     labels?: Record<string, string>;
     options?: Record<string, string>;
+    /** The owner of a new volume, empty for the admins. By default, its stack label decides. */
+    stack?: string | undefined;
     /** See `StampEntry`. */
     isProvisional?: boolean;
   }): Promise<VolumeInfo>;

@@ -11,7 +11,8 @@ import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import { syncDirectory } from '../../../common/storage/atomic-file.ts';
 import { errorCode } from '../../../common/system-errors.ts';
-import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { originFrom } from '../../../common/volume-origin.ts';
+import type { VolumeOrigin, VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { exchangePaths } from '../../runtime/file-syscalls.ts';
 import { HeldFile } from '../../runtime/held-file.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
@@ -85,7 +86,7 @@ export class Volumes implements VolumesApi {
     const loadStamps = async () => {
       for (const volume of pending) {
         if (!isAnonymous(volume) || (await this.#stampFiles.has(volume.name)))
-          await this.stamps.load(volume.name);
+          await this.stamps.load(volume.name, evidentOrigin(volume));
       }
     };
     await this.#stampFiles.inBatch(() =>
@@ -122,8 +123,10 @@ export class Volumes implements VolumesApi {
     // volume.
     mkdirSync(mountpoint, { recursive: true, mode: 0o755 });
     this.#volumes.set(name, volume);
+    const labelled = originFrom(volume.labels, volume.options);
+    const origin = { ...labelled, stack: spec.stack ?? labelled.stack };
     try {
-      if (!isAnonymous(volume)) await this.stamps.ensure(name, { isProvisional: true });
+      if (!isAnonymous(volume)) await this.stamps.ensure(name, { isProvisional: true, origin });
       await database.putVolume(volume);
     } catch (error) {
       this.#volumes.delete(name);
@@ -370,6 +373,12 @@ export class Volumes implements VolumesApi {
       .find((mountpoint) => mountpoint && clean.startsWith(`${mountpoint}/`));
     return base ? { path, base } : { path };
   }
+}
+
+/** Without a label, a volume of an earlier release may be a task's as well as an admin's. */
+function evidentOrigin({ labels, options }: VolumeInfo): VolumeOrigin | undefined {
+  const origin = originFrom(labels, options);
+  return origin.stack || origin.hasOptions || origin.sharedWith.length > 0 ? origin : undefined;
 }
 
 function isAnonymous({ labels, name }: VolumeInfo): boolean {
