@@ -2,6 +2,7 @@ import type { LimitTable } from './limit.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
+const GIB = 1024 * MIB;
 
 /**
  * Images are checked when they arrive: by pull, load, import, commit or build. The defaults that an
@@ -78,4 +79,31 @@ export const BUILD_LIMITS = {
   },
   option: { subject: 'one build option', max: 120 * KIB, unit: 'bytes' },
   options: { subject: 'all options of a build, as JSON', max: MIB, unit: 'bytes' },
+} as const satisfies LimitTable;
+
+const UNUSED_UPLOADS_HINT =
+  'Images that no service or revision uses are removed after an hour. An admin can remove others with `image rm`.';
+
+/** Images that a client [builds and uploads](../guides/ci.md) for a stack. */
+export const UPLOAD_LIMITS = {
+  image: {
+    subject: 'an uploaded image, both as an archive and unpacked',
+    max: 4 * GIB,
+    unit: 'bytes',
+    hint: 'Push it to a registry, and deploy with `--no-build`.',
+  },
+  blobs: { subject: 'blobs in the archive of an upload', max: 2_000 },
+  stackBytes: {
+    subject: 'disk space of the uploaded images of a stack on one manager',
+    max: 32 * GIB,
+    unit: 'bytes',
+    hint: UNUSED_UPLOADS_HINT,
+  },
+  stackImages: {
+    subject: 'uploaded images of a stack on one manager',
+    max: 500,
+    hint: UNUSED_UPLOADS_HINT,
+  },
+  idleTimeout: { subject: 'time without data during an upload', max: 120, unit: 'seconds' },
+  retention: { subject: 'time that an unused uploaded image is kept', max: 3_600, unit: 'seconds' },
 } as const satisfies LimitTable;
