@@ -2,7 +2,9 @@ export { admitCluster } from './admission/cluster.ts';
 export { checkFeatures, featuresInUse } from './admission/feature-gate.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
 export { encodeCaller } from './admission/origin.ts';
-export { judge, judgeRollback, type Subject } from './admission/policy/judge.ts';
+export { withOperatedFields } from './admission/policy/authorize.ts';
+export { judge, type Subject } from './admission/policy/judge.ts';
+export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
 export type { KnownVolume, Scope } from './admission/policy/scope.ts';
 export { scopeOf } from './admission/policy/scope.ts';
 export { declaredVolumes, mountsNamedVolume } from './admission/policy/volumes.ts';
@@ -53,11 +55,18 @@ export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';
 export { isConntrackFull } from './model/nodes.ts';
-export { ownershipOf, owningStack, owningStackOfTask } from './model/owners.ts';
+export { type OwnedKind, ownershipOf, owningStack, owningStackOfTask } from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestart } from './model/restart-policy.ts';
 export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
-export { containerIn, containerOf, imageOf, networksOf, withContainer } from './model/specs.ts';
+export {
+  containerIn,
+  containerOf,
+  imageOf,
+  networksOf,
+  registryOf,
+  withContainer,
+} from './model/specs.ts';
 export { taskName } from './model/task-name.ts';
 export { isRunnable, isRunning } from './model/tasks.ts';
 export { claimId, ownerName } from './model/volumes/claims.ts';
@@ -70,9 +79,8 @@ export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
-export { fileKey } from './stacks/files.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
-export { contentOf, filesOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
+export { contentOf, findStack, stackState } from './stacks/revisions.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export type { ManagerInit, ManagerMode } from './startup/init.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';

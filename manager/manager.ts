@@ -31,7 +31,7 @@ import { routedControl } from './server/control/routing.ts';
 import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
 import type { ControlApi, OperationContext } from './server/operations.ts';
-import { guardOlderLeader, leaderControl } from './server/operations.ts';
+import { authorizeForOlderLeader, guardOlderLeader, leaderControl } from './server/operations.ts';
 import type { ManagerInit } from './startup/init.ts';
 import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';
@@ -376,10 +376,12 @@ export class Manager implements ManagerApi {
 
   #controlTarget(request: RequestId): ControlApi {
     if (this.isLeader) return this.#controlHere(request);
-    const { clock } = this.#components;
+    const { clock, yieldTurn } = this.#components;
     const store = this.#store;
     const leader = forwardingControl({ clock, calls: this.#leaderCalls, store, request });
-    return guardOlderLeader(leader, { store, leaderId: this.leader()?.nodeId ?? '' });
+    const catchUp = () => this.read(() => undefined);
+    const authorized = authorizeForOlderLeader(leader, { clock, yieldTurn, store, catchUp });
+    return guardOlderLeader(authorized, { store, leaderId: this.leader()?.nodeId ?? '' });
   }
 
   #controlHere(request?: RequestId): ControlApi {

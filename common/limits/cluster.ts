@@ -110,6 +110,10 @@ export const CLUSTER_LIMITS = {
   // Networks, secrets, configs, nodes
   networkSpecBytes: { subject: 'size of a network spec', max: 64 * KIB, unit: 'bytes' },
   subnets: { subject: 'subnets of a network', max: 64 },
+  fixedSubnetShare: {
+    subject: "percentage of an address pool or private range in a deployer's fixed subnets",
+    max: 25,
+  },
   auxAddresses: { subject: 'auxiliary addresses of a network', max: 1_024 },
   fileName: { subject: 'name of a secret or a config', max: 64, unit: 'characters' },
   secretBytes: { subject: 'data of a secret', max: 511_999, unit: 'bytes' },

@@ -8,6 +8,9 @@ export function encodeCaller({ Name, Role, Via, Stacks }: Caller): RequestCaller
 /** The caller to whom the policy applies; undefined for an admin, and for a manager's own writes. */
 export function restrictedCaller(origin: RequestOrigin | undefined): Caller | undefined {
   if (!origin?.caller || origin.caller.role === 'admin') return undefined;
-  const { name, role, via, hasAllStacks, stacks } = origin.caller;
+  return decodeCaller(origin.caller);
+}
+
+export function decodeCaller({ name, role, via, hasAllStacks, stacks }: RequestCaller): Caller {
   return { Name: name, Role: role, Via: via, Stacks: hasAllStacks ? undefined : stacks } as Caller;
 }

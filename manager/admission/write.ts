@@ -19,6 +19,10 @@ export interface ControlContext extends Pacing {
   /** What the operation carries out, when an attempt before this one may have done so already. */
   readonly request?: RequestId | undefined;
   readonly origin?: RequestOrigin | undefined;
+  /** A non-admin's checks, from `manager/server/policies.ts`. `writeOnce` runs this one before the write. */
+  readonly authorize?: ((tx: ReadTx) => void) | undefined;
+  /** A stack operation calls it once it holds the stack lock. */
+  readonly authorizeScan?: (() => Promise<void>) | undefined;
 }
 
 /** What a write needs inside its transaction. Leader loops have it too. */
@@ -40,11 +44,12 @@ export function requireObject<K extends Kind>(tx: ReadTx, kind: K, id: string): 
  * same request did; resolves with that id after the commit, which includes the request's audit record.
  */
 export function writeOnce(
-  context: Pick<ControlContext, 'store' | 'request' | 'origin'>,
+  context: Pick<ControlContext, 'store' | 'request' | 'origin' | 'authorize'>,
   write: (tx: WriteTx) => string,
 ): Promise<string> {
   const { store, request } = context;
   const audited = (tx: WriteTx): string => {
+    context.authorize?.(tx);
     auditChange(context, tx);
     return write(tx);
   };

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import {
   formatSubnet,
   overlaps,
@@ -7,15 +6,13 @@ import {
   subnetAt,
   subnetSize,
 } from '../../common/net/cidr.ts';
-import type { Cluster, Network } from '../../proto/gen/swarm/objects.ts';
+import type { Network } from '../../proto/gen/swarm/objects.ts';
+import { DEFAULT_POOL, poolsOf } from '../model/address-pools.ts';
 import { isIngress } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nodeRoutes } from './conflicts.ts';
 import { noFreeSubnet, poolOverlap } from './errors.ts';
 
-const DEFAULT_POOL = '10.0.0.0/8';
-const DEFAULT_SIZE = 24;
-const IPV6_SIZE = 64;
 const DEFAULT_INGRESS = parseSubnet('10.255.0.0/16') as Subnet;
 /** Common in VPNs and clouds. Skipping it also gives the first application network 10.0.1.0/24, as in Docker. */
 const DOCKER_INGRESS = parseSubnet('10.0.0.0/24') as Subnet;
@@ -86,26 +83,6 @@ function isDefaultIngress({ network, subnet }: Taken): boolean {
 export function refuseOverlap(tx: ReadTx, subnet: Subnet): void {
   const other = subnetsInUse(tx).find((taken) => overlaps(taken.subnet, subnet));
   if (other) throw poolOverlap(formatSubnet(subnet), formatSubnet(other.subnet), other.network);
-}
-
-function poolsOf(cluster: Cluster | undefined, family: 4 | 6): { pools: Subnet[]; size: number } {
-  const configured = (cluster?.defaultAddressPool ?? [])
-    .map(parseSubnet)
-    .filter((pool): pool is Subnet => pool?.family === family);
-  if (family === 6) {
-    return { pools: configured.length ? configured : [localPool(cluster)], size: IPV6_SIZE };
-  }
-  const pools = configured.length ? configured : [parseSubnet(DEFAULT_POOL) as Subnet];
-  return { pools, size: cluster?.subnetSize || DEFAULT_SIZE };
-}
-
-/** A unique local IPv6 prefix (RFC 4193) whose global id is drawn from the cluster's. */
-function localPool(cluster: Cluster | undefined): Subnet {
-  const digest = createHash('sha256')
-    .update(cluster?.id ?? '')
-    .digest('hex');
-  const value = BigInt(`0xfd${digest.slice(0, 10)}`) << 80n;
-  return subnetAt({ family: 6, value }, 48);
 }
 
 /** A new network is compared with all others, once for each of its subnets. */

@@ -1,13 +1,17 @@
+import type { Pacing } from '../../common/async/time-slices.ts';
 import { levelOf } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { ControlService } from '../../proto/gen/swarm/control.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
+import { restrictedCaller } from '../admission/origin.ts';
 import type { ControlContext } from '../admission/write.ts';
 import * as alerts from '../alerts/operations.ts';
 import type { NextRootComponents } from '../ca/next-root.ts';
 import * as cluster from '../cluster/operations.ts';
 import * as cron from '../cron/operations.ts';
 import * as maintenance from '../maintenance/operations.ts';
+import { supportsLevel } from '../model/cluster-level.ts';
+import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
 import * as secrets from '../secrets/operations.ts';
@@ -19,13 +23,13 @@ import * as holds from '../volumes/holds/operations.ts';
 import * as moves from '../volumes/moves/operations.ts';
 import * as volumes from '../volumes/operations.ts';
 import { claimRestoredVolume } from '../volumes/restored-volumes.ts';
+import { authorizeForwarded, runAuthorized } from './control/authorization.ts';
 import * as guards from './control/guards.ts';
+import type { OperationName, Request } from './policies.ts';
 
 /** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
 export type OperationContext = ControlContext & NextRootComponents;
 
-type OperationName = keyof ControlService;
-type Request<M extends OperationName> = ReturnType<ControlService[M]['requestDeserialize']>;
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
 interface Operation<M extends OperationName> {
@@ -102,7 +106,7 @@ export function controlVia(
 /** The operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
 export function leaderControl(context: OperationContext): ControlApi {
   return controlVia((name, request, origin) =>
-    OPERATIONS[name].handler({ ...context, origin }, request),
+    runAuthorized({ ...context, origin }, name, request, OPERATIONS[name].handler),
   );
 }
 
@@ -116,5 +120,29 @@ export function guardOlderLeader(
   return controlVia(async (name, request, origin) => {
     store.view((tx) => OPERATIONS[name].guard(tx, request));
     return leader[name](request, origin);
+  });
+}
+
+interface Forwarder extends Pacing {
+  readonly store: Pick<Store, 'view' | 'draft'>;
+  /** Resolves when the store shows every committed write. */
+  readonly catchUp: () => Promise<void>;
+}
+
+/** Applies the policy before forwarding, while a manager that ignores the caller may be the leader. */
+export function authorizeForOlderLeader(leader: ControlApi, forwarder: Forwarder): ControlApi {
+  const { store, catchUp } = forwarder;
+  return controlVia(async (name, request, origin) => {
+    const caller = restrictedCaller(origin);
+    if (!caller || store.view((tx) => supportsLevel(tx, OWNERS_FEATURE_LEVEL)))
+      return leader[name](request, origin);
+    await catchUp();
+    const judged = await authorizeForwarded(
+      forwarder,
+      { tx: store.draft(), caller },
+      name,
+      request,
+    );
+    return leader[name](judged as never, origin);
   });
 }

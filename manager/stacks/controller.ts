@@ -114,7 +114,11 @@ export class StackReconciler implements Controller {
   async #rollBack(stack: Stack): Promise<void> {
     const options = { dryRun: false, timeoutSeconds: stack.spec?.timeoutSeconds ?? 0 };
     try {
-      await startRollback(this.#components, stack, { options, failures: stack.failures });
+      await startRollback(this.#components, stack, {
+        options,
+        failures: stack.failures,
+        caller: stack.spec?.caller,
+      });
     } catch (error) {
       // 503: the leadership ended, and the next leader tries again.
       if (!isSwarmError(error) || error.httpStatus === 503) throw error;

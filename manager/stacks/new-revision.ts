@@ -21,6 +21,7 @@ import { admitFeatures } from '../admission/feature-gate.ts';
 import { serviceWarnings } from '../admission/stored-problems.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
@@ -28,6 +29,7 @@ import { type DataPlan, planData } from './data/data-plan.ts';
 import { prunedServices } from './leftovers.ts';
 import type { StackPlan } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
+import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import { appendRevision, findStack, serviceOf, splitContent } from './revisions.ts';
 import { findByName } from './specs.ts';
@@ -36,7 +38,7 @@ import { ensureNetwork, writeFile, writeStep } from './writes.ts';
 
 export type StackContext = Pick<
   ControlContext,
-  'store' | 'clock' | 'random' | 'yieldTurn' | 'request' | 'origin'
+  'store' | 'clock' | 'random' | 'yieldTurn' | 'request' | 'authorize' | 'authorizeScan' | 'origin'
 >;
 
 export interface RevisionRequest {
@@ -133,7 +135,11 @@ export function putStack(
   fields: Partial<Stack> & { spec: StackSpec },
 ): void {
   const before = findStack(tx, nameOf(fields.spec));
-  const after = { ...(before ?? Stack.fromPartial({ id: newId(random) })), ...fields };
+  // An older manager would drop the caller, and the managers' states would differ.
+  const caller =
+    fields.spec.caller && supportsLevel(tx, OWNERS_FEATURE_LEVEL) ? fields.spec.caller : undefined;
+  const spec = { ...fields.spec, caller };
+  const after = { ...(before ?? Stack.fromPartial({ id: newId(random) })), ...fields, spec };
   admitFeatures(tx, 'stack', { before, after });
   if (!before) checkLimit(LIMITS.stacks, 'Stacks', tx.count('stack') + 1);
   tx[before ? 'update' : 'create']('stack', after);
@@ -141,15 +147,18 @@ export function putStack(
 
 function* rehearsal(
   context: StackContext,
-  { spec, plan, rollbackOf }: RevisionRequest,
+  { spec, plan, rollbackOf, failures = [] }: RevisionRequest,
 ): Steps<DataPlan> {
   const planning = planContext(context, nameOf(spec), Boolean(rollbackOf));
   const tx = context.store.draft();
+  const { isRollback } = planning;
+  const failed = failures.length > 0 ? findStack(tx, nameOf(spec))?.revisions.at(-1) : undefined;
   const rollout = {
     ...context,
     stack: nameOf(spec),
     revisionId: 'draft',
-    isRollback: planning.isRollback,
+    isRollback,
+    policy: RolloutPolicy.of(spec, plan.content, { isRollback, failedRevisionId: failed?.id }),
   };
   const warnings: string[] = [];
   putStack(context, tx, { spec });

@@ -11,6 +11,7 @@ import type {
   StackOptions,
   StackPlanResponse,
 } from '../../proto/gen/swarm/control.ts';
+import type { RequestCaller } from '../../proto/gen/swarm/origin.ts';
 import {
   StackEntry_Action as Action,
   type Stack,
@@ -19,6 +20,7 @@ import {
   StackSpec,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { decodeCaller, restrictedCaller } from '../admission/origin.ts';
 import { writeOnce } from '../admission/write.ts';
 import { nameOf } from '../model/specs.ts';
 import { notFound } from '../store/errors.ts';
@@ -36,6 +38,7 @@ import {
 } from './new-revision.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
+import { authorizePlan } from './policy/requests.ts';
 import {
   contentOf,
   findStack,
@@ -63,11 +66,16 @@ export function deployStack(
   return planOnce(context, name, async (stack) => {
     const slices = new TimeSlices(context, 'stacks: plan');
     const request = { ...sent, model: await slices.run(checkedModel(sent)) };
+    await context.authorizeScan?.();
     refuseConflict(name, stack, options);
     const planning = planContext(context, name, false);
     const previous = stack && contentOf(planning.tx, stack.revisions.at(-1));
     const plan = await slices.run(planDeploy(planning, request, previous));
-    const spec = { ...specOf(name, options), rollsBackOnFailure: sent.rollbackOnFailure };
+    const spec = {
+      ...specOf(name, options),
+      rollsBackOnFailure: sent.rollbackOnFailure,
+      caller: policyCaller(context),
+    };
     const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
     if (stack && isUnderWay(stack)) {
       if (sent.force || options?.dryRun) return submit(context, stack, { spec, plan }, options);
@@ -93,7 +101,8 @@ export function rollbackStack(
   return planOnce(context, name, async (stack) => {
     if (!stack) throw withoutRevisions(context, name);
     refuseConflict(name, stack, options);
-    return startRollback(context, stack, { options, revision });
+    await context.authorizeScan?.();
+    return startRollback(context, stack, { options, revision, caller: policyCaller(context) });
   });
 }
 
@@ -104,10 +113,12 @@ export async function startRollback(
   init: {
     readonly options: StackOptions | undefined;
     readonly revision?: number | undefined;
+    /** The non-admin who asked for it, or for the deploy that failed. */
+    readonly caller: RequestCaller | undefined;
     readonly failures?: readonly StackFailure[];
   },
 ): Promise<StackPlanResponse> {
-  const { options, failures = [] } = init;
+  const { options, caller, failures = [] } = init;
   const name = nameOf(stack.spec);
   const target = rollbackTarget(stack, init.revision);
   const planning = planContext(context, name, true);
@@ -120,7 +131,7 @@ export async function startRollback(
   return submit(
     context,
     stack,
-    { spec: specOf(name, options), plan, rollbackOf: target.number, failures },
+    { spec: { ...specOf(name, options), caller }, plan, rollbackOf: target.number, failures },
     options,
   );
 }
@@ -128,6 +139,7 @@ export async function startRollback(
 /** Starts the removal of everything that has the stack's label, also of an unmanaged stack. */
 export function removeStack(context: StackContext, { name }: RemoveStackRequest): Promise<Empty> {
   return withStackLock(context.store, async () => {
+    await context.authorizeScan?.();
     await writeOnce(context, (tx) => {
       const stack = findStack(tx, name);
       const hasObjects = [...SHARED_KINDS, 'service' as const].some(
@@ -174,6 +186,12 @@ async function submit(
   options: StackOptions | undefined,
 ): Promise<StackPlanResponse> {
   const { content, warnings } = request.plan;
+  if (request.spec.caller) {
+    const actor = { tx: context.store.draft(), caller: decodeCaller(request.spec.caller) };
+    await new TimeSlices(context, 'policy').run(
+      authorizePlan(actor, nameOf(request.spec), request.plan),
+    );
+  }
   const { data, warnings: rehearsed } = await rehearse(context, request);
   const baseRevision = revisionOf(stack);
   const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
@@ -257,6 +275,10 @@ function specOf(name: string, options: StackOptions | undefined): StackSpec {
   const timeoutSeconds = options?.timeoutSeconds || DEFAULT_TIMEOUT_SECONDS;
   checkLimit(CLUSTER_LIMITS.stackTimeout, 'Timeout', timeoutSeconds);
   return StackSpec.fromPartial({ annotations: { name }, timeoutSeconds });
+}
+
+function policyCaller({ origin }: StackContext): RequestCaller | undefined {
+  return restrictedCaller(origin) && origin?.caller;
 }
 
 function revisionOf(stack: Stack | undefined): number {

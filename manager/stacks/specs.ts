@@ -1,7 +1,6 @@
 // Service specs as revisions hold them: networks, secrets and configs go by name, since ids do not
 // survive the removal and re-creation that a rollback can bring.
 
-import { isDeepStrictEqual } from 'node:util';
 import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
 import {
@@ -12,15 +11,11 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
+import { isSameMessage } from '../model/same-message.ts';
 import { containerOf, registryOf, withContainer } from '../model/specs.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';
-
-interface Codec<T> {
-  encode(message: T): { finish(): Uint8Array };
-  decode(bytes: Uint8Array): T;
-}
 
 export function findByName<K extends NamedKind>(
   tx: ReadTx,
@@ -28,16 +23,6 @@ export function findByName<K extends NamedKind>(
   name: string,
 ): ObjectTypes[K] | undefined {
   return tx.find(kind, { name })[0];
-}
-
-/** Ignores the order of map keys, and whether an unset field is absent or undefined. */
-export function isSameMessage<T>(codec: Codec<T>, a: T | undefined, b: T | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  const [one, other] = [codec.encode(a).finish(), codec.encode(b).finish()];
-  if (one.length !== other.length) return false;
-  return (
-    Buffer.compare(one, other) === 0 || isDeepStrictEqual(codec.decode(one), codec.decode(other))
-  );
 }
 
 /** Replaces the id and name of each secret and config reference. */

@@ -22,6 +22,10 @@ import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import { preStartName } from './pre-start.ts';
 
+interface Annotated {
+  readonly annotations?: Annotations | undefined;
+}
+
 /** Runs `check`, and names `subject` in its error: a stack has many objects. */
 export function about<T>(subject: string, check: () => T): T {
   try {
@@ -84,13 +88,7 @@ export function* checkedModel({ name, model, only, keep }: DeployStackRequest): 
     yield;
   }
   checkLimit(LIMITS.stackSpecBytes, 'Services', bytes);
-  const labelled = <S extends { annotations?: Annotations | undefined }>(spec: S): S => {
-    const annotations = spec.annotations ?? Annotations.fromPartial({});
-    return {
-      ...spec,
-      annotations: { ...annotations, labels: { ...annotations.labels, [STACK_LABEL]: name } },
-    };
-  };
+  const labelled = <S extends Annotated>(spec: S): S => withStackLabel(spec, name);
   return {
     services: services.map((service) => ({
       ...service,
@@ -100,6 +98,12 @@ export function* checkedModel({ name, model, only, keep }: DeployStackRequest): 
     secrets: secrets.map(labelled),
     configs: configs.map(labelled),
   };
+}
+
+export function withStackLabel<S extends Annotated>(spec: S, stack: string): S {
+  const annotations = spec.annotations ?? Annotations.fromPartial({});
+  const labels = { ...annotations.labels, [STACK_LABEL]: stack };
+  return { ...spec, annotations: { ...annotations, labels } };
 }
 
 function validateEntry(

@@ -6,6 +6,7 @@ import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/sw
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
 import { isJob } from '../model/modes.ts';
+import { isSameMessage } from '../model/same-message.ts';
 import { nameOf } from '../model/specs.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { insertNetwork } from '../networks/operations.ts';
@@ -16,16 +17,18 @@ import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned } from './ownership.ts';
 import { withForcedUpdate } from './plan/plan-service.ts';
+import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import { preStartName, preStartSpec } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
-import { byId, byName, findByName, isSameMessage, isSameSpec, mergedSpec } from './specs.ts';
+import { byId, byName, findByName, isSameSpec, mergedSpec } from './specs.ts';
 import { about } from './validate.ts';
 
 export interface RolloutContext extends WriteContext {
   readonly stack: string;
   readonly revisionId: string;
   readonly isRollback: boolean;
+  readonly policy: RolloutPolicy | undefined;
 }
 
 const NO_GROUP = VolumeGroup.fromPartial({});
@@ -39,6 +42,7 @@ export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }
 
 export function ensureNetwork(context: RolloutContext, tx: WriteTx, spec: NetworkSpec): void {
   if (findOwned(tx, context.stack, 'network', nameOf(spec))) return;
+  context.policy?.authorizeNetwork(tx, spec);
   about(`network ${nameOf(spec)}`, () => insertNetwork(context, tx, spec));
 }
 
@@ -59,11 +63,13 @@ export function writeStep(
   step: Step,
 ): void {
   if (step.type === 'remove-replaced') {
+    if (entry.replacedIds.length > 0) context.policy?.authorizeService(tx, entry);
     for (const id of entry.replacedIds) if (tx.get('service', id)) tx.remove('service', id);
     return;
   }
   const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
   if (current?.stackStamp?.revisionId === context.revisionId) return;
+  context.policy?.authorizeService(tx, entry);
   const before = current?.spec && byName(tx, current.spec);
   const spec = mergedSpec(serviceOf(entry), before);
   if (step.type === 'pre-start') {
@@ -75,8 +81,9 @@ export function writeStep(
   const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: '' };
   const restarts = entry.action === Action.RESTART;
   if (current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current)) {
+    const kept = context.policy?.withSafePreviousSpec(tx, current) ?? current;
     // The status of an earlier rollback by the orchestrator must not count against this revision.
-    tx.update('service', { ...current, stackStamp: stamp, updateStatus: undefined });
+    tx.update('service', { ...kept, stackStamp: stamp, updateStatus: undefined });
   } else {
     const wanted = current && restarts && !isJob({ spec }) ? withForcedUpdate(spec) : spec;
     writeService(context, tx, {

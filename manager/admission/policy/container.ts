@@ -1,5 +1,6 @@
 // The allow-list of a container spec.
 
+import type { LabelledKind } from '../../../common/docker/labels.ts';
 import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
 import {
   type ContainerSpec,
@@ -11,7 +12,18 @@ import {
 import type { Driver } from '../../../proto/gen/swarm/types.ts';
 import { labelViolations } from './labels.ts';
 import { fileViolations } from './ownership.ts';
-import { each, fields, harmless, keysAmong, type Rule, refusedIf } from './rules.ts';
+import {
+  asPrivilege,
+  each,
+  fields,
+  harmless,
+  keysAmong,
+  type Privilege,
+  privilege,
+  privilegedIf,
+  type Rule,
+} from './rules.ts';
+import type { Context, Labels } from './scope.ts';
 import { volumeViolations } from './volumes.ts';
 
 /** Those of the IPC and network namespaces. */
@@ -20,13 +32,22 @@ const NAMESPACED_SYSCTL = /^(kernel\.(msg\w+|sem|shm\w+)|(fs\.mqueue|net)(\.[\w-
 const SCHEDULING_ULIMITS = ['nice', 'rtprio'];
 
 const privileges = fields<Privileges>({
-  credentialSpec: refusedIf((spec) => spec?.source, 'it has a credential spec'),
-  selinuxContext: refusedIf(
+  credentialSpec: privilegedIf(
+    (spec) => spec?.source,
+    'credential spec',
+    'it has a credential spec',
+  ),
+  selinuxContext: privilegedIf(
     (selinux) => Object.values(selinux ?? {}).some(Boolean),
+    'SELinux options',
     'it has SELinux options',
   ),
-  seccomp: refusedIf((seccomp) => seccomp?.mode, 'it replaces the seccomp profile'),
-  apparmor: refusedIf((apparmor) => apparmor?.mode, 'it disables AppArmor'),
+  seccomp: privilegedIf(
+    (seccomp) => seccomp?.mode,
+    'seccomp profile',
+    'it replaces the seccomp profile',
+  ),
+  apparmor: privilegedIf((apparmor) => apparmor?.mode, 'AppArmor profile', 'it disables AppArmor'),
   noNewPrivileges: harmless,
 });
 
@@ -51,16 +72,23 @@ const mountFields = fields<Mount>({
   }),
 });
 
+/** A mount is one privilege: a driver option means something else beside other options, or on another volume. */
 const mount: Rule<Mount> = function* (value, context) {
-  const { type, source, readonly } = value;
-  if (type === MountType.VOLUME) yield* volumeViolations(source, context);
-  else if (type !== MountType.TMPFS) {
-    yield `it mounts the host path ${source}${readonly ? ' read-only' : ''}`;
+  const { type, source, readonly: readOnly, bindOptions, volumeOptions } = value;
+  if (type === MountType.VOLUME || type === MountType.TMPFS) {
+    const { subpath = '', driverConfig, labels = {} } = volumeOptions ?? {};
+    const driver = [driverConfig?.name || 'local', driverConfig?.options];
+    const volume = { capability: 'volume', value: [type, source, subpath, driver], readOnly };
+    if (type === MountType.VOLUME) yield* asPrivilege(volume, volumeViolations(source, context));
+    yield* asPrivilege({ ...volume, value: [volume.value, labels] }, mountFields(value, context));
+    return;
   }
-  yield* mountFields(value, context);
+  const path = { capability: 'host path', value: [type, source, bindOptions], readOnly };
+  const message = `it mounts the host path ${source}${readOnly ? ' read-only' : ''}`;
+  yield* asPrivilege(path, [message, ...mountFields(value, context)]);
 };
 
-export const containerViolations = fields<ContainerSpec>({
+const containerFields = fields<ContainerSpec>({
   image: harmless,
   command: harmless,
   args: harmless,
@@ -84,26 +112,61 @@ export const containerViolations = fields<ContainerSpec>({
   isolation: harmless,
   pidsLimit: harmless,
   capabilityDrop: harmless,
-  // An option is judged by its label, whether it is enabled or not.
+  // `containerViolations` judges these together with other fields.
   enabledOptions: harmless,
-  *labels(labels, context) {
-    yield* labelViolations('container', labels, context);
-    for (const name of hostOptions(labels)) {
-      yield `it has the option ${name}=${optionValues(labels, name).join()}`;
-    }
-  },
+  capabilityAdd: harmless,
+  labels: (labels, context) => labelPrivileges('container', labels, context),
   privileges,
   mounts: each(mount),
   secrets: each(({ secretId, secretName }, context) =>
-    fileViolations(context, 'secret', secretId, secretName),
+    asPrivilege(
+      { capability: 'secret', value: secretName },
+      fileViolations(context, 'secret', secretId, secretName),
+    ),
   ),
   configs: each(({ configId, configName }, context) =>
-    fileViolations(context, 'config', configId, configName),
+    asPrivilege(
+      { capability: 'config', value: configName },
+      fileViolations(context, 'config', configId, configName),
+    ),
   ),
   sysctls: keysAmong(NAMESPACED_SYSCTL, 'sysctl'),
-  capabilityAdd: each((name) => [`it adds the capability ${name}`]),
-  ulimits: each(({ name }) =>
-    SCHEDULING_ULIMITS.includes(name.toLowerCase()) ? [`it sets the ulimit ${name}`] : [],
+  ulimits: each(({ name, soft, hard }) =>
+    SCHEDULING_ULIMITS.includes(name.toLowerCase())
+      ? [privilege('ulimit', [name, `${soft}:${hard}`], `it sets the ulimit ${name}`)]
+      : [],
   ),
-  oomScoreAdj: refusedIf((score) => score < 0, 'it lowers its OOM score'),
+  oomScoreAdj: privilegedIf((score) => score < 0, 'OOM score', 'it lowers its OOM score'),
 });
+
+export const containerViolations: Rule<ContainerSpec> = function* (container, context) {
+  const { labels, enabledOptions, capabilityAdd, capabilityDrop } = container;
+  for (const name of hostOptions(labels)) {
+    // A label that an older release stored has no effect, and so does not grant the enabled option.
+    const isEnabled = enabledOptions.includes(name);
+    for (const value of optionValues(labels, name))
+      yield privilege('option', [name, value, isEnabled], `it has the option ${name}=${value}`);
+  }
+  for (const name of capabilityAdd) {
+    const added = capabilityName(name);
+    const dropped = added === 'ALL' ? capabilityDrop.map(capabilityName).sort() : [];
+    yield privilege('capability', [added, dropped], `it adds the capability ${name}`);
+  }
+  yield* containerFields(container, context);
+};
+
+export function* labelPrivileges(
+  kind: LabelledKind,
+  labels: Labels,
+  context: Context,
+  stored?: Labels,
+): Iterable<Privilege> {
+  for (const [key, value] of Object.entries(labels)) {
+    const reasons = labelViolations(kind, { [key]: value }, context, stored);
+    yield* asPrivilege({ capability: `${kind} label`, value: [key, value] }, reasons);
+  }
+}
+
+function capabilityName(name: string): string {
+  return name.toUpperCase().replace(/^CAP_/, '');
+}

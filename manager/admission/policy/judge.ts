@@ -10,21 +10,25 @@ import type {
   TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver, PortConfig, ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
-import { containerOf, registryOf } from '../../model/specs.ts';
-import { containerViolations } from './container.ts';
-import { labelViolations } from './labels.ts';
+import { containerOf, withContainer } from '../../model/specs.ts';
+import { containerViolations, labelPrivileges } from './container.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
 import { judgeOwnership } from './ownership.ts';
+import { type ContainerPrivilege, exceeding, inContainer } from './privileges.ts';
 import {
+  asPrivilege,
   each,
   fields,
   harmless,
   keysAmong,
   messageOf,
+  privilege,
+  type Rule,
   refusedIf,
   type Violation,
 } from './rules.ts';
 import { type Context, owns, type Scope } from './scope.ts';
+import { subnetViolations } from './subnets.ts';
 
 interface ServiceSubject {
   readonly kind: 'service';
@@ -32,8 +36,6 @@ interface ServiceSubject {
   readonly preStart?: readonly ContainerSpec[] | undefined;
   /** The spec that it replaces. */
   readonly stored?: ServiceSpec | undefined;
-  /** The spec whose registry credentials it inherits. */
-  readonly credentialsFrom?: ServiceSpec | undefined;
 }
 
 export type Subject =
@@ -53,7 +55,7 @@ const LOG_OPTION = /^(max-size|max-file|compress|mode|max-buffer-size|tag|(label
 /** SSH, the APIs, VXLAN and gossip. A published port takes traffic before the host's listener. */
 const NODE_PORTS = [22, 2375, 2376, 2377, 2378, 4789, 7946];
 
-const port = fields<PortConfig>({
+const portFields = fields<PortConfig>({
   name: harmless,
   protocol: harmless,
   targetPort: harmless,
@@ -64,6 +66,21 @@ const port = fields<PortConfig>({
   proxyProtocol: harmless,
 });
 
+const port: Rule<PortConfig> = (config, context) =>
+  asPrivilege({ capability: 'port', value: { ...config, name: '' } }, portFields(config, context));
+
+const logDriverFields = fields<Driver>({
+  name: (name) => (LOG_DRIVERS.includes(name) ? [] : [`it uses the log driver ${name}`]),
+  options: keysAmong(LOG_OPTION, 'log option'),
+});
+
+/** A driver and its options are one privilege: leaving out `tls-verify`, say, is a change too. */
+const logDriver: Rule<Driver | undefined> = (driver, context) => {
+  const options = Object.entries(driver?.options ?? {}).filter(([key]) => !LOG_OPTION.test(key));
+  const value = [driver?.name, Object.fromEntries(options)];
+  return asPrivilege({ capability: 'log driver', value }, logDriverFields(driver, context));
+};
+
 const task = fields<TaskSpec>({
   runtime: (runtime, context) =>
     runtime?.$case === 'container'
@@ -71,7 +88,10 @@ const task = fields<TaskSpec>({
       : ['its runtime is not a container'],
   resources: fields<ResourceRequirements>({
     limits: harmless,
-    reservations: refusedIf((reserved) => reserved?.generic.length, 'it reserves devices'),
+    reservations: (reserved) =>
+      (reserved?.generic ?? []).map((one) =>
+        privilege('generic resource', one, 'it reserves devices'),
+      ),
     swapBytes: harmless,
     memorySwappiness: harmless,
   }),
@@ -79,10 +99,7 @@ const task = fields<TaskSpec>({
   placement: harmless,
   forceUpdate: harmless,
   networks: each(attachmentFields),
-  logDriver: fields<Driver>({
-    name: (name) => (LOG_DRIVERS.includes(name) ? [] : [`it uses the log driver ${name}`]),
-    options: keysAmong(LOG_OPTION, 'log option'),
-  }),
+  logDriver,
   resourceReferences: refusedIf(({ length }) => length, 'it has resource references'),
 });
 
@@ -106,35 +123,47 @@ const file = fields<SecretSpec>({
 
 /** Why the caller may not store `subject`; empty if it may. */
 export function judge(scope: Scope, subject: Subject): string[] {
-  const { labels = {} } = subject.spec.annotations ?? {};
-  const { context, stored, violations } = judgeOwnership(scope, subject);
-  if (!owns(scope, context.stack)) return [...violations];
-  return [
-    ...violations,
-    ...labelViolations(subject.kind, labels, context, stored?.labels),
-    ...specViolations(context, subject),
-  ].map(messageOf);
+  return Array.from(needsOf(scope, subject), messageOf);
 }
 
-/** A rollback may keep what an admin has granted, but not bring back what an admin has taken away. */
-export function judgeRollback(scope: Scope, from: Subject, to: Subject): string[] {
-  const granted = new Set(judge(scope, from));
-  return judge(scope, to).filter((violation) => !granted.has(violation));
+/** A rollback may keep the privileges that a service has in `from`, but not restore any that it has lost. */
+export function judgeRollback(scope: Scope, from: Subject | undefined, to: Subject): string[] {
+  const needed = [...needsOf(scope, to)];
+  return exceeding(needed, from && needed.length > 0 ? [...needsOf(scope, from)] : []);
+}
+
+function* needsOf(scope: Scope, subject: Subject): Iterable<ContainerPrivilege | string> {
+  const { name = '', labels = {} } = subject.spec.annotations ?? {};
+  const { context, stored, violations } = judgeOwnership(scope, subject);
+  yield* violations;
+  if (!owns(scope, context.stack)) return;
+  yield* inContainer({ name, labels }, 0, [
+    ...labelPrivileges(subject.kind, labels, context, stored?.labels),
+    ...specViolations(context, subject),
+  ]);
+  if (subject.kind !== 'service') return;
+  for (const [index, step] of (subject.preStart ?? []).entries())
+    yield* inContainer({ name, labels }, index + 1, stepViolations(context, subject, step));
 }
 
 function* specViolations(context: Context, subject: Subject): Iterable<Violation> {
-  if (subject.kind === 'service') return yield* serviceViolations(context, subject);
-  if (subject.kind === 'network') return yield* networkViolations(subject.spec, context);
-  yield* file(subject.spec, context);
+  if (subject.kind === 'network') {
+    yield* networkViolations(subject.spec, context);
+    return yield* subnetViolations(subject.spec, context);
+  }
+  if (subject.kind !== 'service') return yield* file(subject.spec, context);
+  yield* service(subject.spec, context);
+  yield* attachmentViolations(context, subject.spec, subject.stored);
 }
 
-function* serviceViolations(context: Context, subject: ServiceSubject): Iterable<Violation> {
-  const { spec, stored, preStart = [], credentialsFrom } = subject;
-  yield* service(spec, context);
-  yield* attachmentViolations(context, spec, stored);
-  for (const step of preStart) yield* containerViolations(step, context);
-  const [source, image] = [containerOf(credentialsFrom), containerOf(spec)?.image ?? ''];
-  if (source?.pullOptions?.registryAuth && registryOf(source.image) !== registryOf(image)) {
-    yield `it would send the stored credentials of ${registryOf(source.image)} to another registry (use --with-registry-auth)`;
-  }
+function* stepViolations(
+  context: Context,
+  { spec }: ServiceSubject,
+  step: ContainerSpec,
+): Iterable<Violation> {
+  yield* containerViolations(step, context);
+  // A step joins the service's networks, where DNS resolves its hostname.
+  const { hostname } = step;
+  if (hostname && hostname !== containerOf(spec)?.hostname)
+    yield* attachmentViolations(context, withContainer(spec, { hostname }), spec);
 }

@@ -60,6 +60,15 @@ export function refusedIf<V>(isRefused: (value: V) => unknown, violation: string
   return (value) => (isRefused(value) ? [violation] : []);
 }
 
+/** For a field whose whole value is the privilege. */
+export function privilegedIf<V>(
+  isPrivileged: (value: V) => unknown,
+  capability: string,
+  message: string,
+): Rule<V> {
+  return (value) => (isPrivileged(value) ? [privilege(capability, value, message)] : []);
+}
+
 /** For a map of options. Its values may be credentials, and are never quoted. */
 export function keysAmong(allowed: RegExp, what: string): Rule<Readonly<Record<string, string>>> {
   return (options) =>

@@ -13,6 +13,7 @@ import {
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
+import { isSameMessage } from '../../model/same-message.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
@@ -27,7 +28,7 @@ import {
   serviceKey,
   serviceOf,
 } from '../revisions.ts';
-import { byName, findByName, isSameMessage, mapFiles, withResolvedImage } from '../specs.ts';
+import { byName, findByName, mapFiles, withResolvedImage } from '../specs.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';

@@ -11,6 +11,7 @@ import { nameOf } from '../../model/specs.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
+import { RolloutPolicy } from '../policy/rollout-policy.ts';
 import { contentOf, keyOf } from '../revisions.ts';
 import { describeFailure } from '../status.ts';
 import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../writes.ts';
@@ -40,13 +41,16 @@ export class Rollout {
   constructor(context: StackContext, stack: Stack) {
     const revision = stack.revisions.at(-1);
     const content = context.store.view((tx) => contentOf(tx, revision));
+    const isRollback = Boolean(revision?.rollbackOf);
+    const failedRevisionId = stack.failures.length > 0 ? stack.revisions.at(-2)?.id : undefined;
     this.stack = stack;
     this.tracker = new RolloutTracker(context.clock, stack, content.entries);
     this.#context = {
       ...context,
       stack: nameOf(stack.spec),
       revisionId: revision?.id ?? '',
-      isRollback: Boolean(revision?.rollbackOf),
+      isRollback,
+      policy: RolloutPolicy.of(stack.spec, content, { isRollback, failedRevisionId }),
     };
     this.#content = stack.spec?.verifiesOnly ? { ...content, networks: [], changes: [] } : content;
   }

@@ -1,9 +1,10 @@
 import type { FastifyInstance } from 'fastify';
 import { isAllowed, roleHas } from '../../../common/access.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
+import { lacksRight, refuseViolations } from '../../../manager/index.ts';
 import { responseFilter, setResponseFilter } from '../http/response-filter.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
-import { type Access, lacksRight, refuseViolations, restrict } from './access.ts';
+import { type Access, restrict } from './access.ts';
 import { callerOf } from './caller.ts';
 import type { Engines } from './engines.ts';
 import { type Operation, operationOf, pinObject } from './operation.ts';

@@ -1,42 +1,24 @@
-// Checks of requests that a manager may proxy, and that the guard therefore makes before any handler.
-// Services and stacks are judged on the specs that their handlers store: service-writes.ts, stack-writes.ts.
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { judge, type Subject } from '../../../manager/index.ts';
-import { type ConfigSpec, type SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { networkSpecFromApi } from '../convert/network.ts';
-import { configSpecFromApi, secretSpecFromApi } from '../convert/secret.ts';
+// Checks of the requests that a node's engine serves. The leader judges the others: manager/server/policies.ts.
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { judge, scopeOf } from '../../../manager/index.ts';
+import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { requireManager } from '../guards.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
-import { type Access, scopeFor } from './access.ts';
-import { fileRemovalViolations, stackRemovalViolations } from './file-removals.ts';
+import type { Access } from './access.ts';
 import type { Operation } from './operation.ts';
 import type { Target } from './targets.ts';
 
 /** Resolves with the violations. */
 export async function checkRequest(
   access: Access,
-  { action, ref, right }: Operation,
+  { action, right }: Operation,
   target: Target | undefined,
 ): Promise<string[]> {
   const { request } = access;
   switch (action) {
-    case 'network.create': {
-      const json = await readJson(request);
-      if (json.boolean('ConfigOnly')) return ['it is a config-only network'];
-      return judged(access, { kind: 'network', spec: networkSpecFromApi(json) });
-    }
-    case 'secret.create':
-    case 'secret.update':
-      return judgedFile(access, 'secret', secretSpecFromApi(await readJson(request)), target);
-    case 'config.create':
-    case 'config.update':
-      return judgedFile(access, 'config', configSpecFromApi(await readJson(request)), target);
-    case 'secret.remove':
-      return fileRemovalViolations(access, 'secret', target?.id ?? '');
-    case 'config.remove':
-      return fileRemovalViolations(access, 'config', target?.id ?? '');
-    case 'stack.remove':
-      return stackRemovalViolations(access, ref);
+    case 'network.create':
+      return localNetworkViolations(await readJson(request));
     case 'container.exec':
       if ((await readJson(request)).boolean('Privileged')) return ['the exec is privileged'];
       break;
@@ -47,18 +29,11 @@ export async function checkRequest(
   return right === 'exec' ? judgedTask(access, target) : [];
 }
 
-async function judgedFile(
-  access: Access,
-  kind: 'secret' | 'config',
-  spec: SecretSpec | ConfigSpec,
-  target: Target | undefined,
-): Promise<string[]> {
-  const id = target?.id;
-  const violations = await judged(access, { kind, id, spec });
-  if (id === undefined || spec.annotations?.labels[STACK_LABEL] === target?.stack)
-    return violations;
-  // It would be removed with its new stack.
-  return [...violations, ...(await fileRemovalViolations(access, kind, id))];
+function localNetworkViolations(json: JsonReader): string[] {
+  if (json.boolean('ConfigOnly')) return ['it is a config-only network'];
+  if (json.object('ConfigFrom')?.string('Network'))
+    return ["it takes its settings from a node's network"];
+  return json.string('Driver') === 'overlay' ? [] : ['its driver is not overlay'];
 }
 
 /** A shell in a task has what its spec grants, so the caller must be allowed to deploy that spec. */
@@ -76,9 +51,7 @@ async function judgedTask(access: Access, target: Target | undefined): Promise<s
         : [],
     ),
   };
-  return judged(access, { kind: 'service', spec, stored: spec });
-}
-
-async function judged(access: Access, subject: Subject): Promise<string[]> {
-  return judge(await scopeFor(access, [subject]), subject);
+  return requireManager(access.node).read((tx) =>
+    judge(scopeOf(tx, access.caller), { kind: 'service', spec, stored: spec }),
+  );
 }

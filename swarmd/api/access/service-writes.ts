@@ -1,4 +1,4 @@
-// What a caller who is not an admin may store as a service.
+// Turns a non-admin's service update into the spec that the leader judges.
 
 import { isAllowed } from '../../../common/access.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
@@ -7,17 +7,21 @@ import { diffSpecs } from '../../../common/docker/spec-diff.ts';
 import {
   containerOf,
   judge,
-  judgeRollback,
+  lacksRight,
   outOfSequence,
-  type Subject,
-  stackOf,
+  owningStack,
+  refuseViolations,
+  registryOf,
+  scopeOf,
   withContainer,
+  withOperatedFields,
 } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { withDefaults } from '../convert/service-defaults.ts';
 import { serviceSpecToApi } from '../convert/service-spec.ts';
-import { type Access, lacksRight, refuseViolations, scopeFor } from './access.ts';
+import { requireManager } from '../guards.ts';
+import type { Access } from './access.ts';
 import { redactServiceSpec } from './redact.ts';
 
 /** What scaling and a restart change. */
@@ -25,52 +29,52 @@ const OPERATED = /^(Mode\.|TaskTemplate\.ForceUpdate$)/;
 /** Fields that a Docker client may not know, and then does not send back. */
 const DROPPED = /\.(HostAddresses|PreferLocal|ProxyProtocol|SwapBytes|MemorySwappiness)$/;
 
-export async function authorizeServiceCreate(access: Access, spec: ServiceSpec): Promise<void> {
-  const subject: Subject = { kind: 'service', spec };
-  const violations = judge(await scopeFor(access, [subject]), subject);
-  refuseViolations(access.caller, `create service ${spec.annotations?.name}`, violations);
-}
-
 export interface ServiceUpdate {
   readonly current: Service;
   readonly version: number;
   readonly spec: ServiceSpec;
-  readonly rollback: boolean;
   /** The stored spec whose registry credentials `spec` has; absent if the client sent its own. */
   readonly credentialsFrom?: ServiceSpec | undefined;
 }
 
-/** Resolves with the spec to store. */
-export async function authorizeServiceUpdate(
-  access: Access,
-  { current, version, spec, rollback, credentialsFrom }: ServiceUpdate,
-): Promise<ServiceSpec> {
-  const { caller } = access;
+/**
+ * A client that scales or restarts a service sends back what it read, redacted or respelled. Unless the
+ * caller may deploy that spec, only the operated fields are taken from it.
+ */
+export function intendedSpec(
+  { caller, node }: Access,
+  { current, version, spec, credentialsFrom }: ServiceUpdate,
+): ServiceSpec {
   const stored = current.spec as ServiceSpec;
   const name = stored.annotations?.name;
-  // The leader would apply a later version to a spec that was not judged.
+  // The result derives from `current`, so it must not replace a later spec.
   if (version > (current.meta?.version?.index ?? 0)) throw outOfSequence();
-  if (rollback) {
-    const from: Subject = { kind: 'service', spec: stored, stored };
-    const to: Subject = { kind: 'service', spec: current.previousSpec ?? stored, stored };
-    const violations = judgeRollback(await scopeFor(access, [from, to]), from, to);
-    refuseViolations(caller, `roll back service ${name}`, violations);
+  const mayDeploy = isAllowed(caller, 'deploy', owningStack('service', current));
+  const [changed] = changedFields(stored, spec, !mayDeploy);
+  const leaks = credentialViolations(spec, credentialsFrom);
+  if (changed !== undefined) {
+    if (!mayDeploy) throw lacksRight(caller, 'deploy', `change ${changed} of service ${name}`);
+    refuseViolations(caller, `update service ${name}`, leaks);
     return spec;
   }
+  const isDeployable =
+    mayDeploy &&
+    leaks.length === 0 &&
+    requireManager(node).readLocal((tx) =>
+      judge(scopeOf(tx, caller), { kind: 'service', spec, stored }),
+    ).length === 0;
+  return isDeployable ? spec : withOperatedFields(stored, spec);
+}
 
-  const mayDeploy = isAllowed(caller, 'deploy', stackOf('service', current));
-  const changed = changedFields(stored, spec, !mayDeploy);
-  if (mayDeploy) {
-    const subject: Subject = { kind: 'service', spec, stored, credentialsFrom };
-    const violations = judge(await scopeFor(access, [subject]), subject);
-    if (violations.length === 0) return spec;
-    if (changed.length > 0) refuseViolations(caller, `update service ${name}`, violations);
-  } else if (changed.length > 0) {
-    throw lacksRight(caller, 'deploy', `change ${changed[0]} of service ${name}`);
-  }
-  // The client sent back what it read, which may be redacted: take only these two fields from it.
-  const task = stored.task && { ...stored.task, forceUpdate: spec.task?.forceUpdate ?? 0 };
-  return { ...stored, mode: spec.mode, task };
+/** The route copies stored credentials into `spec`, so the leader cannot tell them from the client's. */
+function credentialViolations(spec: ServiceSpec, from: ServiceSpec | undefined): string[] {
+  const source = containerOf(from);
+  if (!source?.pullOptions?.registryAuth) return [];
+  const registry = registryOf(source.image);
+  if (registry === registryOf(containerOf(spec)?.image ?? '')) return [];
+  return [
+    `it would send the stored credentials of ${registry} to another registry (use --with-registry-auth)`,
+  ];
 }
 
 /**

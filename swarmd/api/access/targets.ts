@@ -1,6 +1,5 @@
 // Finds the object of a request, and with it the stack in which the caller needs its right.
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { stackOf } from '../../../manager/index.ts';
+import { type OwnedKind, owningStack, owningStackOfTask } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
 import { lookUp } from '../lookup.ts';
@@ -33,10 +32,11 @@ export async function findTarget(access: Access, operation: Operation): Promise<
     case 'job':
       return stored(access, 'service', ref);
     case 'service':
-    case 'task':
     case 'secret':
     case 'config':
       return stored(access, type, ref);
+    case 'task':
+      return storedTask(access, ref);
     case 'network':
       return network(access, ref);
     case 'container':
@@ -51,25 +51,29 @@ export async function findTarget(access: Access, operation: Operation): Promise<
   }
 }
 
-function stored(
-  { node }: Access,
-  kind: 'service' | 'task' | 'secret' | 'config',
-  ref: string,
-): Promise<Target> {
+function stored({ node }: Access, kind: OwnedKind, ref: string): Promise<Target> {
   return requireManager(node).read((tx) => {
     const object = lookUp(tx, kind, ref);
-    return { id: object.id, stack: stackOf(kind, object) };
+    return { id: object.id, stack: owningStack(kind, object) };
   });
 }
 
-async function network({ node }: Access, ref: string): Promise<Target> {
-  const { id, labels, driver, ingress } = findNetwork(await knownNetworks(node), ref);
-  const restriction = driver !== 'overlay' || ingress ? 'it belongs to the nodes' : undefined;
-  return { id, stack: labels[STACK_LABEL], restriction };
+function storedTask({ node }: Access, ref: string): Promise<Target> {
+  return requireManager(node).read((tx) => {
+    const task = lookUp(tx, 'task', ref);
+    return { id: task.id, stack: owningStackOfTask(tx, task) };
+  });
+}
+
+async function network(access: Access, ref: string): Promise<Target> {
+  const { id, scope } = findNetwork(await knownNetworks(access.node), ref);
+  if (scope === 'swarm') return stored(access, 'network', id);
+  return { id, stack: undefined, restriction: 'it belongs to the nodes' };
 }
 
 async function container({ engines, node, request }: Access, ref: string): Promise<Target> {
   const found = await engines.container(request, ref);
   const task = node.manager?.readLocal((tx) => taskOfContainer(tx, found));
-  return { id: found.id, stack: task && stackOf('task', task), task };
+  const stack = task && node.manager?.readLocal((tx) => owningStackOfTask(tx, task));
+  return { id: found.id, stack, task };
 }

@@ -15,7 +15,7 @@ import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/sw
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
-import { authorizeServiceCreate, authorizeServiceUpdate } from '../access/service-writes.ts';
+import { intendedSpec } from '../access/service-writes.ts';
 import { annotate } from '../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
@@ -118,8 +118,6 @@ async function create(
   if (named !== spec) annotate(request, { Object: named.annotations?.name });
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
-  const access = restrictedAccess(request);
-  if (access) await authorizeServiceCreate(access, complete);
   const inUse = await hostListeners(components, request, spec);
   const { service } = await fromManager(
     controlFor(manager, request).createService({ spec: complete }),
@@ -148,15 +146,10 @@ async function update(
   const pullOptions = registryAuth ? { registryAuth } : containerOf(credentialsFrom)?.pullOptions;
   const sent = withContainer(spec, { pullOptions });
   const access = restrictedAccess(request);
-  const complete = access
-    ? await authorizeServiceUpdate(access, {
-        current,
-        version,
-        spec: sent,
-        rollback,
-        credentialsFrom,
-      })
-    : sent;
+  const complete =
+    access && !rollback
+      ? intendedSpec(access, { current, version, spec: sent, credentialsFrom })
+      : sent;
   const inUse = await hostListeners(components, request, spec, current);
   const { service: updated } = await fromManager(
     controlFor(manager, request).updateService({

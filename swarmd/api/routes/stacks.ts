@@ -13,8 +13,6 @@ import {
   StackRevision_State as RevisionState,
   type StackChange,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { restrictedAccess } from '../access/access.ts';
-import { authorizeStackDeploy, authorizeStackRollback } from '../access/stack-writes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
@@ -82,8 +80,6 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const steps = deployRequestFromApi(request.params.name, await readJson(request));
     const slices = new TimeSlices(components, 'api: stacks');
     const decoded = await slices.run(steps);
-    const access = restrictedAccess(request);
-    if (access) await authorizeStackDeploy(access, decoded, slices);
     const plan = await control.deployStack(decoded);
     const shown = decoded.options?.dryRun ? (decoded.model?.services ?? []) : [];
     return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
@@ -92,10 +88,7 @@ export const stackRoutes: RouteGroup = (app, components) => {
   app.post<ByName>('/stacks/:name/rollback', async (request) => {
     const control = controlFor(requireManager(node), request);
     const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
-    const access = restrictedAccess(request);
-    const slices = new TimeSlices(components, 'api: stacks');
-    const admitted = access ? await authorizeStackRollback(access, decoded, slices) : decoded;
-    return planToApi(components, await control.rollbackStack(admitted));
+    return planToApi(components, await control.rollbackStack(decoded));
   });
 
   app.delete<ByName>('/stacks/:name', async (request, reply): Promise<Api.StackRemoval> => {

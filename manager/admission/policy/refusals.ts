@@ -1,0 +1,37 @@
+// The errors of the policy. `what` follows "may not".
+
+import { type Caller, isAllowed, type Right, ROLES, roleHas } from '../../../common/access.ts';
+import { SwarmError } from '../../../common/errors.ts';
+
+const VIOLATIONS_SHOWN = 5;
+
+/** Throws SWM_PERMISSION_DENIED if there are any. */
+export function refuseViolations(caller: Caller, what: string, violations: Iterable<string>): void {
+  const all = [...new Set(violations)];
+  if (all.length === 0) return;
+  const more = all.length > VIOLATIONS_SHOWN ? [`and ${all.length - VIOLATIONS_SHOWN} more`] : [];
+  const reasons = [...all.slice(0, VIOLATIONS_SHOWN), ...more].join('; ');
+  throw denied(caller, `${what}: ${reasons}`, 'Only an admin may do that.');
+}
+
+export function requireRight(
+  caller: Caller,
+  right: Right,
+  stack: string | undefined,
+  what: string,
+): void {
+  if (!isAllowed(caller, right, stack)) throw lacksRight(caller, right, what);
+}
+
+/** The error for a caller who lacks `right`, or lacks it in the object's stack. */
+export function lacksRight(caller: Caller, right: Right, what: string): SwarmError {
+  const hint = roleHas(caller.Role, right)
+    ? `The role applies only in these stacks: ${caller.Stacks?.join(', ') || 'none'}.`
+    : `That needs the role ${ROLES.find((role) => roleHas(role, right))}.`;
+  return denied(caller, what, hint);
+}
+
+function denied({ Name, Role }: Caller, what: string, hint: string): SwarmError {
+  const message = `permission denied: ${Name} (${Role}) may not ${what}`;
+  return new SwarmError('SWM_PERMISSION_DENIED', message, { hint });
+}
