@@ -1,8 +1,10 @@
 const LINE_FEED = 0x0a;
 
 export interface JsonLinesOptions {
-  /** Throws once this many bytes are buffered without a line feed. Default: no limit. */
+  /** Throws for a longer line, without waiting for its end. Default: no limit. */
   readonly maxLineBytes?: number;
+  /** The same for the whole stream. */
+  readonly maxBytes?: number;
   /** Default: `JSON.parse`. */
   readonly parse?: (line: string) => unknown;
 }
@@ -13,19 +15,30 @@ export interface JsonLinesOptions {
  */
 export async function* readJsonLines<T>(
   source: AsyncIterable<Buffer>,
-  { maxLineBytes = Number.POSITIVE_INFINITY, parse = JSON.parse }: JsonLinesOptions = {},
+  { maxLineBytes = Infinity, maxBytes = Infinity, parse = JSON.parse }: JsonLinesOptions = {},
 ): AsyncGenerator<T> {
-  function* valuesIn(lines: Buffer): Generator<T> {
-    for (const line of lines.toString().split('\n')) if (line.trim()) yield parse(line) as T;
+  // Joined once per line: joining them for each chunk would take quadratic time.
+  const parts: Buffer[] = [];
+  let lineBytes = 0;
+  let bytes = 0;
+  function* endLine(): Generator<T> {
+    const line = Buffer.concat(parts.splice(0)).toString();
+    lineBytes = 0;
+    if (line.trim()) yield parse(line) as T;
   }
 
-  let rest = Buffer.alloc(0);
   for await (const chunk of source) {
-    rest = Buffer.concat([rest, chunk]);
-    const end = rest.lastIndexOf(LINE_FEED) + 1;
-    yield* valuesIn(rest.subarray(0, end));
-    rest = rest.subarray(end);
-    if (rest.length > maxLineBytes) throw new Error(`a JSON line exceeds ${maxLineBytes} bytes`);
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new Error(`a JSON stream exceeds ${maxBytes} bytes`);
+    for (let start = 0; start < chunk.length; ) {
+      const feed = chunk.indexOf(LINE_FEED, start);
+      const end = feed < 0 ? chunk.length : feed;
+      lineBytes += end - start;
+      if (lineBytes > maxLineBytes) throw new Error(`a JSON line exceeds ${maxLineBytes} bytes`);
+      parts.push(chunk.subarray(start, end));
+      if (feed >= 0) yield* endLine();
+      start = end + 1;
+    }
   }
-  yield* valuesIn(rest);
+  yield* endLine();
 }

@@ -106,6 +106,11 @@ export const TRANSFER_LIMITS = {
     max: 8 * MIB,
     unit: 'bytes',
   },
+  index: {
+    subject: "the destination's list of files and block hashes, which the source reads",
+    max: 2_048 * MIB,
+    unit: 'bytes',
+  },
   stagingAge: {
     subject: 'time for which a node keeps the data of an abandoned move',
     max: 86_400,

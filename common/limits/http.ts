@@ -42,6 +42,24 @@ export const RESPONSE_LIMITS = {
     max: 32 * MIB,
     unit: 'bytes',
   },
+  nodeLine: {
+    subject: 'one event, progress or other JSON line that a manager reads from a node',
+    max: 4 * MIB,
+    unit: 'bytes',
+  },
+  nodeStatusLines: {
+    subject:
+      "one node's status lines in a pull or load on several nodes, without the progress of layers",
+    max: 4 * MIB,
+    unit: 'bytes',
+  },
+  nodeAcknowledgement: {
+    subject:
+      "a node's response to a request to copy an image, or to a query for its images and layers",
+    max: 256 * KIB,
+    unit: 'bytes',
+  },
+  gossipResponse: { subject: "a node's response to a gossip sync", max: 8 * MIB, unit: 'bytes' },
   errorMessage: {
     subject: 'an error message; the middle of a longer one is omitted',
     max: MESSAGE_LENGTH_MAX,

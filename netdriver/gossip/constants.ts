@@ -1,3 +1,5 @@
+import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
+
 /** Milliseconds unless the name says otherwise. */
 
 /** Local changes of this long go out as one message per network. */
@@ -57,7 +59,7 @@ export const MESSAGE_BYTES_MAX = 256 * 1024;
 export const SYNC_ENTRIES_BYTES = 3 * 1024 * 1024;
 /** The rest is for digests and statements: those of a thousand nodes on dozens of networks. */
 export const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
-export const RESPONSE_BYTES_MAX = 8 * 1024 * 1024;
+export const RESPONSE_BYTES_MAX = RESPONSE_LIMITS.gossipResponse.max;
 
 /** Container ids have 64 characters, and the largest records are those with hundreds of ports. */
 export const KEY_LENGTH_MAX = 256;

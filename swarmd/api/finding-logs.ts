@@ -50,8 +50,10 @@ async function lastLines(
       const logs: string[] = [];
       for await (const { data } of manager.subscribeLogs(request, signal)) {
         logs.push(abbreviate(Buffer.from(data).toString().trimEnd(), logLine.max));
+        // A node may send more lines than requested.
+        if (logs.length > lines) logs.shift();
       }
-      return { logs: logs.slice(-lines) };
+      return { logs };
     });
   } catch (error) {
     return { logsError: errorMessage(error).replace(/^warning: incomplete .*reasons: /, '') };

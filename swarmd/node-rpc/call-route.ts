@@ -1,4 +1,6 @@
 import type { FastifyReply } from 'fastify';
+import { abbreviate } from '../../common/abbreviate.ts';
+import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { ClusterComponents, NodeResponse, UnreachableNode } from './cluster-call.ts';
 import type { Locator } from './locator.ts';
@@ -22,6 +24,8 @@ export function markUnreachable(
   unreachable: readonly UnreachableNode[],
 ): void {
   if (unreachable.length === 0) return;
-  const reasons = unreachable.map(({ reason }) => reason).join('; ');
+  const all = unreachable.map(({ reason }) => reason).join('; ');
+  // Clients refuse a whole response whose headers are too long.
+  const reasons = abbreviate(all, RESPONSE_LIMITS.errorMessage.max);
   reply.header('warning', `199 swarm "${reasons.replace(/[^\x20-\x7e]|"/g, '')}"`);
 }

@@ -12,7 +12,7 @@ import type { NodeApiClient } from './client.ts';
 import { nodesNamed } from './names.ts';
 import { type ClusterNode, clusterNodes, NodeUnreachableError } from './nodes.ts';
 import { CALLER_HEADER } from './protocol.ts';
-import { responseText } from './response.ts';
+import { failureReason, responseText } from './response.ts';
 
 /** A node that has not responded by then is reported as unreachable. */
 const RESPONSE_TIMEOUT_MS = 2_000;
@@ -126,7 +126,7 @@ export class ClusterCall {
     const answers = await Promise.all(
       nodes.map((node) =>
         ask(node).catch((error: unknown) => {
-          unreachable.push({ node, reason: errorMessage(error) });
+          unreachable.push({ node, reason: failureReason(error) });
           return undefined;
         }),
       ),
@@ -169,7 +169,9 @@ export class ClusterCall {
           const status = response.statusCode ?? 500;
           return { node, status, json: parse(content) };
         });
-        read.then(resolve, reject);
+        read.then(resolve, (cause) =>
+          reject(new Error(`node ${node.name}: ${errorMessage(cause)}`, { cause })),
+        );
       });
       request.end(text);
     });

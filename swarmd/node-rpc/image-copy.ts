@@ -1,3 +1,4 @@
+import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 import type { NodeApiClient } from './client.ts';
 import { COPY_PATH, type WantedImage } from './protocol.ts';
 import { responseText, responseTo } from './response.ts';
@@ -12,7 +13,7 @@ export async function requestCopy(
   const query = new URLSearchParams({ reference, bytes: String(bytes) });
   const request = engines.request(nodeId, { method: 'POST', path: `${COPY_PATH}?${query}` });
   const response = await responseTo(request.end(), signal);
-  const answer = await responseText(response);
+  const answer = await responseText(response, RESPONSE_LIMITS.nodeAcknowledgement.max);
   if (response.statusCode !== 200)
     throw new Error(`node ${nodeId} failed to replicate the image: ${answer}`);
 }

@@ -1,12 +1,11 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import { abbreviate } from '../../common/abbreviate.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { readJsonLines } from '../../common/async/json-lines.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
+import { errorMessage } from '../../common/errors.ts';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
-
-/** Generous, because a container's events carry its labels. */
-const MAX_LINE_BYTES = 4 * 1024 * 1024;
 
 /** Waits for a node's response. `signal` destroys the request, also while its body is read. */
 export async function responseTo(
@@ -25,11 +24,16 @@ export async function responseText(
   response: AsyncIterable<Buffer>,
   max: number = RESPONSE_LIMITS.nodeResponse.max,
 ): Promise<string> {
-  const tooLong = () => new Error(`a node's response is larger than ${max} bytes`);
+  const tooLong = () => new Error(`the node's response is larger than ${max} bytes`);
   return (await readAtMost(response, max, tooLong)).toString();
 }
 
 /** The values of a node's newline-delimited JSON response. Throws on invalid JSON or an oversized line. */
 export function jsonLines<T>(response: AsyncIterable<Buffer>): AsyncGenerator<T> {
-  return readJsonLines<T>(response, { maxLineBytes: MAX_LINE_BYTES });
+  return readJsonLines<T>(response, { maxLineBytes: RESPONSE_LIMITS.nodeLine.max });
+}
+
+/** The message of an error that may quote a node's response. */
+export function failureReason(error: unknown): string {
+  return abbreviate(errorMessage(error), RESPONSE_LIMITS.errorMessage.max);
 }

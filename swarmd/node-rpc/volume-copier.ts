@@ -2,6 +2,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { onAbort, unlessAborted } from '../../common/async/abort.ts';
 import { errorMessage, isErrorCode, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
+import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
 import type { ErrorBody } from '../api/http/errors.ts';
 import type { NodeApiClient } from './client.ts';
@@ -72,7 +73,11 @@ export class NodeVolumeCopier implements VolumeCopier {
     for (const reference of new Set(imagesOf(transfer))) {
       const path = `${COPY_PATH}?${new URLSearchParams({ reference })}`;
       const request = engines().request(transfer.toNodeId, { method: 'POST', path });
-      request.on('response', (response) => response.resume()).on('error', () => {});
+      request
+        .on('response', (response) => {
+          responseText(response, RESPONSE_LIMITS.nodeAcknowledgement.max).catch(() => {});
+        })
+        .on('error', () => {});
       request.end();
     }
   }

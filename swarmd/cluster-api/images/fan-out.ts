@@ -1,12 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import { clientSignal, progressReply } from '../../api/http/stream-reply.ts';
 import type { ClusterCall, UnreachableNode } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
-import { jsonLines, responseTo } from '../../node-rpc/response.ts';
+import { failureReason, jsonLines, responseTo } from '../../node-rpc/response.ts';
 import { reasonsByNode } from '../placement/reasons.ts';
 
 /** A line of a progress stream. */
@@ -61,7 +63,7 @@ export function fanOut(
     await sendToAll(request.raw, requests);
     const failures = (await outcomes).flatMap((outcome, i) =>
       outcome.status === 'rejected'
-        ? [{ node: nodes[i]?.name ?? '', reason: errorMessage(outcome.reason) }]
+        ? [{ node: nodes[i]?.name ?? '', reason: failureReason(outcome.reason) }]
         : [],
     );
     if (failures.length === nodes.length) {
@@ -82,9 +84,13 @@ async function follow(
   response: IncomingMessage,
   relay: (line: ProgressLine) => void,
 ): Promise<void> {
+  let statusBytes = 0;
   for await (const line of jsonLines<ProgressLine & { readonly message?: string }>(response)) {
     if (line.error) throw new Error(line.error);
     if ((response.statusCode ?? 500) >= 400) throw new Error(line.message ?? JSON.stringify(line));
+    // The manager keeps the lines without an ID, to drop duplicates.
+    if (!line.id) statusBytes += Buffer.byteLength(JSON.stringify(line));
+    checkLimit(RESPONSE_LIMITS.nodeStatusLines, 'response', statusBytes);
     relay(line);
   }
 }

@@ -1,13 +1,20 @@
 import { sleep } from '../../../common/async/clock.ts';
 import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
 import { errorMessage } from '../../../common/errors.ts';
+import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EventStream } from '../../api/events/event-stream.ts';
 import type { Filters } from '../../api/http/filters.ts';
 import type { ClusterCall, ClusterComponents } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { jsonLines, responseTo } from '../../node-rpc/response.ts';
-import { type EventLine, EventOrder, eventFilters, eventInCluster } from './events.ts';
+import {
+  type EventLine,
+  EventOrder,
+  eventFilters,
+  eventInCluster,
+  REORDER_WINDOW_MS,
+} from './events.ts';
 
 /** How often to subscribe to new or recovered nodes. */
 const RESUBSCRIBE_MS = 2_000;
@@ -65,6 +72,18 @@ export class EventStreams {
     }
   }
 
+  /** Bounds what one node can put into the reorder buffer. */
+  async *#paced(response: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let bytes = 0;
+    for await (const chunk of response) {
+      yield chunk;
+      bytes += chunk.length;
+      if (bytes < RESPONSE_LIMITS.nodeLine.max) continue;
+      bytes = 0;
+      await sleep(this.#components.clock, REORDER_WINDOW_MS, this.#init.output.signal);
+    }
+  }
+
   async #read(call: ClusterCall, node: ClusterNode): Promise<void> {
     const { filters, output, query } = this.#init;
     const isOwn = node.id === this.#components.node.state().nodeId;
@@ -74,7 +93,7 @@ export class EventStreams {
     if (last !== undefined) asked.set('since', String((last + 1_000_000) / 1e9));
     const request = call.request(node, 'GET', `/events?${asked}`);
     const response = await responseTo(request.end(), output.signal);
-    for await (const event of jsonLines<EventLine>(response)) {
+    for await (const event of jsonLines<EventLine>(this.#paced(response))) {
       this.#last.set(node.id, event.timeNano);
       // Every manager emits the swarm events; keep only this one's.
       if (isOwn || event.scope !== 'swarm') this.#order.add(eventInCluster(event, node));

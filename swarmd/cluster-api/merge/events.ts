@@ -39,7 +39,7 @@ export function eventFilters(
 }
 
 /** How long an event waits for earlier events from other nodes. */
-const REORDER_WINDOW_MS = 100;
+export const REORDER_WINDOW_MS = 100;
 
 /** Sorts events from several sources by time, within the reorder window. */
 export class EventOrder<T extends EventLine> {

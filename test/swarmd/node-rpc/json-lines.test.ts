@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
+import { readJsonLines } from '../../../common/async/json-lines.ts';
 import { jsonLines } from '../../../swarmd/node-rpc/response.ts';
 
 const read = (answer: Readable) => Readable.from(jsonLines(answer)).toArray();
@@ -20,4 +21,17 @@ test('invalid JSON or an overlong line is an error and closes the response', asy
     await assert.rejects(read(answer), /not valid JSON|line exceeds 4194304 bytes/);
     assert.ok(answer.destroyed);
   }
+});
+
+test('an overlong line is an error even if its line feed is in the same chunk', async () => {
+  const line = Buffer.from(`"${'x'.repeat(5 * 1024 * 1024)}"\n`);
+  await assert.rejects(read(Readable.from([line])), /line exceeds/);
+});
+
+test('short lines count towards the limit of the whole stream', async () => {
+  const values = readJsonLines(
+    Readable.from(['1\n', '2\n', '3\n'].map((line) => Buffer.from(line))),
+    { maxBytes: 5 },
+  );
+  await assert.rejects(Readable.from(values).toArray(), /stream exceeds 5 bytes/);
 });

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJsonLines } from '../../../common/async/json-lines.ts';
+import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
 import type { EntryType } from '../../../common/tar/entry.ts';
 import type { OpenEntry } from '../tree/entry.ts';
@@ -39,7 +40,7 @@ export const indexPath = (staging: string): string => join(staging, 'index');
 export async function readIndex(input: AsyncIterable<Buffer>): Promise<StagedIndex> {
   let head: (Omit<StagedIndex, 'rows'> & { count: number }) | undefined;
   const rows = new Map<string, IndexRow>();
-  for await (const line of readJsonLines<unknown>(input)) {
+  for await (const line of readJsonLines<unknown>(input, { maxBytes: TRANSFER_LIMITS.index.max })) {
     if (head) rows.set((line as IndexRow).path, line as IndexRow);
     else head = line as typeof head;
   }

@@ -1,5 +1,6 @@
 import type { Agent, Dispatcher } from 'undici';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
+import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import type { Members } from './members.ts';
 import { keyOf, proofOf } from './proof.ts';
 import type { DownloadReport } from './tracker.ts';
@@ -7,7 +8,7 @@ import type { DownloadReport } from './tracker.ts';
 const RESPONSE_TIMEOUT_MS = 4_000;
 /** What does not come is looked for elsewhere long before. */
 const IDLE_TIMEOUT_MS = 30_000;
-const RESPONSE_BYTES_MAX = 256 * 1024;
+const RESPONSE_BYTES_MAX = RESPONSE_LIMITS.nodeAcknowledgement.max;
 
 type Init = Pick<Dispatcher.RequestOptions, 'body' | 'headers' | 'signal'> & { method?: 'POST' };
 
