@@ -30,6 +30,7 @@ export const LOGIN_FRAGMENT = '#login=';
 
 /** The response of the Engine API's `POST /dashboard/logins`. */
 export interface DashboardLogin {
+  /** Empty if the request resumed the login of its `Tunnel`. */
   readonly Code: string;
   /** Where the dashboard is on the network; only for a request with `Detach`. */
   readonly URL?: string;

@@ -2,7 +2,7 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { LOGIN_FRAGMENT, type SessionInfo } from '../common/dashboard.ts';
-import { onSessionEnd, startSession } from './connection/index.ts';
+import { awaitSession, onSessionEnd, startSession } from './connection/index.ts';
 import { Login } from './pages/login.tsx';
 import { Shell } from './shell.tsx';
 import { applyTheme } from './ui/theme.tsx';
@@ -10,6 +10,10 @@ import { applyTheme } from './ui/theme.tsx';
 function App(start: { session?: SessionInfo | undefined; error?: string }) {
   const [session, setSession] = useState(start.session);
   useEffect(() => onSessionEnd(() => setSession(undefined)), []);
+  // A page that loads during a daemon restart finds its session suspended.
+  useEffect(() => {
+    if (start.error) void awaitSession().then((resumed) => resumed && setSession(resumed));
+  }, [start.error]);
   if (session) return <Shell caller={session.caller} />;
   return <Login error={start.error} onLogin={setSession} />;
 }

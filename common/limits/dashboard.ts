@@ -8,6 +8,10 @@ export const DASHBOARD_LIMITS = {
     subject: 'sessions, or unused links, of one user on a manager; the oldest ends',
     max: 32,
   },
+  allLogins: {
+    subject: 'sessions and unused links on a manager; the user with the most loses the oldest',
+    max: 1_000,
+  },
   sockets: {
     subject: 'open pages and terminals of one user on a manager',
     max: 32,

@@ -1,6 +1,7 @@
 export {
   ApiError,
   apiFetch,
+  awaitSession,
   logIn,
   logOut,
   onSessionEnd,

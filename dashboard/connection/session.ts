@@ -10,6 +10,7 @@ import {
 
 // Not a cookie: browsers send a host's cookies to all its ports, and attach them to other sites' requests.
 const STORAGE_KEY = 'swarm-session';
+const RETRY_MS = 2_000;
 
 const endListeners = new Listeners();
 
@@ -44,6 +45,17 @@ export async function currentSession(): Promise<SessionInfo | undefined> {
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) return undefined;
     throw error;
+  }
+}
+
+/** Like `currentSession`, but retries while the manager cannot verify the session. */
+export async function awaitSession(): Promise<SessionInfo | undefined> {
+  for (;;) {
+    try {
+      return await currentSession();
+    } catch {
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
   }
 }
 

@@ -1,5 +1,5 @@
 import { Component } from 'preact';
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { LogLine } from './log-parser.ts';
 import { useLogs } from './use-logs.ts';
 import './logs.css';
@@ -13,6 +13,8 @@ const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle
 export interface LogsProps {
   /** The service's name or ID. */
   readonly service: string;
+  /** A stream that was lost with the manager restarts when this becomes true again. */
+  readonly isOnline: boolean;
   readonly taskName?: (taskId: string) => string | undefined;
 }
 
@@ -21,7 +23,7 @@ export function Logs(props: LogsProps) {
   return <ServiceLogs key={props.service} {...props} />;
 }
 
-function ServiceLogs({ service, taskName }: LogsProps) {
+function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
   const [attempt, setAttempt] = useState(0);
   const [search, setSearch] = useState('');
   const [limit, setLimit] = useState(PAGE_LINES);
@@ -48,6 +50,9 @@ function ServiceLogs({ service, taskName }: LogsProps) {
     setFrozen(undefined);
     setAttempt(attempt + 1);
   };
+  useEffect(() => {
+    if (isOnline && ended && !frozen) reconnect();
+  }, [isOnline]);
 
   return (
     <div class="logs">

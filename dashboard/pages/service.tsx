@@ -161,7 +161,7 @@ function ServiceLogs({ service }: Props) {
     const task = swarm.tables.tasks.get(id);
     return task && swarm.taskName(task);
   };
-  return <Logs service={service.id} taskName={taskName} />;
+  return <Logs service={service.id} taskName={taskName} isOnline={!swarm.outage} />;
 }
 
 /** Opens only on request: an exec is audited, and visiting a link must not start one. */

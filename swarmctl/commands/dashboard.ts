@@ -1,19 +1,15 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ROLES } from '../../common/access.ts';
-import { readJsonLines } from '../../common/async/json-lines.ts';
 import { type DashboardLogin, LOGIN_FRAGMENT } from '../../common/dashboard.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, isConnectionLost, print } from '../context.ts';
+import { type Context, print } from '../context.ts';
 import { openInBrowser } from '../dashboard/browser.ts';
+import { holdLogin, LOGINS_PATH } from '../dashboard/login.ts';
 import { openTunnel } from '../dashboard/tunnel.ts';
 import { parseCount } from '../options/parse.ts';
 
-const LOGINS_PATH = '/dashboard/logins';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const VALIDITY = `The link works once, within ${DASHBOARD_LIMITS.link.max / 60} minutes.`;
-const SESSION_LOST =
-  'the connection to swarmd was lost, which ends the session: run the command again';
 
 interface DashboardFlags {
   link?: boolean;
@@ -53,18 +49,14 @@ async function serve(context: Context, { open, port = 0, role }: DashboardFlags)
   let removeRedirect: (() => Promise<void>) | undefined;
   for (const name of SIGNALS) context.signals.on(name, interrupt);
   try {
-    const request = { body: { Role: role }, signal: interrupted.signal };
-    const response = await context.api.stream('POST', LOGINS_PATH, request);
-    for await (const { Code } of readJsonLines<DashboardLogin>(response)) {
-      const link = `${tunnel.url}/${LOGIN_FRAGMENT}${encodeURIComponent(Code)}`;
+    for await (const code of holdLogin(context, role, interrupted.signal)) {
+      const link = `${tunnel.url}/${LOGIN_FRAGMENT}${encodeURIComponent(code)}`;
       print(context, link);
       context.err.write(`${VALIDITY} Press Ctrl+C to log out and close the tunnel.\n`);
       if (open) removeRedirect ??= await openInBrowser(link, context.env);
     }
-    throw new CliError(SESSION_LOST);
   } catch (error) {
-    if (!interrupted.signal.aborted)
-      throw isConnectionLost(error) ? new CliError(SESSION_LOST) : error;
+    if (!interrupted.signal.aborted) throw error;
   } finally {
     for (const name of SIGNALS) context.signals.off(name, interrupt);
     tunnel.close();

@@ -23,8 +23,16 @@ export async function openTunnel(
   port: number,
 ): Promise<Tunnel> {
   const sockets = new Set<Socket>();
+  let reported = '';
+  // The page keeps retrying while the daemon is down.
+  const report = (error: unknown): void => {
+    const reason = describeError(error);
+    if (server.listening && reason !== reported) err.write(`${reason}\n`);
+    reported = reason;
+  };
   const forward = async (socket: Socket) => {
     const remote = await api.hijack('/dashboard/tunnel');
+    reported = '';
     // Browsers reset connections routinely.
     await pipeline(socket, remote, socket).catch(() => {});
     remote.destroy();
@@ -33,7 +41,7 @@ export async function openTunnel(
     sockets.add(socket);
     socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket));
     forward(socket)
-      .catch((error) => server.listening && err.write(`${describeError(error)}\n`))
+      .catch(report)
       .finally(() => socket.destroy());
   });
   server.maxConnections = CONNECTIONS_MAX;

@@ -12,7 +12,7 @@ import { UserAuthenticator } from '../api/users/authenticator.ts';
 import type { NodeApiClient } from '../node-rpc/client.ts';
 import type { DashboardEndpoint } from '../options/dashboard-options.ts';
 import { AnonymousConnections } from '../user-api/anonymous-connections.ts';
-import { userGrant } from './grants.ts';
+import { LoginsFile } from './logins-file.ts';
 import { dashboardRoutes } from './routes.ts';
 import type { DashboardServer } from './server.ts';
 import type { TlsPort } from './tls-port.ts';
@@ -28,6 +28,7 @@ export interface DashboardComponents extends Pacing {
 }
 
 export interface DashboardInit {
+  readonly stateDir: string;
   readonly endpoint?: DashboardEndpoint | undefined;
   /** The page's files. Default: where the packages have them, beside the daemon's bundle. */
   readonly directory?: string;
@@ -40,26 +41,32 @@ export class Dashboard implements Startable {
   readonly #users: UserAuthenticator;
   readonly #anonymous: AnonymousConnections;
   readonly #endpoint: DashboardEndpoint | undefined;
+  readonly #file: LoginsFile;
+  #unsubscribe: (() => void) | undefined;
+  #mayHaveLogins = true;
   #port: TlsPort | undefined;
   #server: Promise<DashboardServer> | undefined;
 
-  constructor(components: DashboardComponents, init: DashboardInit = {}) {
+  constructor(components: DashboardComponents, init: DashboardInit) {
     this.#components = components;
     this.#directory = init.directory ?? fileURLToPath(new URL('dashboard', import.meta.url));
     this.#endpoint = init.endpoint;
     this.#users = new UserAuthenticator(components);
     this.#anonymous = new AnonymousConnections(components.clock);
+    const { logger, node } = components;
+    this.#file = new LoginsFile({ logger, nodeId: () => node.state().nodeId }, init.stateDir);
   }
 
   addRoutes(app: FastifyInstance): void {
     dashboardRoutes(app, {
-      users: this.#users,
       server: () => this.#load(),
       url: () => this.#port?.url,
     });
   }
 
   async start(): Promise<void> {
+    this.#unsubscribe = this.#components.node.onState(() => void this.#followRole());
+    await this.#followRole();
     if (!this.#endpoint) return;
     const { TlsPort } = await import('./tls-port.ts');
     const accept = async (socket: Duplex) => (await this.#load()).accept(socket, 'https');
@@ -80,8 +87,20 @@ export class Dashboard implements Startable {
   }
 
   async stop(): Promise<void> {
+    this.#unsubscribe?.();
     await this.#port?.stop();
     (await this.#server?.catch(() => undefined))?.stop();
+    await this.#file.flush();
+  }
+
+  /** Leaving the swarm and demotion end all logins, also those that this run has not loaded. */
+  async #followRole(): Promise<void> {
+    const { localNodeState, role } = this.#components.node.state();
+    const hadLogins = this.#mayHaveLogins;
+    this.#mayHaveLogins = localNodeState !== 'inactive' && role !== 'worker';
+    if (this.#mayHaveLogins || !hadLogins) return;
+    const server = await this.#server?.catch(() => undefined);
+    await Promise.all([server?.sessions.endAll(), this.#file.save([])]);
   }
 
   async #load(): Promise<DashboardServer> {
@@ -101,10 +120,14 @@ export class Dashboard implements Startable {
       });
     }
     const { DashboardServer } = await import('./server.ts');
-    const authenticate = async (token: string) =>
-      userGrant(this.#users, await this.#users.byToken(token));
     return DashboardServer.load(
-      { ...this.#components, ...clusterApi, authenticate, anonymous: this.#anonymous },
+      {
+        ...this.#components,
+        ...clusterApi,
+        users: this.#users,
+        file: this.#file,
+        anonymous: this.#anonymous,
+      },
       this.#directory,
     );
   }

@@ -2,18 +2,18 @@ import type { IncomingMessage } from 'node:http';
 import { readAtMost } from '../../common/async/read-at-most.ts';
 import type { AuditRecorder } from '../../common/audit.ts';
 import type { NewSession, SessionInfo } from '../../common/dashboard.ts';
-import { invalid, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
+import type { UserAuthenticator } from '../api/users/authenticator.ts';
 import type { AnonymousConnections } from '../user-api/anonymous-connections.ts';
-import type { Grant } from './grants.ts';
+import { credentialOf, type Grant, unlessRefused } from './grants.ts';
 import type { Session, Sessions } from './sessions.ts';
 
 export interface LoginComponents {
   readonly sessions: Sessions;
   readonly audit: AuditRecorder;
   readonly anonymous: AnonymousConnections;
-  /** Throws SWM_UNAUTHENTICATED for a token that is not valid. */
-  readonly authenticate: (token: string) => Promise<Grant>;
+  readonly users: UserAuthenticator;
 }
 
 const REFUSALS = {
@@ -23,7 +23,7 @@ const REFUSALS = {
 const DETAILS = { code: 'one-time link', token: 'token' };
 
 export async function logIn(
-  { sessions, audit, anonymous, authenticate }: LoginComponents,
+  { sessions, audit, anonymous, users }: LoginComponents,
   request: IncomingMessage,
 ): Promise<NewSession> {
   const { method, secret } = await readLogin(request);
@@ -31,13 +31,12 @@ export async function logIn(
   const leave = anonymous.enter(request.socket);
   let grant: Grant | undefined;
   try {
-    grant =
-      method === 'code' ? sessions.redeem(secret) : await authenticate(secret).catch(unlessRefused);
+    grant = await (method === 'code' ? sessions.redeem(secret) : tokenGrant(users, secret));
   } finally {
     leave();
   }
-  const key = grant && sessions.open(grant);
-  const session = key && sessions.find(key);
+  const key = grant && (await sessions.open(grant));
+  const session = key && (await sessions.find(key));
   const event = {
     Via: 'dashboard',
     From: request.socket.remoteAddress,
@@ -52,19 +51,27 @@ export async function logIn(
   return { key, ...sessionInfo(session) };
 }
 
-export function logOut(audit: AuditRecorder, session: Session, request: IncomingMessage): void {
-  const { Name: User, Role, Via } = session.caller;
+/** Undefined if `key` has no session. */
+export async function logOut(
+  { audit, sessions }: LoginComponents,
+  request: IncomingMessage,
+  key: string,
+): Promise<SessionInfo | undefined> {
   const From = request.socket.remoteAddress;
+  const session = await sessions.close(key);
+  if (!session) return undefined;
+  const { Name: User, Role, Via } = session.caller;
   audit.record({ User, Role, Via, From, Action: 'dashboard.logout', Outcome: 'ok' });
-  session.end();
+  return sessionInfo(session);
 }
 
-export function sessionInfo({ caller, expiresAt }: Session): SessionInfo {
+export function sessionInfo({ caller, expiresAt }: Omit<Session, 'signal'>): SessionInfo {
   return { caller, expiresAt: new Date(expiresAt).toISOString() };
 }
 
-function unlessRefused(error: unknown): undefined {
-  if (!isSwarmError(error, 'SWM_UNAUTHENTICATED')) throw error;
+async function tokenGrant(users: UserAuthenticator, token: string): Promise<Grant | undefined> {
+  const login = await users.byToken(token).catch(unlessRefused);
+  return login && { caller: login.caller, credential: credentialOf(login) };
 }
 
 async function readLogin(

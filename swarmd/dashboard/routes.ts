@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type Caller, ROLES } from '../../common/access.ts';
 import type { DashboardLogin } from '../../common/dashboard.ts';
@@ -6,34 +7,36 @@ import { callerOf } from '../api/access/caller.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';
 import { hijack, upgradeBody } from '../api/http/upgrade.ts';
-import { loginOf, type UserAuthenticator } from '../api/users/authenticator.ts';
-import { grantUntil, permanentGrant, userGrant } from './grants.ts';
+import { loginOf } from '../api/users/authenticator.ts';
+import { digestOf } from '../api/users/login.ts';
+import { credentialOf } from './grants.ts';
 import type { DashboardServer } from './server.ts';
 
 export interface RouteComponents {
-  readonly users: Pick<UserAuthenticator, 'watch'>;
   readonly server: () => Promise<DashboardServer>;
   /** The dashboard's address on the network, if it has one. */
   readonly url: () => string | undefined;
 }
 
 /** Not of Docker's API: what `swarmctl dashboard` calls. */
-export function dashboardRoutes(
-  app: FastifyInstance,
-  { users, server, url }: RouteComponents,
-): void {
+export function dashboardRoutes(app: FastifyInstance, { server, url }: RouteComponents): void {
   // Unless `Detach` is set, the response stays open, and the login ends when the client closes it.
+  // After a daemon restart, the client resumes its login by sending the same `Tunnel` again.
   app.post('/dashboard/logins', async (request, reply) => {
     const body = await readOptionalJson(request);
     const caller = withRole(personOf(request), body?.string('Role') ?? '');
     const login = loginOf(request.raw);
-    const grant = { ...(login ? userGrant(users, login) : permanentGrant(caller)), caller };
+    const grant = { caller, credential: login && credentialOf(login) };
     const { sessions } = await server();
     if (body?.boolean('Detach')) {
       const URL = url() ?? notOnNetwork();
-      return { Code: sessions.createCode(grant), URL } satisfies DashboardLogin;
+      return { Code: await sessions.createCode(grant), URL } satisfies DashboardLogin;
     }
-    const Code = sessions.createCode(grantUntil(grant, clientSignal(reply)));
+    const tunnel = digestOf(`${caller.Name}\n${body?.string('Tunnel') || randomUUID()}`).toString(
+      'hex',
+    );
+    const isResumed = sessions.attachTunnel(tunnel, clientSignal(reply));
+    const Code = isResumed ? '' : await sessions.createCode({ ...grant, tunnel });
     openStream(reply, 'application/json');
     reply.raw.write(`${JSON.stringify({ Code } satisfies DashboardLogin)}\n`);
     return reply;

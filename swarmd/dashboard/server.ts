@@ -11,6 +11,7 @@ import { httpErrorOf, notFound } from '../api/http/errors.ts';
 import type { RequestListener } from '../api/index.ts';
 import { crossSiteReason, DATA_HEADERS, type Scheme } from './browser-policy.ts';
 import { type LoginComponents, logIn, logOut, sessionInfo } from './login.ts';
+import type { LoginsFile } from './logins-file.ts';
 import { type Session, Sessions } from './sessions.ts';
 import { type StateComponents, StateStreams } from './state/state-streams.ts';
 import { readStaticFiles, type StaticFiles, sendStaticFile } from './static-files.ts';
@@ -23,6 +24,7 @@ const KEEP_ALIVE_MS = 120_000;
 export interface ServerComponents extends StateComponents, Omit<LoginComponents, 'sessions'> {
   /** The cluster API. */
   readonly route: RequestListener;
+  readonly file: LoginsFile;
 }
 
 interface Connection {
@@ -42,24 +44,25 @@ export class DashboardServer {
   readonly #streams: StateStreams;
 
   static async load(components: ServerComponents, directory: string): Promise<DashboardServer> {
-    return new DashboardServer(components, await readStaticFiles(directory));
+    const files = await readStaticFiles(directory);
+    return new DashboardServer(
+      components,
+      files,
+      new Sessions(components, await components.file.load()),
+    );
   }
 
-  private constructor(components: ServerComponents, files: StaticFiles) {
+  private constructor(components: ServerComponents, files: StaticFiles, sessions: Sessions) {
     this.#components = components;
     this.#files = files;
-    this.sessions = new Sessions(components.clock);
+    this.sessions = sessions;
     this.#sockets = new WebSockets(components.clock);
     this.#streams = new StateStreams(components);
     this.#http.on('request', (request, response) => {
       this.#handle(request, response).catch((error) => sendError(response, error));
     });
     this.#http.on('upgrade', (request, socket, head) => {
-      try {
-        this.#upgrade({ request, socket, head });
-      } catch (error) {
-        refuseConnection(socket, error);
-      }
+      this.#upgrade({ request, socket, head }).catch((error) => refuseConnection(socket, error));
     });
   }
 
@@ -79,7 +82,7 @@ export class DashboardServer {
   }
 
   stop(): void {
-    this.sessions.endAll();
+    this.sessions.stop();
     for (const socket of this.#connections.keys()) socket.destroy();
   }
 
@@ -92,16 +95,20 @@ export class DashboardServer {
     const isApi = path.startsWith(`${PATHS.api}/`);
     if (!isApi && path !== PATHS.session)
       return sendStaticFile(this.#files, path, request, response);
-    if (!isApi && method === 'POST') {
-      const components = { ...this.#components, sessions: this.sessions };
+    const components = { ...this.#components, sessions: this.sessions };
+    if (!isApi && method === 'POST')
       return sendJson(response, 200, await logIn(components, request));
-    }
     const key = request.headers.authorization?.replace(/^Bearer /, '') ?? '';
-    if (!this.sessions.find(key)) response.setHeader('www-authenticate', 'Bearer');
-    const session = this.#authenticate(request, key);
-    if (isApi) return this.#forward(session, request, response);
-    if (method === 'DELETE') logOut(this.#components.audit, session, request);
-    sendJson(response, 200, sessionInfo(session));
+    if (!isApi && method === 'DELETE') {
+      return sendJson(
+        response,
+        200,
+        (await logOut(components, request, key)) ?? refuseKey(response),
+      );
+    }
+    const session = (await this.#authenticate(request, key)) ?? refuseKey(response);
+    if (!isApi) sendJson(response, 200, sessionInfo(session));
+    else if (!response.destroyed) this.#forward(session, request, response);
   }
 
   #forward(session: Session, request: IncomingMessage, response: ServerResponse): void {
@@ -116,10 +123,10 @@ export class DashboardServer {
     this.#components.route(request, response);
   }
 
-  #upgrade(upgrade: Upgrade): void {
+  async #upgrade(upgrade: Upgrade): Promise<void> {
     const { request } = upgrade;
     this.#refuseCrossSite(request);
-    const session = this.#authenticate(request, socketKey(request));
+    const session = (await this.#authenticate(request, socketKey(request))) ?? refuseKey();
     this.#sockets.accept(upgrade, session, this.#handlerFor(request, session));
   }
 
@@ -147,14 +154,19 @@ export class DashboardServer {
     if (reason) throw forbidden(reason);
   }
 
-  #authenticate({ socket }: IncomingMessage, key: string): Session {
-    const session = this.sessions.find(key);
-    if (!session)
-      throw new SwarmError('SWM_UNAUTHENTICATED', 'the session has ended: log in again');
+  async #authenticate({ socket }: IncomingMessage, key: string): Promise<Session | undefined> {
+    const session = await this.sessions.find(key);
+    if (!session) return undefined;
     this.#connections.get(socket)?.anonymousTimeout.cancel();
     this.#components.anonymous.authenticated(socket);
     return session;
   }
+}
+
+/** The header makes the page discard its key. */
+function refuseKey(response?: ServerResponse): never {
+  response?.setHeader('www-authenticate', 'Bearer');
+  throw new SwarmError('SWM_UNAUTHENTICATED', 'the session has ended: log in again');
 }
 
 function sendJson(response: ServerResponse, status: number, body: object): void {

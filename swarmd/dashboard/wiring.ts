@@ -7,6 +7,6 @@ export function createDashboard(context: DaemonContext, node: SwarmNodeApi): Das
   const { audit, options, parts } = context;
   return new Dashboard(
     { ...context.base('dashboard'), node, audit, clusterApi: () => parts.clusterApi },
-    { endpoint: dashboardEndpoint(options) },
+    { stateDir: options.stateDir, endpoint: dashboardEndpoint(options) },
   );
 }

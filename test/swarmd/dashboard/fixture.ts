@@ -41,28 +41,43 @@ export async function dashboardBench(t: TestContext, endpoint?: DashboardEndpoin
       throw new Error('no engines');
     },
   };
-  const dashboard: Dashboard = new Dashboard(
-    {
-      ...base,
-      audit: { record: (event) => events.push(event) },
-      clusterApi: () => ({ route: server.route, engines }),
-    },
-    { directory, endpoint },
-  );
-  const server = createApiServer(base, { listen: [], extend: (app) => dashboard.addRoutes(app) });
+  const stateDir = await tempDir(t);
   const cli = { caller: ROOT };
   const path = join(await tempDir(t), 'swarmd.sock');
-  const listener = new Listener(
-    (incoming, response) => {
-      setCaller(incoming, cli.caller);
-      server.route(incoming, response);
-    },
-    { kind: 'unix', path },
-  );
-  for (const part of [server, listener, dashboard]) {
-    onEnd(t, () => part.stop());
-    await part.start();
+
+  async function startDaemon(): Promise<{ dashboard: Dashboard; stop(): Promise<void> }> {
+    const dashboard: Dashboard = new Dashboard(
+      {
+        ...base,
+        audit: { record: (event) => events.push(event) },
+        clusterApi: () => ({ route: server.route, engines }),
+      },
+      { directory, endpoint, stateDir },
+    );
+    const server = createApiServer(base, { listen: [], extend: (app) => dashboard.addRoutes(app) });
+    const listener = new Listener(
+      (incoming, response) => {
+        setCaller(incoming, cli.caller);
+        server.route(incoming, response);
+      },
+      { kind: 'unix', path },
+    );
+    for (const part of [server, listener, dashboard]) await part.start();
+    const stop = async () => {
+      for (const part of [dashboard, listener, server]) await part.stop();
+    };
+    return { dashboard, stop };
   }
+
+  let daemon = await startDaemon();
+  onEnd(t, () => daemon.stop());
+
+  async function restart(whileDown?: () => Promise<unknown>): Promise<void> {
+    await daemon.stop();
+    await whileDown?.();
+    daemon = await startDaemon();
+  }
+
   const api = new ApiClient(`unix://${path}`);
   const tunnel = await openTunnel({ api, err: new TextOutput(() => new PassThrough()) }, 0);
   onEnd(t, () => tunnel.close());
@@ -84,8 +99,8 @@ export async function dashboardBench(t: TestContext, endpoint?: DashboardEndpoin
   }
 
   /** A one-time code, and the connection that keeps it valid. */
-  async function createLogin(Role?: Role) {
-    const connection = await api.stream('POST', '/dashboard/logins', { body: { Role } });
+  async function createLogin(Role?: Role, Tunnel?: string) {
+    const connection = await api.stream('POST', '/dashboard/logins', { body: { Role, Tunnel } });
     const [line] = await once(connection, 'data');
     return { code: JSON.parse(line).Code as string, connection: connection.on('error', () => {}) };
   }
@@ -100,5 +115,21 @@ export async function dashboardBench(t: TestContext, endpoint?: DashboardEndpoin
   }
 
   const { url } = tunnel;
-  return { bench, dashboard, api, cli, events, url, open, call, createLogin, logIn, socket };
+  const { dashboard } = daemon;
+  const file = join(stateDir, 'dashboard', 'logins.json');
+  return {
+    bench,
+    dashboard,
+    file,
+    restart,
+    api,
+    cli,
+    events,
+    url,
+    open,
+    call,
+    createLogin,
+    logIn,
+    socket,
+  };
 }
