@@ -1,5 +1,4 @@
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
-import { formatSubnet, parseSubnet } from '../../common/net/cidr.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { addressesOf } from '../base/dual-stack.ts';
@@ -184,17 +183,11 @@ export function configureOps(
   ];
 }
 
-/** A generated prefix may have leading zeros, and the drift check compares routes as text. */
-function canonical(cidr: string): string {
-  const subnet = parseSubnet(cidr);
-  return subnet ? formatSubnet(subnet) : cidr;
-}
-
 /** The routes to another subnet, of the families that both have. */
 function routesThrough(own: SubnetConfig | undefined) {
   return ({ subnet, ipv6 }: SubnetConfig): { to: string; via: string }[] => [
     ...(isOrdinal(subnet) ? [] : [{ to: subnet, via: ipOf(own?.gateway ?? '') }]),
-    ...(ipv6 && own?.ipv6 ? [{ to: canonical(ipv6.subnet), via: own.ipv6.gateway }] : []),
+    ...(ipv6 && own?.ipv6 ? [{ to: ipv6.subnet, via: own.ipv6.gateway }] : []),
   ];
 }
 

@@ -1,5 +1,6 @@
 import { append } from '../../common/group-by.ts';
-import { ipv6SubnetOf } from '../../common/net/dual-stack.ts';
+import { formatSubnet, parseSubnet } from '../../common/net/cidr.ts';
+import { canonicalIpv6, ipv6SubnetOf } from '../../common/net/dual-stack.ts';
 import { linkLocalOf } from '../base/dual-stack.ts';
 import { subnetOf } from '../base/ipv4.ts';
 import type { LinkOp, NamespaceState, PolicyRule, Route } from '../kernel/types.ts';
@@ -115,14 +116,24 @@ function hasRoute(
   wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>,
   { routesTo }: Pick<Present, 'routesTo'>,
 ): boolean {
-  return (routesTo.get(wanted.to) ?? []).some((route) => isRoute(route, wanted));
+  const routes = routesTo.get(wanted.to) ?? routesTo.get(canonicalPrefix(wanted.to)) ?? [];
+  return routes.some((route) => isRoute(route, wanted));
+}
+
+/** The kernel lists IPv6 in canonical form, while a plan may have leading zeros or upper case. */
+function canonicalPrefix(to: string): string {
+  const subnet = to.includes(':') ? parseSubnet(to) : undefined;
+  return subnet ? formatSubnet(subnet) : to;
+}
+
+function isSameGateway(listed: string | undefined, wanted: string): boolean {
+  return listed === wanted || (wanted.includes(':') && listed === canonicalIpv6(wanted));
 }
 
 function isRoute(route: Route, wanted: Omit<LinkOp & { op: 'set-route' }, 'op'>): boolean {
   return (
-    route.to === wanted.to &&
     route.table === (wanted.table ?? TABLE_MAIN) &&
-    (!wanted.via || route.via === wanted.via) &&
+    (!wanted.via || isSameGateway(route.via, wanted.via)) &&
     (!wanted.dev || route.dev === wanted.dev)
   );
 }
