@@ -1,10 +1,8 @@
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
-import { allOf, type UndoStack, undoing } from '../../common/async/undo.ts';
+import { allOf, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import { SwarmError } from '../../common/errors.ts';
-import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { endpointIpv6, hasIpv6, ipv4SubnetsOf, ipv6For } from '../base/dual-stack.ts';
-import { ipOf, macOf } from '../base/ipv4.ts';
+import { hasIpv6, ipv4SubnetsOf } from '../base/dual-stack.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { Gateway } from '../bridge/gateway.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
@@ -20,20 +18,16 @@ import { restore } from '../reconcile/restore.ts';
 import type { Records } from '../records/records.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import type { EndpointConfig } from '../types.ts';
+import { applyRules, deleteUdpFlows } from './apply-rules.ts';
+import { attachEndpoint, checkMode, detachEndpoint } from './attachments.ts';
 import { clientRouteOps, clientRoutesIn, routedNodes } from './client-routes.ts';
-import { freeIfname, refuseUnknownSysctls, setUpDevice } from './devices.ts';
-import { overlayEndpoint, withAllocation } from './endpoint-records.ts';
+import { refuseUnknownSysctls, setUpDevice } from './devices.ts';
+import { Egress } from './egress.ts';
+import { overlayEndpoint } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
-import {
-  defaultRoutes,
-  ingressSysctls,
-  returnPlan,
-  sandboxPlan,
-  wantedEgress,
-} from './sandbox-plan.ts';
-import { sandboxRulesets } from './sandbox-rules.ts';
+import { ingressSysctls, sandboxPlan } from './sandbox-plan.ts';
 
 /** As Docker sets them: programs bind low ports and ping without privileges. */
 const SYSCTLS = {
@@ -67,11 +61,11 @@ export class Wiring {
   readonly #wiring = new KeyedLock();
   readonly #routing = new KeyedLock();
   #ordersMarks = false;
-  /** The IDs of adopted sandboxes that no longer need the gateway bridge. */
-  readonly #unusedGateways: string[] = [];
+  readonly #egress: Egress;
 
   constructor(components: Components) {
     this.#components = components;
+    this.#egress = new Egress(components);
   }
 
   async start(): Promise<void> {
@@ -96,6 +90,7 @@ export class Wiring {
   }
 
   connect(sandbox: Sandbox, config: EndpointConfig): Promise<SandboxEndpoint> {
+    const { kernel, resolvers } = this.#components;
     const { network } = config;
     if (sandbox.endpoints.has(network.id)) {
       throw new SwarmError(
@@ -106,16 +101,16 @@ export class Wiring {
     checkMode(sandbox, config);
     return this.#wiring.run(sandbox.id, () =>
       undoing(async (undo) => {
-        const endpoint = await this.#attach(sandbox, config, undo);
-        if (endpoint.ifname) undo.push(() => this.#updateEgress(sandbox));
+        const endpoint = await attachEndpoint(this.#components, sandbox, config, undo);
+        if (endpoint.ifname) undo.push(() => this.#egress.update(sandbox));
         undo.push(() => sandbox.endpoints.delete(network.id));
         sandbox.endpoints.set(network.id, endpoint);
         if (!endpoint.ifname) return endpoint;
-        setUpDevice(this.#components.kernel, sandbox, endpoint);
-        await this.#updateEgress(sandbox);
+        setUpDevice(kernel, sandbox, endpoint);
+        await this.#egress.update(sandbox);
         if (network.ingress) await this.#prepareIngress(sandbox, endpoint);
-        await this.#components.resolvers.start(sandbox);
-        await this.#writeRules(sandbox);
+        await resolvers.start(sandbox);
+        await applyRules(kernel, sandbox);
         return endpoint;
       }),
     );
@@ -160,16 +155,16 @@ export class Wiring {
     if (!endpoint.ifname) return;
     if (network.ingress) {
       await this.syncClientRoutes(sandbox, endpoint, new Set());
-      await this.#writeRules(sandbox);
+      await applyRules(kernel, sandbox);
     }
     // In this order: a device that is missing while the network has the endpoint would be made again.
-    await this.#release(endpoint);
+    await detachEndpoint(this.#components, endpoint);
     await kernel.deleteLinks(sandbox.netns, [endpoint.ifname]);
-    await this.#updateEgress(sandbox);
-    if (sandbox.ingress || sandbox.ports.length > 0) await this.#writeRules(sandbox);
+    await this.#egress.update(sandbox);
+    if (sandbox.ingress || sandbox.ports.length > 0) await applyRules(kernel, sandbox);
     if (sandbox.resolver && !sandbox.wantsResolver) {
       resolvers.stop(sandbox);
-      await this.#writeRules(sandbox);
+      await applyRules(kernel, sandbox);
     }
     names.invalidate(network.id);
   }
@@ -199,13 +194,13 @@ export class Wiring {
       () => firewall.setReplyOnly(sandbox.id, []),
       ...endpoints.map((endpoint) => async () => {
         names.invalidate(endpoint.config.network.id);
-        if (endpoint.ifname) await this.#release(endpoint);
+        if (endpoint.ifname) await detachEndpoint(this.#components, endpoint);
       }),
       ...(egress && !egress.networkId ? [() => gateway.detach(sandbox.id)] : []),
     ]);
   }
 
-  /** Takes over what an earlier life wired; throws when it is not all there. */
+  /** Adopts what a previous run wired; throws if any of it is missing. */
   async adopt(sandbox: Sandbox, endpoints: readonly SandboxEndpoint[]): Promise<void> {
     const { kernel, gateway, bridges, overlays } = this.#components;
     const { netns } = sandbox;
@@ -228,18 +223,18 @@ export class Wiring {
     if (found) sandbox.egress = { networkId: undefined, ...found };
     const { configuresNetwork: keepRoute = false } = sandbox.config;
     await this.#followFamilies(sandbox, { keep: keepRoute });
-    await this.#updateEgress(sandbox, { keepRoute, isAdopting: true });
+    await this.#egress.update(sandbox, { keepRoute, isAdopting: true });
     if (sandbox.ingress) {
       sandbox.clientRoutes = clientRoutesIn(kernel.state(sandbox.netns).rules);
     }
     const hasNewPorts = await this.#components.resolvers.adopt(sandbox);
-    await this.#writeRules(sandbox);
-    if (hasNewPorts) await this.#forgetFlows(sandbox, [RESOLVER_ADDRESS]);
+    await applyRules(kernel, sandbox);
+    if (hasNewPorts) await deleteUdpFlows(kernel, sandbox, [RESOLVER_ADDRESS]);
   }
 
-  /** Call once all sandboxes are adopted: the gateway bridge is deleted with its last known endpoint. */
-  async finishAdoption(): Promise<void> {
-    for (const id of this.#unusedGateways.splice(0)) await this.#components.gateway.detach(id);
+  /** Call once all sandboxes are adopted. */
+  finishAdoption(): Promise<void> {
+    return this.#egress.finishAdoption();
   }
 
   /** What an earlier version wired may have IPv4 addresses alone. */
@@ -255,49 +250,6 @@ export class Wiring {
     const { ops } = sandboxPlan(sandbox, { ordered: this.#ordersMarks, isThere });
     const addresses = ops.filter((op) => op.op === 'add-address' && op.address.includes(':'));
     await restore(kernel, netns, { ops: addresses, sysctls: {} });
-  }
-
-  /** Makes the default route and the published ports follow the endpoints that are left. */
-  async #updateEgress(
-    sandbox: Sandbox,
-    { keepRoute = false, isAdopting = false } = {},
-  ): Promise<void> {
-    const { kernel, gateway } = this.#components;
-    const next = wantedEgress(sandbox);
-    const old = sandbox.egress;
-    if (next === 'gateway' && old && !old.networkId) {
-      if (!keepRoute) await kernel.apply(sandbox.netns, defaultRoutes(sandbox, old));
-      await this.#publish(sandbox);
-      return;
-    }
-    if (next !== 'gateway') {
-      sandbox.egress = next;
-    } else {
-      const ifname = freeIfname(kernel, sandbox);
-      const { netns } = sandbox;
-      const name = sandbox.config.containerName;
-      const endpoint = await gateway.attach(sandbox.id, name, { netns, ifname });
-      sandbox.egress = { networkId: undefined, ifname, ...endpoint };
-      setUpDevice(kernel, sandbox, { ifname });
-    }
-    // An earlier release gave internal tasks other gateways, and their routes go with them.
-    if (sandbox.egress && (!keepRoute || sandbox.isInternal)) {
-      await kernel.apply(sandbox.netns, defaultRoutes(sandbox, sandbox.egress));
-    }
-    await this.#publish(sandbox);
-    if (!old || old.networkId) return;
-    if (isAdopting) this.#unusedGateways.push(sandbox.id);
-    else await gateway.detach(sandbox.id);
-  }
-
-  /** Connections to its published ports come to where its way outside begins. */
-  async #publish({ id, egress, isInternal }: Sandbox): Promise<void> {
-    const ip = isOrdinal(egress?.address ?? '') ? '' : ipOf(egress?.address ?? '');
-    const ipv6Egress = egress?.ipv6 ?? egress;
-    const ipv6 = ipv6Egress && endpointIpv6(ipv6Egress, ipv6Egress);
-    const replyOnly = isInternal && egress && !egress.networkId ? [ip, ipv6 ?? []].flat() : [];
-    await this.#components.firewall.setReplyOnly(id, replyOnly);
-    await this.#components.ports.publish(id, ip, ipv6 ?? '');
   }
 
   /** Gives a container the routes and rules for subnets that were added to the ingress network. */
@@ -316,7 +268,7 @@ export class Wiring {
         ...configureOps(network, next).filter(({ op }) => op === 'set-route'),
         ...clientRouteOps(new Set(), sandbox.clientRoutes, device).additions,
       ]);
-      await this.#writeRules(sandbox);
+      await applyRules(kernel, sandbox);
     };
     return this.#wiring.run(sandbox.id, () => this.#routing.run(sandbox.id, follow));
   }
@@ -343,37 +295,6 @@ export class Wiring {
     return routedNodes(this.#components.records.of(networkId).nodeAddresses());
   }
 
-  async #attach(
-    sandbox: Sandbox,
-    config: EndpointConfig,
-    undo: UndoStack,
-  ): Promise<SandboxEndpoint> {
-    const { network, endpointId } = config;
-    if (network.driver === 'host' || network.driver === 'null') {
-      return { config, ifname: '', address: '', mac: '', gateway: '' };
-    }
-    await nextTurn();
-    const { kernel, bridges, networks, overlays } = this.#components;
-    const ifname = freeIfname(kernel, sandbox, config);
-    const { netns } = sandbox;
-    const [address = ''] = config.addresses;
-    undo.push(() => kernel.deleteLinks(netns, [ifname]));
-    if (network.driver === 'bridge') {
-      const name = sandbox.config.containerName;
-      const { macAddress: mac = '', linkLocal, ipv6Address } = config;
-      const request = { endpointId, name, address, ipv6Address, linkLocal, mac, netns, ifname };
-      const made = await bridges.attach(network, request);
-      undo.push(() => bridges.detach(network, endpointId));
-      // One of the swarm has got its subnet on this node.
-      const here = networks.get(network.id) ?? network;
-      return { config: { ...withAllocation(config, made), network: here }, ifname, ...made };
-    }
-    const endpoint = { config, ifname, address, mac: macOf(ipOf(address)), gateway: '' };
-    await overlays.attach(network, overlayEndpoint(sandbox, endpoint));
-    undo.push(() => overlays.detach(network.id, endpointId));
-    return endpoint;
-  }
-
   async #removeNetns({ netns }: Sandbox, devices: readonly string[]): Promise<void> {
     if (netns === HOST) return;
     const { kernel } = this.#components;
@@ -384,70 +305,9 @@ export class Wiring {
     kernel.removeNetns(netns);
   }
 
-  #release({ config }: SandboxEndpoint): Promise<void> {
-    const { bridges, overlays } = this.#components;
-    return config.network.driver === 'bridge'
-      ? bridges.detach(config.network, config.endpointId)
-      : overlays.detach(config.network.id, config.endpointId);
-  }
-
   async #prepareIngress(sandbox: Sandbox, endpoint: SandboxEndpoint): Promise<void> {
     this.#components.kernel.setSysctls(sandbox.netns, ingressSysctls(endpoint.ifname));
     const addresses = this.ingressEndpoints(endpoint.config.network.id);
     await this.syncClientRoutes(sandbox, endpoint, addresses);
-  }
-
-  async #writeRules(sandbox: Sandbox): Promise<void> {
-    const { ingress } = sandbox;
-    if (sandbox.needsReturnRoutes) await this.#addReturnRoutes(sandbox);
-    await sandbox.rules?.set(...sandboxRulesets(sandbox));
-    if (!ingress) return;
-    const [old, outside] = [sandbox.outside, ipOf(sandbox.egress?.address ?? '')];
-    sandbox.outside = outside;
-    if (!old || old === outside) return;
-    const ip = ipOf(ingress.address);
-    await this.#forgetFlows(sandbox, [ip, ipv6For(ingress.config.network, ip) ?? []].flat());
-  }
-
-  async #addReturnRoutes(sandbox: Sandbox): Promise<void> {
-    const { kernel } = this.#components;
-    const plan = returnPlan(sandbox, (ifname) => kernel.hasLink(sandbox.netns, ifname));
-    await restore(kernel, sandbox.netns, plan).catch((error) => {
-      // Such a container may have removed the address that these routes need.
-      if (!sandbox.config.configuresNetwork) throw error;
-    });
-  }
-
-  /** Datagrams are led to where the first of their flow was, whatever the rules say by now. */
-  #forgetFlows({ netns }: Sandbox, destinations: readonly string[]): Promise<void> {
-    return this.#components.kernel.deleteFlows(
-      netns,
-      destinations.map((originalDestination) => ({ protocol: 'udp', originalDestination })),
-    );
-  }
-}
-
-function checkMode(sandbox: Sandbox, { network }: EndpointConfig): void {
-  const { mode } = sandbox.config;
-  const hasDevice = network.driver === 'bridge' || network.driver === 'overlay';
-  if (mode === 'container' && !hasDevice) {
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
-      `container cannot be connected to the ${network.name} network while it is connected to other networks`,
-    );
-  }
-  if (mode === 'host' && hasDevice) {
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
-      'container sharing network namespace with another container or host cannot be connected ' +
-        'to any other network',
-    );
-  }
-  if (mode === 'none' && hasDevice) {
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
-      'container cannot be connected to multiple networks with one of the networks in private ' +
-        '(none) mode',
-    );
   }
 }
