@@ -17,6 +17,7 @@ import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned } from './ownership.ts';
 import { withForcedUpdate } from './plan/plan-service.ts';
+import { refuseReplacedReferences } from './policy/replaced-references.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import { preStartName, preStartSpec } from './pre-start.ts';
 import type { Step } from './progress.ts';
@@ -142,9 +143,11 @@ function writeService(
   tx: WriteTx,
   { current, spec, stamp, runsJob, group }: StampedWrite,
 ): void {
+  const resolved = byId(tx, spec);
+  refuseReplacedReferences(tx, context, resolved);
   const { id } = putService(context, tx, current, {
     source: 'stack',
-    spec: byId(tx, spec),
+    spec: resolved,
     group,
     isStackRollback: context.isRollback,
   });

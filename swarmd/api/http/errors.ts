@@ -65,6 +65,8 @@ export async function fromManager<T>(answer: Promise<T>): Promise<T> {
     // `textOf` adds the prefix to these.
     if (!(error instanceof SwarmError) || WITHOUT_CODE.has(error.code)) throw error;
     const { code, hint, message } = error;
+    // A role's refusal reads the same from the guard and from the leader.
+    if (message.startsWith('permission denied: ')) throw error;
     const init = hint === undefined ? { cause: error } : { cause: error, hint };
     throw new SwarmError(code, rpcText(error, message), init);
   }
