@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import { SwarmError } from '../../common/errors.ts';
 import { type ControlApi, controlVia, encodeCaller, type ManagerApi } from '../../manager/index.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
-import { callerOf } from './access/caller.ts';
+import { callerOf, clientRequestOf } from './access/caller.ts';
 import { changeRecordOf } from './audit/hook.ts';
 
 /** The operations on behalf of a request's caller. Routes write only through this. */
@@ -29,7 +29,8 @@ export function stepOrigin(request: FastifyRequest, action: string): RequestOrig
 }
 
 function originOf(request: FastifyRequest): RequestOrigin {
-  const caller = callerOf(request.raw);
+  const raw = clientRequestOf(request.raw);
+  const caller = callerOf(raw);
   if (!caller) throw new SwarmError('SWM_UNAUTHENTICATED', 'the request has no caller');
-  return { caller: encodeCaller(caller), audit: changeRecordOf(request.raw) };
+  return { caller: encodeCaller(caller), audit: changeRecordOf(raw) };
 }

@@ -1,4 +1,4 @@
-import { Agent, type ClientRequestArgs, request } from 'node:http';
+import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import { KEEP_ALIVE_MS, LINK_PROTOCOL } from './protocol.ts';
@@ -25,11 +25,15 @@ export class NodeApiClient {
   }
 
   /** The request fails with SWM_UNAVAILABLE if the node is unreachable. */
-  request(nodeId: string, options: Pick<ClientRequestArgs, 'method' | 'path' | 'headers'>) {
+  request(
+    nodeId: string,
+    options: Pick<ClientRequestArgs, 'method' | 'path' | 'headers'>,
+    onBehalfOf?: IncomingMessage,
+  ) {
     const { server, ownId } = this.#components;
     const transport =
       nodeId === ownId()
-        ? { createConnection: () => server.connect(nodeId) }
+        ? { createConnection: () => server.connect(nodeId, onBehalfOf) }
         : { agent: this.#agent, host: nodeId };
     return request({ ...options, ...transport });
   }

@@ -63,6 +63,7 @@ export class ClusterCall {
   readonly isRemoval: boolean;
   readonly #components: ClusterComponents;
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #client: IncomingMessage;
   readonly #version: string;
 
   /** Throws SWM_NOT_MANAGER unless this node is a manager. */
@@ -74,6 +75,7 @@ export class ClusterCall {
     this.own = own;
     this.isRemoval = request.method === 'DELETE';
     this.#headers = { [CALLER_HEADER]: describeCaller(request.raw) };
+    this.#client = request.raw;
     this.#version = /^\/v\d+\.\d+(?=\/)/.exec(request.originalUrl)?.[0] ?? '';
   }
 
@@ -85,11 +87,15 @@ export class ClusterCall {
     headers: Readonly<Record<string, string | string[] | undefined>> = {},
   ) {
     const given = Object.entries(headers).filter(([, value]) => value !== undefined);
-    return this.#components.engines.request(id, {
-      method,
-      path: `${this.#version}${path}`,
-      headers: { ...Object.fromEntries(given), ...this.#headers } as Record<string, string>,
-    });
+    return this.#components.engines.request(
+      id,
+      {
+        method,
+        path: `${this.#version}${path}`,
+        headers: { ...Object.fromEntries(given), ...this.#headers } as Record<string, string>,
+      },
+      this.#client,
+    );
   }
 
   /** Throws `NodeUnreachableError` if the node is unreachable or times out. */

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
 import type { VolumeTransfers } from '../../worker/index.ts';
-import { asRoot } from '../api/access/caller.ts';
+import { asRoot, setProxiedRequest } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
 import { skipAudit } from '../api/audit/annotations.ts';
 import { withoutVersion } from '../api/http/api-version.ts';
@@ -95,8 +95,9 @@ export class NodeApiServer {
   };
 
   /** An in-process connection, for a manager that calls its own engine. */
-  connect(nodeId: string): Duplex {
+  connect(nodeId: string, onBehalfOf?: IncomingMessage): Duplex {
     const { client, server } = connectionPair();
+    if (onBehalfOf) setProxiedRequest(server, onBehalfOf);
     this.#serve(server, nodeId);
     return client;
   }

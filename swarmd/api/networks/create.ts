@@ -35,9 +35,7 @@ export async function createNetwork(
   const { node } = components;
   const name = json.string('Name');
   const driver = json.string('Driver') || (json.boolean('Ingress') ? 'overlay' : 'bridge');
-  const isSwarm =
-    !json.boolean('ConfigOnly') &&
-    (driver === 'overlay' || json.string('Scope') === 'swarm' || json.boolean('Ingress'));
+  const isSwarm = isSwarmScoped(json);
   checkRequest(json, name, isSwarm);
   const existing = (await listNetworks(node)).find((network) => network.name === name);
   if (isSwarm && !node.manager) requireManagerForNetwork(components);
@@ -53,6 +51,15 @@ export async function createNetwork(
   }
   warnings.push(...ignoredFieldWarnings('POST /networks/create', json));
   return { id, warning: warnings.join('; ') };
+}
+
+export function isSwarmScoped(json: JsonReader): boolean {
+  if (json.boolean('ConfigOnly')) return false;
+  return (
+    json.string('Driver') === 'overlay' ||
+    json.string('Scope') === 'swarm' ||
+    json.boolean('Ingress')
+  );
 }
 
 function checkRequest(json: JsonReader, name: string, isSwarm: boolean): void {

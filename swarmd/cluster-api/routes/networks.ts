@@ -4,6 +4,7 @@ import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import type { SwarmNodeApi } from '../../api/index.ts';
+import { isSwarmScoped } from '../../api/networks/create.ts';
 import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
 import { notFoundHandler } from '../../api/not-found.ts';
 import { NETWORK_FILTERS } from '../../api/routes/networks.ts';
@@ -49,7 +50,10 @@ async function readNetwork(own: SwarmNodeApi, { nodes }: ClusterCall, ref: strin
   return known ? { nodes, name: known.id } : read;
 }
 
-/** Serves swarm networks unchanged, and node-local networks as `NODE/NAME`. */
+/**
+ * Serves swarm networks unchanged, and node-local networks as `NODE/NAME`. This manager makes all changes
+ * to swarm networks: another would know neither the caller nor the audit record.
+ */
 export function networkRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
   app.get('/networks', async (request, reply) => {
     const call = new ClusterCall(components, request);
@@ -70,7 +74,8 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const path = '/networks/create';
     if (nodes !== call.nodes) {
       const body = withFields(json, { Name: name });
-      return proxyRequest(call, request, reply, { node: nodes[0] as ClusterNode, path, body });
+      const node = isSwarmScoped(json) ? call.own : (nodes[0] as ClusterNode);
+      return proxyRequest(call, request, reply, { node, path, body });
     }
     // Clients send `bridge` when their user named no driver.
     const driver = json.string('Driver') || 'overlay';
@@ -116,7 +121,11 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
   app.delete<ByWildcard>('/networks/*', async (request, reply) => {
     const call = new ClusterCall(components, request);
     const [{ node, json }] = await holdersOf(components, call, request);
-    return proxyRequest(call, request, reply, { node, path: `/networks/${(json as Network).Id}` });
+    const { Id, Scope } = json as Network;
+    return proxyRequest(call, request, reply, {
+      node: Scope === 'swarm' ? call.own : node,
+      path: `/networks/${Id}`,
+    });
   });
 }
 

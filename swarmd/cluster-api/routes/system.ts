@@ -4,7 +4,7 @@ import {
   contentOf,
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
-import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { ClusterCall, type NodeRequest, type NodeResponses } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
 import { type ContainerSummary, summaryInCluster } from '../merge/containers.ts';
@@ -38,7 +38,9 @@ export function systemRoutes(app: FastifyInstance, components: ClusterRouteCompo
         const call = new ClusterCall(components, request);
         const nodeRequest = { method, path: withQuery(request, path), isSlow: true };
         const ofSwarm = swarmNetworkNames(call);
-        const { answers, unreachable } = await call.askAll(nodeRequest);
+        const { answers, unreachable } = await (path === '/networks/prune'
+          ? askOwnFirst(call, nodeRequest)
+          : call.askAll(nodeRequest));
         markUnreachable(reply, unreachable);
         return joined(
           answers.map((answer) => named(contentOf<Usage>(answer), answer.node, ofSwarm)),
@@ -46,6 +48,19 @@ export function systemRoutes(app: FastifyInstance, components: ClusterRouteCompo
       },
     });
   }
+}
+
+/** Every manager would prune the swarm's networks, but only this one has the audit record. */
+async function askOwnFirst(call: ClusterCall, request: NodeRequest): Promise<NodeResponses> {
+  const own = await call.askAll(request, [call.own]);
+  const others = await call.askAll(
+    request,
+    call.nodes.filter((node) => node !== call.own),
+  );
+  return {
+    answers: [...own.answers, ...others.answers],
+    unreachable: [...own.unreachable, ...others.unreachable],
+  };
 }
 
 function swarmNetworkNames({ manager }: ClusterCall): ReadonlySet<string> {

@@ -5,10 +5,13 @@ import { SwarmError } from '../../../common/errors.ts';
 import { FEATURE_LEVEL } from '../../../common/version.ts';
 import { requiredLevel } from '../../../manager/index.ts';
 import { AuditRing } from '../../../manager/store/audit-ring.ts';
+import type { Store } from '../../../manager/store/types.ts';
 import { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import { fromChangeRecord } from '../../../swarmd/audit/change-record.ts';
 import { StoreMerger } from '../../../swarmd/audit/store-merger.ts';
 import { apiBench, NODE_ID } from '../api/bench.ts';
+import { call as callCluster } from '../cluster-api/calls.ts';
+import { testCluster } from '../cluster-api/cluster.ts';
 import { testLog } from './log.ts';
 
 const SECRET = { Name: 'key', Data: btoa('canary') };
@@ -23,14 +26,18 @@ const DEPLOY = {
 const summary = ({ Action, Object: name, Outcome, Detail }: AuditRecord): string =>
   [Action, name, Outcome, Detail].filter(Boolean).join(' ');
 
+function setLevel(store: Store, featureLevel: number): Promise<void> {
+  return store.update((tx) => {
+    const node = tx.get('node', NODE_ID)!;
+    tx.update('node', { ...node, description: { ...node.description!, featureLevel } });
+  });
+}
+
 async function audited(t: TestContext, featureLevel = FEATURE_LEVEL) {
   const log = await testLog(t);
   const { call, control } = await apiBench({ audit: log.audit });
   const { store } = control;
-  await store.update((tx) => {
-    const node = tx.get('node', NODE_ID)!;
-    tx.update('node', { ...node, description: { ...node.description!, featureLevel } });
-  });
+  await setLevel(store, featureLevel);
   const shown = async (filters = {}): Promise<string[]> =>
     (await call('GET', `/audit?filters=${JSON.stringify(filters)}`)).json.Records.map(summary);
   const loseFiles = () =>
@@ -78,6 +85,31 @@ test('each change is shown once, and the same without the files', async (t) => {
   loseFiles();
   assert.deepEqual(await shown(), expected);
   assert.deepEqual(await shown({ object: ['web'] }), expected.slice(0, 3));
+});
+
+test('a change that the cluster API proxies to its own node is stored too', async (t) => {
+  const logs = { manager: (await testLog(t)).audit, worker: (await testLog(t)).audit };
+  const cluster = await testCluster(t, undefined, logs);
+  const { store } = cluster.manager.control;
+  await setLevel(store, FEATURE_LEVEL);
+  await callCluster(cluster, 'POST', '/networks/create', { Name: 'a' });
+  await callCluster(cluster, 'POST', '/networks/create', { Name: 'host2/b', Driver: 'overlay' });
+  await callCluster(cluster, 'DELETE', '/networks/a');
+  await callCluster(cluster, 'POST', '/networks/prune');
+  const expected = [
+    'network.create a ok',
+    'network.create host2/b ok',
+    'network.remove a ok',
+    'network.prune ok',
+  ];
+  assert.deepEqual(
+    store.auditTrail.after(0).map(({ record }) => summary(fromChangeRecord(record))),
+    expected,
+  );
+  assert.deepEqual(
+    (await callCluster(cluster, 'GET', '/audit')).json.Records.map(summary),
+    expected,
+  );
 });
 
 test('a deploy that is cut off after its secrets leaves a record', async (t) => {
