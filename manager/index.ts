@@ -78,6 +78,7 @@ export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
+export { limitsReport } from './stack-limits/report.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { contentOf, findStack, stackState } from './stacks/revisions.ts';

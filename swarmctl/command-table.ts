@@ -79,6 +79,7 @@ const PROGRAM: Table = {
       'deploy up': () => import('./commands/stack/deploy.ts'),
       'ls list services ps logs': () => import('./commands/stack/list.ts'),
       config: () => import('./commands/stack/config.ts'),
+      limits: () => import('./commands/stack/limits.ts'),
       'history rollback': () => import('./commands/stack/history.ts'),
       'rm remove down': () => import('./commands/stack/remove.ts'),
     },

@@ -15,6 +15,7 @@ import { createNode } from './membership/wiring.ts';
 import { startMetricsListener } from './metrics/index.ts';
 import { socketPaths } from './options/api-addresses.ts';
 import { listenAddresses } from './options/listen-addresses.ts';
+import { configuredListeners } from './options/listeners.ts';
 import { ociRuntimesOf } from './options/oci-runtimes.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { planReload } from './options/read-options.ts';
@@ -54,7 +55,7 @@ export class Daemon implements Startable {
     context.machine = await readSystemInfo(options);
     await audit.start();
 
-    const node = createNode(context, engine, network);
+    const node = createNode(context, engine, network, configuredListeners(options, listen));
     const staleMounts = new StaleMounts(engine);
     // Created before the API, to which it adds routes.
     parts.dashboard = createDashboard(context, node);

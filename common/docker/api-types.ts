@@ -102,6 +102,14 @@ export interface NodeSpec {
   readonly Availability: string;
 }
 
+/** Not Docker's: a port of the node's daemon, which services may not publish. */
+export interface NodeListener {
+  readonly Name: string;
+  readonly Protocol: string;
+  readonly Port: number;
+  readonly IP?: string;
+}
+
 export interface NodeObject extends Versioned {
   readonly Spec: NodeSpec;
   /** Not Docker's: present during a graceful drain, while availability is `pause`. */
@@ -110,6 +118,7 @@ export interface NodeObject extends Versioned {
   readonly Description: {
     readonly Hostname?: string;
     readonly TLSInfo?: TlsInfo;
+    readonly Listeners?: readonly NodeListener[];
     readonly Platform: Platform;
     readonly Resources: Resources;
     readonly Engine: {

@@ -123,6 +123,7 @@ export const CLUSTER_LIMITS = {
     max: 64 * KIB,
     unit: 'bytes',
   },
+  nodeListeners: { subject: 'listeners of a daemon whose ports are reserved', max: 32 },
   nodeTasks: { subject: 'tasks that the scheduler places on one node', max: 1_000 },
   nodeTaskBytes: {
     subject: 'size of the tasks that the scheduler places on one node',
@@ -138,7 +139,7 @@ export const CLUSTER_LIMITS = {
   stackObjects: { subject: 'networks, secrets or configs of a stack', max: 1_000 },
   stackDependencies: { subject: 'dependencies of all services of a stack', max: 10_000 },
   stackHandovers: {
-    subject: 'pairs of services between which one deploy hands data over',
+    subject: 'pairs of services between which one deploy hands over data, or part of a limit',
     max: 10_000,
     hint: 'Remove the old services first.',
   },
@@ -167,6 +168,8 @@ export const CLUSTER_LIMITS = {
   stackRevisions: { subject: 'revisions that a stack keeps; older ones are dropped', max: 10 },
   stackTimeout: { subject: 'timeout of a deploy: 24 hours', max: 24 * HOUR, unit: 'seconds' },
   stacks: { subject: 'stacks in a swarm', max: 2_000, hint: UNUSED },
+  limitedStacks: { subject: 'stacks with limits', max: 2_000, hint: UNUSED },
+  stackPortRanges: { subject: "port ranges in a stack's limits", max: 32 },
   totalStackBytes: {
     subject: 'size of the revisions of all stacks in a swarm',
     max: 128 * MIB,

@@ -1,6 +1,10 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import { PortConfig_PublishMode as Mode, type PortConfig } from '../../proto/gen/swarm/types.ts';
+import {
+  PortConfig_PublishMode as Mode,
+  type PortConfig,
+  PortConfig_Protocol as Protocol,
+} from '../../proto/gen/swarm/types.ts';
 import { isDeviceName } from '../docker/network-options.ts';
 import { canonicalIpv6 } from './dual-stack.ts';
 
@@ -71,6 +75,15 @@ export function mayConflict(one: PortConfig, other: PortConfig): boolean {
 /** Whether a bind target is an address rather than an interface name. */
 export function isAddress(target: string): boolean {
   return isIP(target) !== 0;
+}
+
+export function protocolName({ protocol }: Pick<PortConfig, 'protocol'>): string {
+  return Protocol[protocol]?.toLowerCase() ?? 'unknown';
+}
+
+/** As in `8080/tcp`. */
+export function portText(port: PortConfig): string {
+  return `${port.publishedPort}/${protocolName(port)}`;
 }
 
 /** The warning for an ingress port, as `8080/tcp`, that something else has bound on `where`. */

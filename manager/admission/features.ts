@@ -53,6 +53,7 @@ export const FEATURES: readonly Feature[] = [
   ),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
   feature(2, 'managers', 'stack', 'a stack', () => true),
+  feature(3, 'managers', 'stackLimits', 'a stack limit', () => true),
   feature(2, 'managers', 'user', 'a user', () => true),
   feature(2, 'managers', 'move', 'a volume move', () => true),
   feature(2, 'managers', 'webhook', 'a webhook', () => true),

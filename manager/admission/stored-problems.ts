@@ -2,6 +2,7 @@ import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { scheduleWarnings } from '../model/cron-day-rule.ts';
+import { reservedPortWarnings } from '../model/reserved-ports.ts';
 import { containerOf, nameOf } from '../model/specs.ts';
 import { constraintWarnings } from '../model/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
@@ -60,7 +61,11 @@ export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): stri
     warningsBySpec.set(spec, warnings);
   }
   const [service] = tx.find('service', { name: nameOf(spec) });
-  return [...warnings, ...scheduleWarnings(service)];
+  return [
+    ...warnings,
+    ...scheduleWarnings(service),
+    ...reservedPortWarnings(tx, service).slice(0, WARNINGS_MAX),
+  ];
 }
 
 /** One line for each stored object that is over a limit. */

@@ -1,19 +1,15 @@
-import { SwarmError } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { bindTargetsOf, isIngressPort, mayConflict } from '../../common/net/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { type PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
+import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import { portKey } from '../model/networks.ts';
 import type { ReadTx } from '../store/types.ts';
+import { dynamicPorts, type PortChooser } from './dynamic-ports.ts';
 import { invalidRequest } from './errors.ts';
-
-/** From which ports are chosen for those who leave the choice. */
-const DYNAMIC_FIRST = 30_000;
-const DYNAMIC_LAST = 32_767;
 
 /**
  * The ports of a service as they are published. Explicit ones are checked against every other
- * service; open ones keep what they had, or get the first free one of the dynamic range.
+ * service; open ones keep what they had, or get a dynamic one.
  * Host-mode ports are a matter of each node and pass as they are.
  */
 export function allocatePorts(tx: ReadTx, service: Service): PortConfig[] {
@@ -92,38 +88,20 @@ function portsByKey(service: Service): ReadonlyMap<string, readonly PortConfig[]
   return index;
 }
 
-/** Chooses the numbers of open ports. Each search goes on where the last one ended. */
-function portChooser(tx: ReadTx, service: Service, own: ReadonlySet<string>) {
+/** A port without a number keeps the one that it has, if that is still free. */
+function portChooser(tx: ReadTx, service: Service, own: ReadonlySet<string>): PortChooser {
   const held = groupBy(service.endpoint?.ports ?? [], identityOf);
-  const offsets = new Map<Protocol, number>();
-  return (wanted: PortConfig): number => {
-    const isFree = (publishedPort: number) => {
-      const port = { ...wanted, publishedPort };
-      return !own.has(portKey(port)) && usersOf(tx, service.id, port).length === 0;
-    };
-    const before = held.get(identityOf(wanted))?.[0]?.publishedPort;
-    if (before && isFree(before)) return before;
-    const size = DYNAMIC_LAST - DYNAMIC_FIRST + 1;
-    const start = offsets.get(wanted.protocol) ?? 0;
-    for (let offset = start; offset < start + size; offset += 1) {
-      const port = DYNAMIC_FIRST + (offset % size);
-      if (!isFree(port)) continue;
-      offsets.set(wanted.protocol, offset + 1);
-      return port;
-    }
-    throw new SwarmError(
-      'SWM_RESOURCE_EXHAUSTED',
-      `no free ${protocolName(wanted)} port left between ${DYNAMIC_FIRST} and ${DYNAMIC_LAST}`,
-      { hint: 'Specify the published port explicitly.' },
-    );
+  let chooseNew: PortChooser | undefined;
+  return (wanted) => {
+    const publishedPort = held.get(identityOf(wanted))?.[0]?.publishedPort ?? 0;
+    const kept = { ...wanted, publishedPort };
+    if (publishedPort && !own.has(portKey(kept)) && usersOf(tx, service.id, kept).length === 0)
+      return publishedPort;
+    chooseNew ??= dynamicPorts(tx, service, own);
+    return chooseNew(wanted);
   };
 }
 
 function identityOf(port: PortConfig): string {
   return `${port.protocol}/${port.targetPort}/${isIngressPort(port)}/${port.name}`;
-}
-
-function protocolName({ protocol }: PortConfig): string {
-  if (protocol === Protocol.UDP) return 'udp';
-  return protocol === Protocol.SCTP ? 'sctp' : 'tcp';
 }

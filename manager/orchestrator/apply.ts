@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { Action } from './plan.ts';
 
@@ -33,6 +34,8 @@ export function applyAction(tx: WriteTx, action: Action): void {
     case 'service': {
       const service = tx.get('service', action.base.id);
       if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
+      // A request may have taken the rollback's headroom or port since the plan.
+      if (action.change.spec && automaticRollbackRefusal(tx, service, action.change.spec)) return;
       tx.update('service', { ...service, ...action.change });
       break;
     }

@@ -9,6 +9,7 @@ import {
   UpdateStatus_UpdateState as UpdateState,
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
+import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
 import { isDirty } from '../model/dirty.ts';
 import { updateTime } from '../model/logical-time.ts';
 import { hasHostPorts } from '../model/modes.ts';
@@ -228,13 +229,14 @@ function causeOf(slots: readonly Progress[], taskId: string | undefined): string
   return `due to failure or early termination of task ${taskId}${error ? `: ${error}` : ''}`;
 }
 
-/** Why no task of the previous spec could run. */
-function rollbackObstacle({ service: { previousSpec }, view }: Plan): string | undefined {
+/** Why the previous spec cannot or may not run. */
+function rollbackObstacle({ service, view }: Plan): string | undefined {
+  const { previousSpec } = service;
   if (!previousSpec) return 'there is no previous spec';
   const removed = view.removedReferences(previousSpec);
-  return removed.length > 0
-    ? `the previous spec uses the removed ${removed.join(', ')}`
-    : undefined;
+  if (removed.length > 0) return `the previous spec uses the removed ${removed.join(', ')}`;
+  const refusal = view.read((tx) => automaticRollbackRefusal(tx, service, previousSpec));
+  return refusal && `the previous spec is refused: ${refusal.message}`;
 }
 
 function rollBack(plan: Plan, message: string): void {

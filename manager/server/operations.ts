@@ -16,6 +16,7 @@ import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
+import * as stackLimits from '../stack-limits/operations.ts';
 import * as stacks from '../stacks/operations.ts';
 import type { Store } from '../store/types.ts';
 import * as users from '../users/operations.ts';
@@ -69,6 +70,8 @@ const OPERATIONS = {
   deployStack: { handler: stacks.deployStack, guard: guards.since(2) },
   rollbackStack: { handler: stacks.rollbackStack, guard: guards.since(2) },
   removeStack: { handler: stacks.removeStack, guard: guards.since(2) },
+  setStackLimits: { handler: stackLimits.setStackLimits, guard: guards.since(3) },
+  removeStackLimits: { handler: stackLimits.removeStackLimits, guard: guards.since(3) },
   releaseVolume: { handler: volumes.releaseVolume, guard: guards.since(2) },
   adoptVolume: { handler: volumes.adoptVolume, guard: guards.adoption },
   claimRestoredVolume: { handler: claimRestoredVolume, guard: guards.since(2) },

@@ -67,6 +67,8 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   updateCluster: adminOnly,
   createWebhook: adminOnly,
   removeWebhook: adminOnly,
+  setStackLimits: adminOnly,
+  removeStackLimits: adminOnly,
   drainNode: adminOnly,
   rebalanceServices: adminOnly,
   createUser: adminOnly,

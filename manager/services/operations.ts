@@ -11,8 +11,10 @@ import {
 import { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { auditChange } from '../admission/audit.ts';
+import { restrictedCaller } from '../admission/origin.ts';
 import { required } from '../admission/required.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
+import { limitRefusal } from '../admission/service/stack-limits.ts';
 import {
   type ControlContext,
   refuseStale,
@@ -40,7 +42,11 @@ export async function createService(
 ): Promise<{ service: Service }> {
   const spec = required(request, 'spec');
   const service = await writeAdmitted(context, 'service', (tx) =>
-    putService(context, tx, undefined, { source: 'client', spec }),
+    putService(context, tx, undefined, {
+      source: 'client',
+      spec,
+      caller: restrictedCaller(context.origin),
+    }),
   );
   return { service };
 }
@@ -61,12 +67,11 @@ export async function updateService(
   const service = await writeAdmitted(context, 'service', (tx) => {
     const stored = requireObject(tx, 'service', id);
     refuseStale(stored, version);
-    const updated = putService(
-      context,
-      tx,
-      stored,
-      rollback ? rollbackOf(stored) : { source: 'client', spec },
-    );
+    const write: ServiceWrite = rollback ? rollbackOf(stored) : { source: 'client', spec };
+    const updated = putService(context, tx, stored, {
+      ...write,
+      caller: restrictedCaller(context.origin),
+    });
     auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
     return updated;
   });
@@ -103,6 +108,8 @@ export function putService(
   if (write.source !== 'rollback' && !write.isStackRollback)
     service = withDayRule(tx, stored, service);
   const complete = fitted(allocateService(tx, service));
+  const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
+  if (refusal) throw refusal;
   tx[stored ? 'update' : 'create']('service', complete);
   return complete;
 }

@@ -87,6 +87,17 @@ export function preStartSpec(
   });
 }
 
+/** A step cannot declare resources, so it inherits its service's where the stack's limits require them. */
+export function withStepLimits(
+  job: ServiceSpec,
+  service: ServiceSpec,
+  { admission }: StackEntry,
+): ServiceSpec {
+  const { nanoCpus, memoryBytes } = admission?.ceiling ?? {};
+  if (!job.task || ![nanoCpus, memoryBytes].some(Number.isFinite)) return job;
+  return { ...job, task: { ...job.task, resources: { limits: service.task?.resources?.limits } } };
+}
+
 /** The run of a step that counts for `entry`, whichever deploy started it. Undefined if there is none. */
 export function preStartRun(
   tx: ReadTx,

@@ -99,6 +99,8 @@ function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string |
   // Until its update has ended, the orchestrator may roll it back onto the data.
   const writer = entry.dataHolders.find((key) => progressOf(key)?.state !== 'ready');
   if (writer) return `waiting for ${writer} to release a volume`;
+  const shrinking = entry.admission?.limitHolders.find((key) => progressOf(key)?.state !== 'ready');
+  if (shrinking) return `waiting for ${shrinking} to release part of the stack's limits`;
   const holder = entry.portHolders.find((key) => progressOf(key)?.isPending);
   return holder && `waiting for ${holder} to release a port`;
 }
@@ -115,9 +117,10 @@ function unmet({ condition, isOptional }: StackDependency, progress: Progress): 
 function nextStep(context: ProgressContext, entry: StackEntry): Next {
   // Pre-start steps mount the service's data. Without any, the old service serves until they succeed.
   const hasData = wantedData(serviceOf(entry)).length > 0;
-  const next = hasData
-    ? (removal(context, entry) ?? previousWriter(context, entry) ?? preStart(context, entry))
-    : (preStart(context, entry) ?? removal(context, entry));
+  const next =
+    hasData || entry.admission?.removesFirst
+      ? (removal(context, entry) ?? previousWriter(context, entry) ?? preStart(context, entry))
+      : (preStart(context, entry) ?? removal(context, entry));
   return next ?? { state: 'updating', step: { type: 'write' } };
 }
 

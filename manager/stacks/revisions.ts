@@ -149,6 +149,15 @@ export function keyOf({ service }: StackEntry): string {
   return service?.key ?? '';
 }
 
+/** The keys of the services that must first release a port, data or part of a limit. */
+export function holderKeys({ portHolders, dataHolders, admission }: StackEntry): string[] {
+  return [...portHolders, ...dataHolders, ...(admission?.limitHolders ?? [])];
+}
+
+export function awaitedKeys(entry: StackEntry): string[] {
+  return [...serviceOf(entry).dependsOn.map(({ key }) => key), ...holderKeys(entry)];
+}
+
 /** The key that Docker's naming, `<stack>_<key>`, implies. */
 export function serviceKey(stack: string, name: string): string {
   return name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;

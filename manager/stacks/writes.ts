@@ -19,7 +19,7 @@ import { findOwned } from './ownership.ts';
 import { withForcedUpdate } from './plan/plan-service.ts';
 import { refuseReplacedReferences } from './policy/replaced-references.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
-import { preStartName, preStartSpec } from './pre-start.ts';
+import { preStartName, preStartSpec, withStepLimits } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
 import { byId, byName, findByName, isSameSpec, mergedSpec } from './specs.ts';
@@ -92,7 +92,7 @@ export function writeStep(
       spec: wanted,
       stamp,
       runsJob: restarts,
-      group: groupOf(entry),
+      entry,
     });
   }
   consumePreStart(context, tx, entry);
@@ -106,12 +106,13 @@ function startPreStart(
   index: number,
 ): void {
   const { revisionId, stack } = context;
-  const spec = preStartSpec(service, serviceOf(entry).preStart[index] as ContainerSpec, index);
+  const job = preStartSpec(service, serviceOf(entry).preStart[index] as ContainerSpec, index);
+  const spec = withStepLimits(job, service, entry);
   const current = findOwned(tx, stack, 'service', nameOf(spec));
   if (current?.stackStamp?.revisionId === revisionId) return;
   const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: nameOf(service) };
   about(`pre-start step ${index + 1}`, () =>
-    writeService(context, tx, { current, spec, stamp, runsJob: true, group: groupOf(entry) }),
+    writeService(context, tx, { current, spec, stamp, runsJob: true, entry }),
   );
 }
 
@@ -133,7 +134,7 @@ interface StampedWrite {
   readonly current: Service | undefined;
   readonly spec: ServiceSpec;
   readonly stamp: StackStamp;
-  readonly group: VolumeGroup;
+  readonly entry: StackEntry;
   /** Whether the update of a job starts a run. */
   readonly runsJob: boolean;
 }
@@ -141,14 +142,16 @@ interface StampedWrite {
 function writeService(
   context: RolloutContext,
   tx: WriteTx,
-  { current, spec, stamp, runsJob, group }: StampedWrite,
+  { current, spec, stamp, runsJob, entry }: StampedWrite,
 ): void {
   const resolved = byId(tx, spec);
   refuseReplacedReferences(tx, context, resolved);
   const { id } = putService(context, tx, current, {
     source: 'stack',
     spec: resolved,
-    group,
+    group: groupOf(entry),
+    caller: context.policy?.caller,
+    admission: entry.admission,
     isStackRollback: context.isRollback,
   });
   const written = requireObject(tx, 'service', id);

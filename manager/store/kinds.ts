@@ -13,6 +13,7 @@ import {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
 import { User } from '../../proto/gen/swarm/users.ts';
@@ -38,6 +39,7 @@ const messages = {
   alert: Alert,
   stack: Stack,
   stackPart: StackPart,
+  stackLimits: StackLimits,
 } satisfies Record<Kind, unknown>;
 
 /** Every kind, in the order in which a snapshot holds them. */

@@ -14,6 +14,7 @@ import type {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import type { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 import type { User } from '../../proto/gen/swarm/users.ts';
@@ -39,6 +40,7 @@ export interface ObjectTypes {
   alert: Alert;
   stack: Stack;
   stackPart: StackPart;
+  stackLimits: StackLimits;
 }
 
 export type Kind = keyof ObjectTypes;

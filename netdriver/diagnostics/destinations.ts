@@ -1,4 +1,5 @@
 import { encryptionOf, MTU_OPTION } from '../../common/docker/network-options.ts';
+import { outerPort } from '../../common/net/data-path-ports.ts';
 import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { endpointIpv6, ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
@@ -7,7 +8,6 @@ import type { Kernel, LinkOp } from '../kernel/types.ts';
 import { HOST, isKernelError } from '../kernel/types.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
-import { outerPort } from '../overlay/plan.ts';
 import { describeDrift } from '../reconcile/describe-drift.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';

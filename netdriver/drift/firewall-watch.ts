@@ -1,9 +1,9 @@
+import { outerPort } from '../../common/net/data-path-ports.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
 import type { Esp } from '../overlay/esp.ts';
 import type { Overlays } from '../overlay/overlays.ts';
-import { outerPort } from '../overlay/plan.ts';
 import {
   NamespaceWatch,
   type NamespaceWatchComponents,

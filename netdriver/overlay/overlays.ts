@@ -4,6 +4,7 @@ import { undoing } from '../../common/async/undo.ts';
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { outerPort } from '../../common/net/data-path-ports.ts';
 import { carriesIpv6 } from '../../common/net/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import type { PortRelay } from '../balancer/types.ts';
@@ -25,7 +26,7 @@ import { DroppedFrames } from './dropped-frames.ts';
 import type { Esp } from './esp.ts';
 import { Overlay } from './overlay.ts';
 import { OverlayDevices } from './overlay-devices.ts';
-import { isEnlarged, type LocalEndpoint, outerPort, subnetIndexOf, vxlanPort } from './plan.ts';
+import { isEnlarged, type LocalEndpoint, subnetIndexOf, vxlanPort } from './plan.ts';
 import type { Wireguard } from './wireguard.ts';
 
 const DEFAULT_VXLAN_PORT = 4789;

@@ -1,4 +1,5 @@
-import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
+import { encryptionOf } from '../../common/docker/network-options.ts';
+import { outerPort } from '../../common/net/data-path-ports.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { addressesOf } from '../base/dual-stack.ts';
@@ -51,12 +52,6 @@ export function vxlanPort(network: Pick<NetworkConfig, 'options'>, dataPathPort:
  */
 export function vxlanNetns(network: Pick<NetworkConfig, 'options'>): Netns {
   return encryptionOf(network.options) === 'wireguard' ? WIREGUARD_NETNS : HOST;
-}
-
-/** Of UDP: what other nodes send comes there, by ESP inside its packets. 4791 is that of RoCE. */
-export function outerPort(encryption: Encryption | undefined, dataPathPort: number): number {
-  if (!encryption) return dataPathPort;
-  return dataPathPort + (encryption === 'esp' ? 1 : 3);
 }
 
 /** What determines the devices of a network. */

@@ -37,6 +37,7 @@ import { pluginRoutes } from './routes/plugins.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
 import { serviceRoutes } from './routes/services.ts';
+import { stackLimitRoutes } from './routes/stack-limits.ts';
 import { stackRoutes } from './routes/stacks.ts';
 import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
@@ -60,6 +61,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   serviceRoutes,
   serviceLogRoutes,
   jobRoutes,
+  stackLimitRoutes,
   stackRoutes,
   taskRoutes,
   findingRoutes,

@@ -11,7 +11,7 @@ import { rootListener } from './root-listener.ts';
 
 export { type ListenAddress, Listener, type RequestListener } from './listener.ts';
 export type * from './node-api.ts';
-export { type PortsInUse, portKey } from './ports-in-use.ts';
+export type { PortsInUse } from './ports-in-use.ts';
 
 export interface ApiServerComponents extends Omit<ApiComponents, 'events' | 'logger' | 'random'> {
   readonly logger?: Logger;

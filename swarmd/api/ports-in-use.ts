@@ -1,9 +1,9 @@
 import { append } from '../../common/group-by.ts';
-import { isIngressPort, portInUseWarning } from '../../common/net/published-ports.ts';
+import { isIngressPort, portInUseWarning, portText } from '../../common/net/published-ports.ts';
 import { truncatedList } from '../../common/text.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { NodeState, type PortConfig, PortConfig_Protocol } from '../../proto/gen/swarm/types.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
 
 /** The names of nodes, by an ingress port (`8080/tcp`) that something else has bound there. */
 export type PortsInUse = ReadonlyMap<string, readonly string[]>;
@@ -26,14 +26,10 @@ export function reportedPortsInUse(tx: ReadTx, exceptNodeId = ''): PortsInUse {
   return found;
 }
 
-export function portKey({ protocol, publishedPort }: PortConfig): string {
-  return `${publishedPort}/${PortConfig_Protocol[protocol]?.toLowerCase()}`;
-}
-
 /** Narrows `inUse` to the ingress ports of a service. */
 export function ofService(inUse: PortsInUse, { endpoint }: Service): PortsInUse {
   if (inUse.size === 0) return inUse;
-  const own = new Set(endpoint?.ports.filter(isIngressPort).map(portKey));
+  const own = new Set(endpoint?.ports.filter(isIngressPort).map(portText));
   return new Map([...inUse].filter(([port]) => own.has(port)));
 }
 

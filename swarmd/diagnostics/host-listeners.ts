@@ -1,10 +1,10 @@
 import { within } from '../../common/async/deadline.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { append } from '../../common/group-by.ts';
-import { bindTargetsOf } from '../../common/net/published-ports.ts';
+import { bindTargetsOf, portText } from '../../common/net/published-ports.ts';
 import type { Listener } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
-import { type PortsInUse, portKey } from '../api/index.ts';
+import type { PortsInUse } from '../api/index.ts';
 import type { ClusterCall } from '../node-rpc/cluster-call.ts';
 import { type ClusterNode, NodeUnreachableError } from '../node-rpc/nodes.ts';
 import { callTracer } from './trace/remote-tracer.ts';
@@ -24,7 +24,7 @@ export async function findHostListeners(
   components: Components,
   ports: readonly PortConfig[],
 ): Promise<PortsInUse> {
-  const wanted = new Map(ports.map((port) => [portKey(port), port]));
+  const wanted = new Map(ports.map((port) => [portText(port), port]));
   const nodes = components.call.nodes.filter(({ isUp }) => isUp).slice(0, NODES_MAX);
   const found = new Map<string, string[]>();
   const query = async (node: ClusterNode, ms: number) => {

@@ -98,6 +98,10 @@ export function joinHostPort(host: string, port: number): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+export interface TcpListener extends HostPort {
+  readonly name: string;
+}
+
 export interface HostPort {
   readonly host: string;
   readonly port: number;

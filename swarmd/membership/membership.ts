@@ -27,7 +27,13 @@ import {
   type SessionState,
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
-import { dialable, hostOf, joinHostPort, splitHostPort } from '../machine/addresses.ts';
+import {
+  dialable,
+  hostOf,
+  joinHostPort,
+  splitHostPort,
+  type TcpListener,
+} from '../machine/addresses.ts';
 import { diskUsageSampler } from '../machine/disk-space.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
 import { AddressWatch } from './addresses/address-watch.ts';
@@ -56,6 +62,8 @@ export interface MembershipComponents extends Pacing {
   readonly netdriver: NetDriverApi;
   readonly tunnels?: ManagerTunnels;
   readonly links?: MemberLinks;
+  /** Those of the daemon's options. */
+  readonly listeners?: readonly TcpListener[];
   readonly acceptApiTunnel?: AcceptApiTunnel;
   /** Labels and resources may change while the daemon runs. */
   readonly systemInfo: () => SystemInfo;
@@ -387,6 +395,7 @@ export class Membership {
 
   #describe(): NodeDescription {
     const key = privateKeyOf(this.#seed);
+    const raft = splitHostPort(this.#record.listenAddr, 0) ?? { host: '', port: 0 };
     const gossip = {
       peerId: peerIdOf(key),
       proof: proveGossipIdentity(key, this.securityConfig.identity),
@@ -395,6 +404,11 @@ export class Membership {
       espNonce: this.#components.netdriver.espNonce,
       routes: this.#components.netdriver.hostRoutes,
       portsInUse: this.#components.netdriver.portsInUse,
+      listeners: [
+        { name: 'Raft', ...raft },
+        { name: 'gossip', host: raft.host, port: this.#init.gossipPort },
+        ...(this.#components.listeners ?? []),
+      ],
       clones: this.#discovery?.clones,
       wireguardKey: this.#components.netdriver.wireguardKey,
     };

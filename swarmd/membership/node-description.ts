@@ -1,9 +1,17 @@
 import { LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
+import { canonicalBindTarget, isAddress } from '../../common/net/published-ports.ts';
+import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { splitPair } from '../../common/text.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
-import type { NodeDescription, NodeTLSInfo } from '../../proto/gen/swarm/types.ts';
+import {
+  type NodeDescription,
+  type NodeListener,
+  type NodeTLSInfo,
+  PortConfig_Protocol as Protocol,
+} from '../../proto/gen/swarm/types.ts';
 import type { SystemInfo } from '../api/node-api.ts';
+import type { TcpListener } from '../machine/addresses.ts';
 
 /** What the scheduler's plugin filter may find on a node of ours. */
 const PLUGINS = [
@@ -26,6 +34,7 @@ export interface GossipAddresses {
 }
 
 interface HostNetwork {
+  readonly listeners?: readonly TcpListener[];
   readonly clones?: readonly string[] | undefined;
   readonly routes: readonly string[];
   readonly portsInUse: readonly string[];
@@ -34,7 +43,7 @@ interface HostNetwork {
 /** What a node tells the managers of itself. */
 export function describeNode(
   system: SystemInfo,
-  { routes, portsInUse, clones = [], ...gossip }: GossipAddresses & HostNetwork,
+  { routes, portsInUse, clones = [], listeners = [], ...gossip }: GossipAddresses & HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
   return {
@@ -61,9 +70,15 @@ export function describeNode(
     routes,
     portsInUse: [...portsInUse],
     clones,
+    listeners: listeners.map(describeListener),
     wireguardKey: gossip.wireguardKey,
     featureLevel: FEATURE_LEVEL,
   };
+}
+
+function describeListener({ name, host, port }: TcpListener): NodeListener {
+  const ip = isAddress(host) && !isUnspecifiedAddress(host) ? canonicalBindTarget(host) : '';
+  return { name, protocol: Protocol.TCP, port, ip };
 }
 
 /** Whom this node trusts, and who signed its certificate, as `node inspect` shows them. */

@@ -3,6 +3,7 @@ import { Forwarder } from '../api-sockets/forwarder.ts';
 import { TunnelServer } from '../api-sockets/tunnel-server.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import type { Network } from '../engine/network.ts';
+import type { TcpListener } from '../machine/addresses.ts';
 import type { MachineInfo } from '../machine/system-info.ts';
 import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
 import { SwarmNode } from './swarm-node.ts';
@@ -11,6 +12,7 @@ export function createNode(
   context: DaemonContext,
   engine: Engine,
   { netdriver, tunnels, links }: Network,
+  listeners: readonly TcpListener[],
 ): SwarmNode {
   const { parts, metrics } = context;
   const { stateDir, gossipPort, clusterApi } = context.options;
@@ -23,6 +25,7 @@ export function createNode(
       netdriver,
       tunnels,
       links,
+      listeners,
       acceptApiTunnel: apiTunnels.accept,
       systemInfo: () => ({ ...(context.machine as MachineInfo), ...engine.runtimeInfo() }),
       volumeCopier: leaderVolumeCopier({

@@ -5,7 +5,7 @@ import type { PassedSocket } from '../supervision/supervision.ts';
 import { apiAddresses, clusterAddresses, isPlainTcp, metricsAddress } from './api-addresses.ts';
 import type { DaemonOptions } from './options.ts';
 
-interface ListenAddresses {
+export interface ListenAddresses {
   readonly api: readonly ListenAddress[];
   readonly cluster: readonly ListenAddress[];
   readonly metrics: ListenAddress | undefined;

@@ -39,6 +39,7 @@ export const OTHER_ROUTES = {
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
     ...['/volume-claims/adopt', '/volume-claims/release'],
   ],
+  'store only safe integers and parsed port ranges': ['/stacks/:name/limits'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],

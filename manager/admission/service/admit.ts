@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Caller } from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
 import type { WriteTx } from '../../store/types.ts';
@@ -28,6 +30,9 @@ export interface ServiceWrite {
   readonly isStackRollback?: boolean;
   /** From a stack's plan, which also knows the services that are written later. */
   readonly group?: VolumeGroup | undefined;
+  /** Undefined for an admin. */
+  readonly caller?: Caller | undefined;
+  readonly admission?: EntryAdmission | undefined;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
+import { reservedPortWarnings } from '../../model/reserved-ports.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import type { FileKind } from '../../store/types.ts';
@@ -21,6 +22,7 @@ import { FileVersions, type FileWrite, fileKey } from '../files.ts';
 import { findOwned } from '../ownership.ts';
 import { preStartHash, preStartOf } from '../pre-start.ts';
 import {
+  awaitedKeys,
   type ContentDraft,
   filesOf,
   keyOf,
@@ -30,6 +32,7 @@ import {
 } from '../revisions.ts';
 import { byName, findByName, mapFiles, withResolvedImage } from '../specs.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
+import { withinLimits } from './limits.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { changeOf, type PlanContext, planService } from './plan-service.ts';
@@ -199,7 +202,8 @@ function resolveService(
 function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
   if (entry.action >= Action.WRITE) return [];
   const name = nameOf(entry.service?.spec);
-  return scheduleWarnings(findByName(tx, 'service', name)).map(
+  const service = findByName(tx, 'service', name);
+  return [...scheduleWarnings(service), ...reservedPortWarnings(tx, service)].map(
     (text) => `service ${name}: ${text}`,
   );
 }
@@ -218,17 +222,13 @@ function* planObjects(
     else content.changes.push(changeOf('network', nameOf(spec), 'create'));
     yield;
   }
-  const entries = yield* withHandovers(context, content.entries, fateOf);
-  const dependenciesOf = (entry: StackEntry) => [
-    ...serviceOf(entry).dependsOn.map(({ key }) => key),
-    ...entry.portHolders,
-    ...entry.dataHolders,
-  ];
+  const handedOver = yield* withHandovers(context, content.entries, fateOf);
+  const entries = yield* withinLimits(context, handedOver, fateOf);
   const restarted = new Set<string>();
   const deployed = new Set(content.entries.map(({ service }) => nameOf(service?.spec)));
   const removed = new Set<string>();
   content.entries = [];
-  for (const wanted of dependenciesFirst(entries, dependenciesOf)) {
+  for (const wanted of dependenciesFirst(entries, awaitedKeys)) {
     const mustRestart = serviceOf(wanted).dependsOn.some(
       ({ key, restarts }) => restarts && restarted.has(key),
     );

@@ -23,7 +23,7 @@ interface RolloutKind {
  * passed to another owner, and an admin may have revoked a privilege.
  */
 export class RolloutPolicy {
-  readonly #caller: Caller;
+  readonly caller: Caller;
   readonly #kind: RolloutKind;
   /** By name, the specs of the services that the rollout removes before it writes them again. */
   readonly #replaced: ReadonlyMap<string, ServiceSpec | undefined>;
@@ -39,7 +39,7 @@ export class RolloutPolicy {
   }
 
   private constructor(caller: Caller, { changes }: StackContent, kind: RolloutKind) {
-    this.#caller = caller;
+    this.caller = caller;
     this.#kind = kind;
     const replaced = changes.filter(({ action }) => action === 'replace');
     this.#replaced = new Map(replaced.map(({ name, before }) => [name, before]));
@@ -47,12 +47,12 @@ export class RolloutPolicy {
 
   authorizeNetwork(tx: ReadTx, spec: NetworkSpec): void {
     const violations = judge(this.#scopeIn(tx), { kind: 'network', spec });
-    refuseViolations(this.#caller, `create network ${nameOf(spec)}`, violations);
+    refuseViolations(this.caller, `create network ${nameOf(spec)}`, violations);
   }
 
   /** For every step of `entry`, so that no service is removed for a successor that is then refused. */
   authorizeService(tx: ReadTx, entry: StackEntry): void {
-    const caller = this.#caller;
+    const caller = this.caller;
     for (const id of entry.replacedIds) authorizeTarget({ tx, caller }, 'update', 'service', id);
     const { spec, preStart } = serviceOf(entry);
     if (!spec) return;
@@ -84,7 +84,7 @@ export class RolloutPolicy {
 
   /** Lists the cluster's stacks once, since that reads every service. */
   #scopeIn(tx: ReadTx): Scope {
-    this.#scope ??= scopeOf(tx, this.#caller);
+    this.#scope ??= scopeOf(tx, this.caller);
     return { ...this.#scope, tx };
   }
 

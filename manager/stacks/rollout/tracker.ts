@@ -14,7 +14,7 @@ import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts'
 import type { ReadTx } from '../../store/types.ts';
 import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
-import { keyOf, serviceOf } from '../revisions.ts';
+import { holderKeys, keyOf, serviceOf } from '../revisions.ts';
 
 /** How long a task may lack a node. Longer than nodes take to register with a new leader. */
 const UNPLACED_TIMEOUT_MS = 30_000;
@@ -76,7 +76,7 @@ export class RolloutTracker {
         service,
         isOptional,
       })),
-      ...[...service.entry.portHolders, ...service.entry.dataHolders].map((key) => ({
+      ...holderKeys(service.entry).map((key) => ({
         key,
         service,
         isOptional: false,

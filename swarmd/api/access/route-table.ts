@@ -73,6 +73,10 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks/{id}/revisions': ['read', 'stack.history', { redact: 'revision' }],
   'POST /stacks/{id}/rollback': ['operate', 'stack.rollback'],
   'POST /stacks/{id}/deploy': ['deploy', 'stack.deploy'],
+  'GET /stack-limits': ['read', 'stack.list-limits'],
+  'GET /stacks/{id}/limits': ['read', 'stack.inspect-limits'],
+  'POST /stacks/{id}/limits': ['admin', 'stack.set-limits'],
+  'DELETE /stacks/{id}/limits': ['admin', 'stack.remove-limits'],
   'DELETE /stacks/{id}': ['deploy', 'stack.remove'],
 
   'GET /services': ['read', 'service.list', { redact: 'service' }],

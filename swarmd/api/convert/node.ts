@@ -2,6 +2,7 @@ import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { levelOf } from '../../../common/feature-level.ts';
+import { protocolName } from '../../../common/net/published-ports.ts';
 import { isConntrackFull, type MemberStatus } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -12,6 +13,7 @@ import {
 import {
   type ManagerStatus,
   type NodeDescription,
+  type NodeListener,
   NodeRole,
   NodeState,
   type NodeTLSInfo,
@@ -149,7 +151,12 @@ function descriptionToApi(description: NodeDescription | undefined) {
       ...nonEmptyList('Plugins', plugins),
     },
     TLSInfo: tlsInfo ? tlsInfoToApi(tlsInfo) : {},
+    ...nonEmptyList('Listeners', description?.listeners.map(listenerToApi) ?? []),
   };
+}
+
+function listenerToApi({ name, protocol, port, ip }: NodeListener): Api.NodeListener {
+  return { Name: name, Protocol: protocolName({ protocol }), Port: port, ...nonEmpty('IP', ip) };
 }
 
 function tlsInfoToApi(info: NodeTLSInfo): Api.TlsInfo {

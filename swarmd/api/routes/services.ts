@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
-import { isIngressPort } from '../../../common/net/published-ports.ts';
+import { isIngressPort, portText } from '../../../common/net/published-ports.ts';
 import {
   containerOf,
   isFrozen,
@@ -35,13 +35,7 @@ import { registryAuthHeader } from '../http/registry-auth.ts';
 import { ignoredFieldWarnings } from '../ignored-fields.ts';
 import { lookUp } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
-import {
-  ofService,
-  type PortsInUse,
-  portKey,
-  portWarnings,
-  reportedPortsInUse,
-} from '../ports-in-use.ts';
+import { ofService, type PortsInUse, portWarnings, reportedPortsInUse } from '../ports-in-use.ts';
 import { countTasks } from '../service-counts.ts';
 import { resolveNetworks } from '../service-networks.ts';
 
@@ -170,9 +164,9 @@ async function hostListeners(
   spec: ServiceSpec,
   current?: Service,
 ): Promise<PortsInUse> {
-  const published = new Set(current?.endpoint?.ports.map(portKey));
+  const published = new Set(current?.endpoint?.ports.map(portText));
   const added = (spec.endpoint?.ports ?? []).filter(
-    (port) => isIngressPort(port) && port.publishedPort > 0 && !published.has(portKey(port)),
+    (port) => isIngressPort(port) && port.publishedPort > 0 && !published.has(portText(port)),
   );
   return (added.length > 0 && (await findHostListeners?.(request, added))) || new Map();
 }

@@ -28,6 +28,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('POST /volume-moves/create')) await moveVolume(node, cluster);
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
     if (node.hasRoute('GET /stacks')) await deployStack(node);
+    if (node.hasRoute('GET /stack-limits')) await limitStack(node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     if (node.hasRoute('GET /users')) await createUser(node);
     if (node.hasRoute('GET /audit')) await node.must('GET /audit');
@@ -151,6 +152,14 @@ async function createWebhook(node: RecordingClient): Promise<void> {
   await node.must('GET /webhooks');
   await node.must('GET /alerts');
   await node.must('DELETE /webhooks/{ops}');
+}
+
+async function limitStack(node: RecordingClient): Promise<void> {
+  const limits = { Replicas: 4, NanoCPUs: 2e9, MemoryBytes: 2 ** 30, Ports: ['9000-9009'] };
+  await node.must('POST /stacks/{limited}/limits', limits);
+  await node.must('GET /stacks/{limited}/limits');
+  await node.must('GET /stack-limits');
+  await node.must('DELETE /stacks/{limited}/limits');
 }
 
 async function createUser(node: RecordingClient): Promise<void> {

@@ -1,0 +1,35 @@
+import type { SwarmError } from '../../../common/errors.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
+import { owningStack } from '../../model/owners.ts';
+import { nameOf } from '../../model/specs.ts';
+import { useRefusal } from '../../model/stack-limits/headroom.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { portRefusal } from './published-ports.ts';
+
+/** The error if storing `service` would exceed its stack's limits, or publish a port that it may not. */
+export function limitRefusal(
+  tx: ReadTx,
+  service: Service,
+  callerStacks: readonly string[] = [],
+  { ceiling, heldPorts = [] }: Partial<EntryAdmission> = {},
+): SwarmError | undefined {
+  const { id, spec } = service;
+  const held = [...(tx.get('service', id)?.endpoint?.ports ?? []), ...heldPorts];
+  const stack = owningStack('service', service);
+  return (
+    portRefusal(tx, service, held, callerStacks) ??
+    (stack ? useRefusal(tx, stack, new Map([[nameOf(spec), spec]]), ceiling) : undefined)
+  );
+}
+
+/** An automatic rollback has no caller, so it gets the rights of the stack's deployers. */
+export function automaticRollbackRefusal(
+  tx: ReadTx,
+  service: Service,
+  spec: ServiceSpec,
+): SwarmError | undefined {
+  const stack = owningStack('service', service);
+  return limitRefusal(tx, { ...service, spec }, stack ? [stack] : []);
+}
