@@ -51,6 +51,23 @@ test("a task's API socket on a worker lists services and refuses writes", { skip
   assert.match(await curl('http://api/services'), /"Name":"web"/);
 });
 
+test("a stack's limits and the daemons' listeners refuse a service", { skip }, async () => {
+  const create = 'service create -d --name small_web -l com.docker.stack.namespace=small';
+  const refusal = async (flags: string) => (await attempt(`${create} ${flags} ${BUSYBOX}`)).stderr;
+  assert.match(await refusal('-p 2378:80'), /2378\/tcp is reserved for the user API listener/);
+  await swarmctl('stack limits set small --replicas 1 --cpus 0.5 --memory 1g --ports 90,9000-9009');
+  assert.match(await refusal('--replicas 2'), /limited to 1 replica and uses 0 replicas/);
+  const [, row] = lines(await swarmctl('stack limits ls'));
+  assert.deepEqual(row?.trim().split(/ {2,}/), [
+    'small',
+    '0 / 1',
+    '0 / 0.5',
+    '0B / 1GiB',
+    'none / 90,9000-9009',
+  ]);
+  await swarmctl('stack limits rm small');
+});
+
 test('the audit log has the changes of all nodes, without secrets', { skip }, async () => {
   await lab.swarmctl(WORKER, 'volume', 'create', 'audited');
   const records = await swarmctl('audit --format', '{{.Node}} {{.User}} {{.Action}} {{.Object}}');
