@@ -59,6 +59,8 @@ export type FindingKind =
   | 'conntrack-full'
   | 'overlay-unreachable'
   | 'ingress-full'
+  // Ownership.
+  | 'owner-undecided'
   // Managers.
   | 'manager-unreachable'
   | 'quorum-lost';

@@ -49,13 +49,21 @@ export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
 export { scheduleWarnings } from './model/cron-day-rule.ts';
 export { isDirty } from './model/dirty.ts';
-export { namedFile, storedVersions } from './model/file-versions.ts';
+export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
+export { foreignWarnings } from './model/foreign-references.ts';
 export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';
 export { isConntrackFull } from './model/nodes.ts';
-export { type OwnedKind, ownershipOf, owningStack, owningStackOfTask } from './model/owners.ts';
+export { ownerEntries } from './model/owner-entries.ts';
+export {
+  describeOwner,
+  type OwnedKind,
+  ownershipOf,
+  owningStack,
+  owningStackOfTask,
+} from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestart } from './model/restart-policy.ts';
 export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';

@@ -91,6 +91,7 @@ const PROGRAM: Table = {
       'renew certificate token': () => import('./commands/user/credentials.ts'),
     },
   },
+  owner: () => import('./commands/owner.ts'),
   whoami: () => import('./commands/user/whoami.ts'),
   job: () => import('./commands/job.ts'),
   'alert webhook': () => import('./commands/alerts.ts'),

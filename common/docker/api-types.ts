@@ -1,5 +1,6 @@
 // The swarm objects of the Engine API: the daemon's converters return these types, and the CLI reads them.
 
+import type { ObjectOwner } from '../owners.ts';
 import type {
   Driver,
   EndpointPort,
@@ -183,6 +184,7 @@ export interface TaskObject extends Versioned {
 
 export interface ServiceObject extends Versioned {
   readonly Spec: ServiceSpec & { readonly Name: string };
+  readonly Owner?: ObjectOwner;
   readonly PreviousSpec?: ServiceSpec;
   readonly Endpoint?: {
     readonly Spec?: EndpointSpec;
@@ -208,6 +210,8 @@ export interface ServiceObject extends Versioned {
 }
 
 export interface NetworkObject {
+  /** Only for a network of the swarm, on a manager. */
+  readonly Owner?: ObjectOwner;
   readonly Id: string;
   readonly Name: string;
   readonly Driver: string;

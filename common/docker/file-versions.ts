@@ -60,3 +60,30 @@ export function versionsOf<T>(
     .filter((file) => versionOf(named(file)).base === base)
     .sort((a, b) => version(b) - version(a));
 }
+
+interface OwnedVersion {
+  readonly name: string;
+  /** Undefined for the admins. */
+  readonly stack: string | undefined;
+  readonly isDetached: boolean | undefined;
+  readonly createdAt: number;
+}
+
+/**
+ * Those of `versions` that belong to the series' owner. Release 0.2.0 let others add some: until they
+ * are marked as detached, the owner is that of version 1, or else the admins, or else that of the oldest.
+ */
+export function ownersVersions<T>(
+  base: string,
+  versions: readonly T[],
+  describe: (file: T) => OwnedVersion,
+): T[] {
+  const attached = versions
+    .map((file) => ({ file, ...describe(file) }))
+    .filter(({ isDetached }) => !isDetached);
+  const first =
+    attached.find(({ name }) => name === base) ??
+    attached.find(({ stack }) => stack === undefined) ??
+    attached.toSorted((a, b) => a.createdAt - b.createdAt)[0];
+  return attached.filter(({ stack }) => stack === first?.stack).map(({ file }) => file);
+}

@@ -7,6 +7,7 @@ const YEAR_S = 365 * 86_400;
 export const USER_LIMITS = {
   users: { subject: 'users', max: 1_000 },
   stacks: { subject: 'stacks of a user', max: 256 },
+  shares: { subject: 'stacks that an object is shared with', max: 256 },
   credentials: {
     subject: 'unexpired certificates and tokens of a user',
     max: 64,

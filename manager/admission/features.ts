@@ -12,6 +12,7 @@ import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
+import { OWNED_KINDS } from '../model/owners.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
@@ -52,6 +53,11 @@ export const FEATURES: readonly Feature[] = [
     feature(2, 'nodes', 'service', `the container option ${name}`, hasOption(name)),
   ),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
+  ...OWNED_KINDS.map((kind) =>
+    feature(3, 'managers', kind, 'a change of ownership', ({ owner }) =>
+      Boolean(owner?.isAssigned),
+    ),
+  ),
   feature(2, 'managers', 'stack', 'a stack', () => true),
   feature(3, 'managers', 'stackLimits', 'a stack limit', () => true),
   feature(2, 'managers', 'user', 'a user', () => true),

@@ -1,6 +1,6 @@
 import { invalid } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import type { Annotations } from '../../proto/gen/swarm/types.ts';
+import { Annotations } from '../../proto/gen/swarm/types.ts';
 
 const DNS_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9_-]*[a-zA-Z0-9])?$/;
 const MAX_DNS_NAME = CLUSTER_LIMITS.dnsName.max;
@@ -26,4 +26,15 @@ export function validateFileName(annotations: Annotations | undefined): string {
     );
   }
   return name;
+}
+
+export function validateStackName(name: string): void {
+  try {
+    validateFileName(Annotations.fromPartial({ name }));
+  } catch {
+    throw invalid(
+      `"${name}" is not a stack name`,
+      'Name each stack in full; there are no patterns.',
+    );
+  }
 }

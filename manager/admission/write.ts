@@ -26,7 +26,7 @@ export interface ControlContext extends Pacing {
 }
 
 /** What a write needs inside its transaction. Leader loops have it too. */
-export type WriteContext = Pick<ControlContext, 'clock' | 'random'>;
+export type WriteContext = Pick<ControlContext, 'clock' | 'random' | 'origin'>;
 
 export function now(context: WriteContext): Date {
   return new Date(context.clock.now());

@@ -35,7 +35,11 @@ function reallocate(tx: WriteTx, task: Task): Task {
     if (!lacksAddress(attachment)) return attachment;
     const network = requireNetwork(tx, attachment.network?.id ?? '');
     yieldToReplacements(tx, task, network);
-    return { ...attachment, network: { ...network }, addresses: takeAddresses(tx, network) };
+    return {
+      ...attachment,
+      network: { ...network, owner: undefined },
+      addresses: takeAddresses(tx, network),
+    };
   });
   return { ...task, networks };
 }
@@ -55,6 +59,7 @@ export function attachmentTo(
   config: NetworkAttachmentConfig = configFor(network.id),
 ): NetworkAttachment {
   // A copy: the store still has to fill in the version of a network of the same transaction.
+  // Without the owner, which would go stale in it.
   return {
     network: { ...network },
     addresses,

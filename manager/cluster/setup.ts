@@ -13,6 +13,7 @@ import {
 import { IssuanceState, NodeRole } from '../../proto/gen/swarm/types.ts';
 import { recordStoredFeatures } from '../admission/feature-gate.ts';
 import { PREDEFINED_LABEL } from '../admission/network.ts';
+import { withOwner } from '../admission/owner.ts';
 import { allocateNetwork } from '../allocator/network.ts';
 import type { ManagerSecurity } from '../ca/index.ts';
 import { generateJoinToken, newUnlockKey } from '../ca/index.ts';
@@ -160,7 +161,7 @@ function ensureOwnNode(tx: WriteTx, { securityConfig, bootstrap }: ClusterSetup)
 }
 
 function createNetwork(tx: WriteTx, { random }: ClusterSetup, spec: NetworkSpec): void {
-  const network = { ...Network.fromPartial({ id: newId(random) }), spec };
+  const network = withOwner(tx, 'network', { ...Network.fromPartial({ id: newId(random) }), spec });
   tx.create('network', network);
   const meta = tx.get('network', network.id)?.meta;
   tx.update('network', { ...allocateNetwork(tx, network), meta });

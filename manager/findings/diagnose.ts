@@ -1,4 +1,4 @@
-import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { type Pacing, type Steps, TimeSlices } from '../../common/async/time-slices.ts';
 import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
 import { plural } from '../../common/text.ts';
@@ -15,6 +15,7 @@ import { ingressFindings } from './ingress-findings.ts';
 import { leftDataProblems } from './left-data.ts';
 import { quorumFinding } from './manager-findings.ts';
 import { diagnoseNode } from './node-findings.ts';
+import { ownerFindings } from './owner-findings.ts';
 import type { Target } from './resolve-target.ts';
 import { diagnoseService, needsNodes } from './service-findings.ts';
 import { servingProblems } from './serving-problems.ts';
@@ -64,6 +65,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
     findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);
   }
   for (const service of services) findings.push((await serviceResult(pass, service)).findings);
+  findings.push(await pass.steps(ownerFindings));
   const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
   const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;
   return { object: SWARM, status, findings: findings.flat() };
@@ -115,6 +117,10 @@ class Pass {
     if (this.#slices.isUsedUp) await this.#slices.next();
     const { view, clock, raft } = this.#components;
     return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft }));
+  }
+
+  steps<T>(read: (tx: ReadTx) => Steps<T>): Promise<T> {
+    return this.#slices.run(this.#components.view(read));
   }
 
   async loadNode(node: Node): Promise<void> {

@@ -15,6 +15,7 @@ import { RoleManager } from '../nodes/role-manager.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
+import { OwnerMigration } from '../owners/migration.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 import { AccessKeeper } from '../volumes/access-keeper.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
@@ -27,6 +28,7 @@ export const CONTROLLERS = [
   [Allocator, 'allocator'],
   [ConflictLog, 'allocator'],
   [LimitLog, 'limits'],
+  [OwnerMigration, 'owners'],
   [ClaimKeeper, 'volumes'],
   [AccessKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],

@@ -1,26 +1,36 @@
 // A series is the versions of a secret or config. They all have one owner.
 
-import { type NamedFile, versionOf, versionsOf } from '../../common/docker/file-versions.ts';
+import {
+  type NamedFile,
+  ownersVersions,
+  versionOf,
+  versionsOf,
+} from '../../common/docker/file-versions.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
-import { owningStack } from './owners.ts';
+import { owningStack, stacksUsing } from './owners.ts';
+import { resolveObject } from './resolve.ts';
 
 /** The versions of the series `base`, newest first. */
 export function storedVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
-  const files = labelledVersions(tx, kind, base).filter(({ owner }) => !owner?.isDetached);
-  const ownerOf = (file: Config) => owningStack('config', file);
-  // Owners differ only in a series of release 0.2.0 that is not migrated yet.
-  const first =
-    files.find((file) => namedFile(file).name === base) ??
-    files.find((file) => ownerOf(file) === undefined) ??
-    files.toSorted((a, b) => createdAt(a) - createdAt(b))[0];
-  return first ? files.filter((file) => ownerOf(file) === ownerOf(first)) : [];
+  return ownersVersions(base, labelledVersions(tx, kind, base), (file) => ({
+    name: namedFile(file).name,
+    stack: owningStack('config', file),
+    isDetached: file.owner?.isDetached,
+    createdAt: createdAt(file),
+  }));
 }
 
 /** The series that `file` is a version of, or `file` alone. */
 export function seriesOf(tx: ReadTx, kind: FileKind, file: Config): Config[] {
   const versions = storedVersions(tx, kind, versionIn(file).base);
   return versions.some(({ id }) => id === file.id) ? versions : [file];
+}
+
+/** `reference` is a series' name, or the name or ID of any version. Throws SWM_NOT_FOUND. */
+export function latestVersion(tx: ReadTx, kind: FileKind, reference: string): Config {
+  const found = storedVersions(tx, kind, reference)[0] ?? resolveObject(tx, kind, reference);
+  return seriesOf(tx, kind, found)[0] ?? found;
 }
 
 /** The latest version. A stack that mounts a detached one keeps it until the series gets a newer one. */
@@ -31,10 +41,7 @@ export function referencedVersion(
   base: string,
 ): Config | undefined {
   const [latest] = storedVersions(tx, kind, base);
-  const isMounted = ({ id }: Config) =>
-    tx
-      .find('service', kind === 'secret' ? { secretId: id } : { configId: id })
-      .some((service) => owningStack('service', service) === stack);
+  const isMounted = ({ id }: Config) => stacksUsing(tx, kind, id).has(stack);
   return labelledVersions(tx, kind, base).find(
     (file) => file.id === latest?.id || (createdAt(file) >= createdAt(latest) && isMounted(file)),
   );

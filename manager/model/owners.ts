@@ -2,13 +2,15 @@
 
 import { SHARED_LABEL } from '../../common/access.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import type { Owner } from '../../proto/gen/swarm/owners.ts';
+import { Owner } from '../../proto/gen/swarm/owners.ts';
 import { stackOf } from '../store/index-keys.ts';
-import type { ObjectTypes, ReadTx } from '../store/types.ts';
+import type { ObjectTypes, ReadTx, Selector } from '../store/types.ts';
+import { nameOf } from './specs.ts';
 
 export const OWNERS_FEATURE_LEVEL = 3;
 export const OWNED_KINDS = ['service', 'network', 'secret', 'config'] as const;
 export type OwnedKind = (typeof OWNED_KINDS)[number];
+export type SharedKind = Exclude<OwnedKind, 'service'>;
 export type OwnedObject = ObjectTypes[OwnedKind];
 
 export interface Ownership {
@@ -24,6 +26,11 @@ export function owningStack<K extends OwnedKind>(
   object: ObjectTypes[K],
 ): string | undefined {
   return (object.owner ? object.owner.stack : stackOf(kind, object)) || undefined;
+}
+
+/** The stored owner, or the one that the label implies. */
+export function ownerRecordOf<K extends OwnedKind>(kind: K, object: ObjectTypes[K]): Owner {
+  return object.owner ?? Owner.fromPartial({ stack: stackOf(kind, object) });
 }
 
 /** The owner of a task's service. The tasks of a removed service are the admins'. */
@@ -61,4 +68,24 @@ export function isUsableBy(ownership: Ownership, stack: string | undefined): boo
 
 export function describeOwner(stack: string | undefined): string {
   return stack ? `stack ${stack}` : 'the admins';
+}
+
+/** Selects the services or tasks that use an object. */
+export function usersOf(kind: SharedKind, id: string): Selector {
+  if (kind === 'network') return { networkId: id };
+  return kind === 'secret' ? { secretId: id } : { configId: id };
+}
+
+/** The owners of the services that use an object. */
+export function stacksUsing(tx: ReadTx, kind: SharedKind, id: string): Set<string | undefined> {
+  return new Set(tx.find('service', usersOf(kind, id)).map((one) => owningStack('service', one)));
+}
+
+/** With unmanaged stacks, which only their services and networks show. */
+export function existingStacks(tx: ReadTx): Set<string> {
+  const names = new Set(Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)));
+  for (const kind of ['service', 'network'] as const)
+    for (const object of tx.all(kind)) names.add(owningStack(kind, object) ?? '');
+  names.delete('');
+  return names;
 }

@@ -13,6 +13,7 @@ import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { admitNetwork, PREDEFINED_LABEL } from '../admission/network.ts';
+import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import {
   type ControlContext,
@@ -43,7 +44,8 @@ export async function createNetwork(
 
 /** The write of `createNetwork`. */
 export function insertNetwork(context: WriteContext, tx: WriteTx, spec: NetworkSpec): Network {
-  const network = allocateNetwork(tx, admitNetwork(tx, newId(context.random), spec));
+  const admitted = admitNetwork(tx, newId(context.random), spec);
+  const network = allocateNetwork(tx, withOwner(tx, 'network', admitted));
   tx.create('network', network);
   return network;
 }

@@ -11,7 +11,9 @@ import type {
   UpdateSecretRequest,
 } from '../../proto/gen/swarm/control.ts';
 import type { Config, Secret } from '../../proto/gen/swarm/objects.ts';
+import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
+import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import { admitFile } from '../admission/secret.ts';
 import {
@@ -67,8 +69,9 @@ export function putFile<K extends FileKind>(
   kind: K,
   id: string,
   spec: SecretSpec | ConfigSpec,
+  origin?: RequestOrigin,
 ): ObjectTypes[K] {
-  const file = admitFile(tx, kind, id, spec);
+  const file = withOwner(tx, kind, admitFile(tx, kind, id, spec), origin);
   tx[tx.get(kind, id) ? 'update' : 'create'](kind, file);
   return file;
 }
@@ -107,7 +110,7 @@ function updateFile<K extends FileKind>(
   const spec = required(request, 'spec');
   return writeAdmitted(context, kind, (tx) => {
     refuseStale(requireObject(tx, kind, id), version);
-    return putFile(tx, kind, id, spec);
+    return putFile(tx, kind, id, spec, context.origin);
   });
 }
 

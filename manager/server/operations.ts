@@ -14,6 +14,7 @@ import { supportsLevel } from '../model/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
+import * as owners from '../owners/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
@@ -58,6 +59,9 @@ const OPERATIONS = {
   updateConfig: { handler: secrets.updateConfig, guard: guards.changedSpec('config') },
   removeConfig: { handler: secrets.removeConfig, guard: guards.none },
   runJob: { handler: cron.runJob, guard: guards.since(2) },
+  setOwner: { handler: owners.setOwner, guard: guards.since(3) },
+  shareObject: { handler: owners.shareObject, guard: guards.since(3) },
+  unshareObject: { handler: owners.unshareObject, guard: guards.since(3) },
   createWebhook: { handler: alerts.createWebhook, guard: guards.since(2) },
   removeWebhook: { handler: alerts.removeWebhook, guard: guards.since(2) },
   drainNode: { handler: maintenance.drainNode, guard: guards.since(2) },

@@ -12,6 +12,7 @@ import { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
 import { auditChange } from '../admission/audit.ts';
 import { restrictedCaller } from '../admission/origin.ts';
+import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
@@ -104,6 +105,7 @@ export function putService(
   if (!stored) service = created(admitted, now);
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
   else service = updated(admitted, now);
+  service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);
   if (write.source !== 'rollback' && !write.isStackRollback)
     service = withDayRule(tx, stored, service);

@@ -1,16 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  nextVersion,
-  VERSION_LABEL,
-  VERSION_OF_LABEL,
-  versionOf,
-  versionPrefix,
-} from '../../common/docker/file-versions.ts';
+import { nextVersion, VERSION_LABEL, VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackFile } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
+import { versionIn } from '../model/file-versions.ts';
+import { resolveOwned } from '../model/resolve-owned.ts';
 import { nameOf } from '../model/specs.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 import { findOwned } from './ownership.ts';
@@ -51,6 +47,7 @@ export class FileVersions {
     const base = nameOf(spec);
     findOwned(this.#tx, this.#stack, kind, base);
     const versions = this.#stored.get(fileKey(kind, base)) ?? [];
+    for (const version of versions) findOwned(this.#tx, this.#stack, kind, nameOf(version.spec));
     const same = versions.find((file) => hasSameContent(file.spec, spec));
     const name = same ? this.#reuse(kind, same, spec) : this.#create(kind, versions[0], spec);
     this.#chosen.set(fileKey(kind, base), name);
@@ -61,9 +58,8 @@ export class FileVersions {
   resolve(kind: FileKind, base: string): string {
     const chosen = this.#chosen.get(fileKey(kind, base));
     if (chosen !== undefined) return chosen;
-    const candidates: readonly Config[] = this.#tx.find(kind, { namePrefix: versionPrefix(base) });
-    const [latest] = candidates.filter((file) => versionIn(file).base === base).sort(newestFirst);
-    const name = latest ? nameOf(latest.spec) : base;
+    const latest = resolveOwned(this.#tx, this.#stack, kind, base)?.object;
+    const name = latest && versionIn(latest).base === base ? nameOf(latest.spec) : base;
     this.#chosen.set(fileKey(kind, base), name);
     return name;
   }
@@ -102,10 +98,6 @@ export class FileVersions {
 
 export function fileKey(kind: string, name: string): string {
   return `${kind}/${name}`;
-}
-
-export function versionIn({ spec }: Config): ReturnType<typeof versionOf> {
-  return versionOf({ name: nameOf(spec), labels: spec?.annotations?.labels ?? {} });
 }
 
 function newestFirst(a: Config, b: Config): number {

@@ -3,12 +3,15 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
 import type { Stack, StackContent } from '../../proto/gen/swarm/stacks.ts';
+import { versionIn } from '../model/file-versions.ts';
+import { describeOwner, owningStack, usersOf } from '../model/owners.ts';
 import { nameOf } from '../model/specs.ts';
 import { describeTask } from '../model/task-name.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
-import type { FileKind, Kind, ReadTx, Selector } from '../store/types.ts';
-import { FILE_KINDS, fileKey, versionIn } from './files.ts';
+import type { Kind, ReadTx } from '../store/types.ts';
+import { FILE_KINDS, fileKey } from './files.ts';
+import { ownMembers } from './ownership.ts';
 import { preStartName, preStartOf } from './pre-start.ts';
 import { isLingering } from './progress.ts';
 import { contentOf, filesOf, partIds, serviceOf } from './revisions.ts';
@@ -18,7 +21,6 @@ export interface ObjectRef {
   readonly id: string;
 }
 
-type SharedKind = FileKind | 'network';
 export const SHARED_KINDS = ['network', ...FILE_KINDS] as const;
 
 /** The services that a revision removes, and the jobs of pre-start steps that it does not have. */
@@ -47,8 +49,7 @@ export function prunedServices(
 
 export function prunedNetworks(tx: ReadTx, stack: string, content: StackContent): ObjectRef[] {
   const removed = removedNames(content, 'network');
-  return tx
-    .find('network', { stack })
+  return ownMembers(tx, stack, 'network')
     .filter(({ spec }) => removed.has(nameOf(spec)))
     .map(({ id }) => ({ kind: 'network', id }));
 }
@@ -62,23 +63,24 @@ export function* garbageOf(tx: ReadTx, name: string, stack: Stack | undefined): 
     .filter(({ id }) => !parts.has(id))
     .map(({ id }) => ({ kind: 'stackPart', id }));
   if (!stack) return garbage;
-  const needed = new Set<string>();
-  for (const revision of revisions) {
-    const { files, entries } = contentOf(tx, revision);
-    for (const { kind, name: file } of files) needed.add(fileKey(kind, file));
-    for (const key of entries.map(serviceOf).flatMap(filesOf)) needed.add(key);
-    yield;
-  }
+  const superseded = new Map<string, ObjectRef>();
   for (const kind of FILE_KINDS) {
-    const files = tx.find(kind, { stack: name });
+    const files = ownMembers(tx, name, kind);
     // What another client created goes only once a later version has replaced it.
     const versioned = new Set(files.map(({ spec }) => spec?.annotations?.labels[VERSION_OF_LABEL]));
-    for (const file of files) {
-      const isNeeded = needed.has(fileKey(kind, nameOf(file.spec)));
-      if (!isNeeded && versioned.has(versionIn(file).base)) garbage.push({ kind, id: file.id });
-    }
+    for (const file of files.filter((one) => versioned.has(versionIn(one).base)))
+      superseded.set(fileKey(kind, nameOf(file.spec)), { kind, id: file.id });
   }
-  return garbage;
+  // Another stack's rollback may need one too. The stack's own revisions usually need them all.
+  const others = [...tx.all('stack')].filter(({ id }) => id !== stack.id);
+  for (const revision of [stack, ...others].flatMap((one) => one.revisions)) {
+    if (superseded.size === 0) break;
+    const { files, entries } = contentOf(tx, revision);
+    for (const { kind, name: file } of files) superseded.delete(fileKey(kind, file));
+    for (const key of entries.map(serviceOf).flatMap(filesOf)) superseded.delete(key);
+    yield;
+  }
+  return [...garbage, ...superseded.values()];
 }
 
 /** A service, or a task that is meant to run, refers to the network, secret or config. */
@@ -99,7 +101,11 @@ export function isBeingVacated(tx: ReadTx, { id }: ObjectRef): boolean {
 /** One line for each network, secret and config that the removal of the stack has to leave. */
 export function sharedObjectWarnings(tx: ReadTx, stack: string): string[] {
   return SHARED_KINDS.flatMap((kind) =>
-    tx.find(kind, { stack }).flatMap(({ id, spec }) => {
+    tx.find(kind, { stack }).flatMap((object) => {
+      const { id, spec } = object;
+      const owner = owningStack(kind, object);
+      if (owner !== stack)
+        return [`${kind} ${nameOf(spec)} is not removed: it belongs to ${describeOwner(owner)}`];
       const by = usersOf(kind, id);
       const service = tx.find('service', by).find((one) => stackOf('service', one) !== stack);
       const task = tx
@@ -109,11 +115,6 @@ export function sharedObjectWarnings(tx: ReadTx, stack: string): string[] {
       return user ? [`${kind} ${nameOf(spec)} is not removed: ${user} uses it`] : [];
     }),
   );
-}
-
-function usersOf(kind: SharedKind, id: string): Selector {
-  if (kind === 'network') return { networkId: id };
-  return kind === 'secret' ? { secretId: id } : { configId: id };
 }
 
 function removedNames({ changes }: StackContent, kind: string): Set<string> {

@@ -36,6 +36,7 @@ import {
   type StackContext,
   withStackLock,
 } from './new-revision.ts';
+import { refuseReplaced } from './ownership.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
 import { authorizePlan } from './policy/requests.ts';
@@ -45,6 +46,7 @@ import {
   isUnderWay,
   orphansOf,
   rollbackTarget,
+  serviceOf,
   stackState,
 } from './revisions.ts';
 import { findByName } from './specs.ts';
@@ -122,11 +124,10 @@ export async function startRollback(
   const name = nameOf(stack.spec);
   const target = rollbackTarget(stack, init.revision);
   const planning = planContext(context, name, true);
-  const steps = planRollback(
-    planning,
-    contentOf(planning.tx, target),
-    orphansOf(planning.tx, stack, target),
-  );
+  const content = contentOf(planning.tx, target);
+  for (const entry of content.entries)
+    refuseReplaced(planning.tx, name, target.id, serviceOf(entry));
+  const steps = planRollback(planning, content, orphansOf(planning.tx, stack, target));
   const plan = await new TimeSlices(context, 'stacks: plan').run(steps);
   return submit(
     context,

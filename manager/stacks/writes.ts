@@ -15,7 +15,7 @@ import { putService } from '../services/operations.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
-import { findOwned } from './ownership.ts';
+import { findOwned, refuseReplaced } from './ownership.ts';
 import { withForcedUpdate } from './plan/plan-service.ts';
 import { refuseReplacedReferences } from './policy/replaced-references.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
@@ -37,7 +37,7 @@ const NO_GROUP = VolumeGroup.fromPartial({});
 export function writeFile(context: WriteContext, tx: WriteTx, { kind, spec, id }: FileWrite): void {
   about(`${kind} ${nameOf(spec)}`, () => {
     if (id !== undefined) requireObject(tx, kind, id);
-    putFile(tx, kind, id ?? newId(context.random), spec);
+    putFile(tx, kind, id ?? newId(context.random), spec, context.origin);
   });
 }
 
@@ -71,6 +71,7 @@ export function writeStep(
   const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
   if (current?.stackStamp?.revisionId === context.revisionId) return;
   context.policy?.authorizeService(tx, entry);
+  refuseReplaced(tx, context.stack, context.revisionId, serviceOf(entry));
   const before = current?.spec && byName(tx, current.spec);
   const spec = mergedSpec(serviceOf(entry), before);
   if (step.type === 'pre-start') {

@@ -81,7 +81,7 @@ export interface Lookup {
 
 export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('name' in by) return { key: `n${by.name.toLowerCase()}` };
-  if ('versionOf' in by) return { key: `b${by.versionOf}` };
+  if ('versionOf' in by) return { key: `b${by.versionOf.toLowerCase()}` };
   if ('serviceId' in by) return { key: `s${by.serviceId}` };
   if ('nodeId' in by) return { key: `h${by.nodeId}` };
   if ('volume' in by) return { key: `v${by.volume}` };
@@ -144,7 +144,7 @@ function* nodeKeys(node: Node): Iterable<string> {
 function versionKeys({ spec }: Config, name = ''): string[] {
   const base = spec?.annotations?.labels[VERSION_OF_LABEL];
   if (!base || name === base.toLowerCase()) return [];
-  return name.startsWith(versionPrefix(base).toLowerCase()) ? [`b${base}`] : [];
+  return name.startsWith(versionPrefix(base).toLowerCase()) ? [`b${base.toLowerCase()}`] : [];
 }
 
 function copyKeys({ volume, nodeId }: Pick<VolumeClaim, 'volume' | 'nodeId'>): string[] {

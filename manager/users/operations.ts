@@ -3,7 +3,6 @@ import { invalid, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits/users.ts';
-import { Annotations } from '../../proto/gen/swarm/types.ts';
 import type {
   AddCredentialRequest,
   CreateUserRequest,
@@ -14,7 +13,7 @@ import type {
   UserResponse,
   UserSpec,
 } from '../../proto/gen/swarm/users.ts';
-import { validateFileName } from '../admission/names.ts';
+import { validateFileName, validateStackName } from '../admission/names.ts';
 import {
   type ControlContext,
   now,
@@ -127,17 +126,6 @@ function validateUser(spec: UserSpec | undefined): asserts spec is UserSpec {
     );
   }
   for (const name of spec.stacks) validateStackName(name);
-}
-
-function validateStackName(name: string): void {
-  try {
-    validateFileName(Annotations.fromPartial({ name }));
-  } catch {
-    throw invalid(
-      `"${name}" is not a stack name`,
-      'Name each stack in full; there are no patterns.',
-    );
-  }
 }
 
 function validateExpiry(context: ControlContext, expiresAt: Date | undefined): void {

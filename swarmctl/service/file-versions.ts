@@ -1,6 +1,12 @@
 // Finds the versions of rotated secrets and configs by their base names.
 import type { ContainerSpec } from '../../common/docker/api-types.ts';
-import { type NamedFile, versionPrefix, versionsOf } from '../../common/docker/file-versions.ts';
+import {
+  type NamedFile,
+  ownersVersions,
+  versionPrefix,
+  versionsOf,
+} from '../../common/docker/file-versions.ts';
+import type { ObjectOwner } from '../../common/owners.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 
@@ -8,6 +14,9 @@ export type FileKind = 'secret' | 'config';
 
 export interface StoredFile {
   readonly ID: string;
+  readonly CreatedAt: string;
+  /** Absent before release 0.3.0. */
+  readonly Owner?: ObjectOwner;
   readonly Spec: {
     readonly Name: string;
     readonly Labels?: Readonly<Record<string, string>> | null;
@@ -36,7 +45,12 @@ export async function fetchVersions(
   const query = filtersQuery(names.map((name) => `name=${versionPrefix(name)}`));
   const files = await context.api.get<StoredFile[]>(`/${kind}s`, query);
   return names.map((name) => {
-    const versions = versionsOf(name, files, namedFile);
+    const versions = ownersVersions(name, versionsOf(name, files, namedFile), (file) => ({
+      name: file.Spec.Name,
+      stack: file.Owner?.Stack || undefined,
+      isDetached: file.Owner?.Detached,
+      createdAt: Date.parse(file.CreatedAt),
+    }));
     return versions.length > 0 ? versions : files.filter(({ Spec }) => Spec.Name === name);
   });
 }

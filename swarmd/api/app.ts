@@ -33,6 +33,7 @@ import { jobRoutes } from './routes/jobs.ts';
 import { maintenanceRoutes } from './routes/maintenance.ts';
 import { networkRoutes } from './routes/networks.ts';
 import { nodeRoutes } from './routes/nodes.ts';
+import { ownerRoutes } from './routes/owners.ts';
 import { pluginRoutes } from './routes/plugins.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
@@ -79,6 +80,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   buildRoutes,
   distributionRoutes,
   volumeRoutes,
+  ownerRoutes,
   volumeClaimRoutes,
   volumeMoveRoutes,
   pluginRoutes,

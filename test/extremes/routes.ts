@@ -40,6 +40,7 @@ export const OTHER_ROUTES = {
     ...['/volume-claims/adopt', '/volume-claims/release'],
   ],
   'store only safe integers and parsed port ranges': ['/stacks/:name/limits'],
+  'store only a bounded list of stack names': ['/owners/set', '/owners/share', '/owners/unshare'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],

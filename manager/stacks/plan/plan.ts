@@ -13,13 +13,14 @@ import {
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
+import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
-import { findOwned } from '../ownership.ts';
+import { findOwned, ownMembers } from '../ownership.ts';
 import { preStartHash, preStartOf } from '../pre-start.ts';
 import {
   awaitedKeys,
@@ -233,7 +234,10 @@ function* planObjects(
       ({ key, restarts }) => restarts && restarted.has(key),
     );
     const { entry, changes, restarts } = planService(context, wanted, mustRestart);
-    warnings.push(...unwrittenWarnings(context, entry));
+    warnings.push(
+      ...unwrittenWarnings(context, entry),
+      ...foreignWarnings(tx, stack, serviceOf(entry)),
+    );
     if (restarts) restarted.add(keyOf(entry));
     content.entries.push(entry);
     for (const id of entry.action >= Action.WRITE ? entry.replacedIds : []) {
@@ -245,7 +249,7 @@ function* planObjects(
     content.changes.push(...changes);
     yield;
   }
-  return warnings;
+  return [...new Set(warnings)];
 }
 
 /**
@@ -281,7 +285,7 @@ function* planOthers(
   }
   const declared = new Set(content.networks.map(nameOf));
   const used = new Set(content.entries.map(serviceOf).flatMap(networksOf));
-  for (const { spec } of tx.find('network', { stack })) {
+  for (const { spec } of ownMembers(tx, stack, 'network')) {
     const name = nameOf(spec);
     if (declared.has(name)) continue;
     if (used.has(name) || keepsNetwork(name)) content.networks.push(spec as NetworkSpec);

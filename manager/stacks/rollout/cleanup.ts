@@ -1,9 +1,11 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
+import type { OwnedKind } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs.ts';
-import type { Kind, Store } from '../../store/types.ts';
+import type { Store } from '../../store/types.ts';
 import { garbageOf, isInUse, type ObjectRef, SHARED_KINDS } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
+import { ownMembers } from '../ownership.ts';
 import { isLingering } from '../progress.ts';
 
 /** Leaves the networks, secrets and configs that are in use. */
@@ -32,8 +34,10 @@ export async function removeAll(
   waitsForTasks: boolean,
 ): Promise<boolean> {
   const by = { stack: nameOf(stack.spec) };
-  const objectsOf = (kind: Kind) =>
-    store.view((tx) => tx.find(kind, by)).map(({ id }) => ({ kind, id }));
+  const objectsOf = (kind: OwnedKind) =>
+    store
+      .view((tx) => (kind === 'service' ? tx.find(kind, by) : ownMembers(tx, by.stack, kind)))
+      .map(({ id }) => ({ kind, id }));
   await removeUnused(store, objectsOf('service'));
   const hasTasks = store.view((tx) => tx.find('task', by).some((task) => isLingering(tx, task)));
   if (hasTasks && waitsForTasks) return false;

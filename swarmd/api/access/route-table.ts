@@ -41,6 +41,10 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /users/{id}/credentials/{id}': ['admin', 'user.revoke'],
   'DELETE /users/{id}': ['admin', 'user.remove'],
 
+  'GET /owners': ['admin', 'owner.list'],
+  'POST /owners/set': ['admin', 'owner.set'],
+  'POST /owners/share': ['admin', 'owner.share'],
+  'POST /owners/unshare': ['admin', 'owner.unshare'],
   'GET /alerts': ['read', 'alert.list', { redact: 'alert' }],
   'GET /webhooks': ['admin', 'webhook.list'],
   'POST /webhooks/create': ['admin', 'webhook.create'],

@@ -17,6 +17,7 @@ import {
   onlyTrue,
   optional,
 } from './common.ts';
+import { ownerToApi } from './owner.ts';
 
 /** GET /networks: a network of the swarm, as the managers know it. */
 export function networkToApi(network: Network): Api.NetworkObject {
@@ -38,6 +39,7 @@ export function networkToApi(network: Network): Api.NetworkObject {
     Containers: {} as Record<string, object>,
     Options: network.driverState?.options ?? spec?.driverConfig?.options ?? {},
     Labels: spec?.annotations?.labels ?? {},
+    Owner: ownerToApi('network', network),
   };
 }
 

@@ -10,6 +10,7 @@ import {
   nonEmpty,
   optional,
 } from './common.ts';
+import { ownerToApi } from './owner.ts';
 
 /** Without its data, which no API ever shows. */
 export function secretToApi(secret: Secret) {
@@ -17,6 +18,7 @@ export function secretToApi(secret: Secret) {
   return {
     ID: secret.id,
     ...metaToApi(secret.meta),
+    Owner: ownerToApi('secret', secret),
     Spec: {
       ...annotationsToApi(spec?.annotations),
       ...optional('Driver', driverToApi(spec?.driver)),
@@ -30,6 +32,7 @@ export function configToApi(config: Config) {
   return {
     ID: config.id,
     ...metaToApi(config.meta),
+    Owner: ownerToApi('config', config),
     Spec: {
       ...annotationsToApi(spec?.annotations),
       ...nonEmpty('Data', Buffer.from(spec?.data ?? []).toString('base64')),

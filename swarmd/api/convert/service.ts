@@ -8,6 +8,7 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
 import { metaToApi, nonEmptyList, optional, words } from './common.ts';
+import { ownerToApi } from './owner.ts';
 import { portToApi } from './published-port.ts';
 import { withDefaults } from './service-defaults.ts';
 import { endpointSpecToApi, serviceSpecToApi } from './service-spec.ts';
@@ -35,6 +36,7 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api
   return {
     ID: service.id,
     ...metaToApi(service.meta),
+    Owner: ownerToApi('service', service),
     Spec: { Name: '', ...specToApi(service.spec ?? { networks: [] }) },
     ...optional('PreviousSpec', service.previousSpec && specToApi(service.previousSpec)),
     Endpoint: endpointToApi(service.endpoint),

@@ -1,9 +1,14 @@
 // `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { nextVersion, versionOf } from '../../../common/docker/file-versions.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
-import { namedFile, type ReadTx, storedVersions } from '../../../manager/index.ts';
+import {
+  latestVersion,
+  namedFile,
+  owningStack,
+  type ReadTx,
+  stackOf,
+} from '../../../manager/index.ts';
 import type { Config } from '../../../proto/gen/swarm/objects.ts';
 import { type ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { RouteGroup } from '../components.ts';
@@ -12,7 +17,6 @@ import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ById } from '../http/params.ts';
-import { lookUp } from '../lookup.ts';
 
 type Kind = 'secret' | 'config';
 
@@ -23,7 +27,7 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
       const data = (await readJson(request)).bytes('Data');
       if (data.length === 0) throw invalid(`the new data of the ${kind} is empty`);
       const { latest, next } = await manager.read((tx) => {
-        const latest = latestVersion(tx, kind, request.params.id);
+        const latest = rotatable(tx, kind, request.params.id);
         return {
           latest,
           next: latest.spec?.data.equals(data) ? undefined : nextSpec(tx, kind, latest, data),
@@ -41,13 +45,12 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
   }
 };
 
-/** `reference` is a base name, or the name or id of any version. */
-function latestVersion(tx: ReadTx, kind: Kind, reference: string): Config {
-  const found = storedVersions(tx, kind, reference)[0] ?? lookUp(tx, kind, reference);
-  const { base } = versionOf(namedFile(found));
-  const latest = storedVersions(tx, kind, base)[0] ?? found;
-  const stack = namedFile(latest).labels[STACK_LABEL];
-  if (stack === undefined) return latest;
+/** The latest version, unless a stack's deploys manage the series. */
+function rotatable(tx: ReadTx, kind: Kind, reference: string): Config {
+  const latest = latestVersion(tx, kind, reference);
+  const { base } = versionOf(namedFile(latest));
+  const stack = stackOf(kind, latest);
+  if (stack === undefined || stack !== owningStack('config', latest)) return latest;
   throw new SwarmError('SWM_FAILED_PRECONDITION', `${kind} ${base} belongs to stack ${stack}`, {
     hint: `Change its source, and run "swarmctl stack deploy ${stack}".`,
   });

@@ -31,6 +31,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /stack-limits')) await limitStack(node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     if (node.hasRoute('GET /users')) await createUser(node);
+    if (node.hasRoute('GET /owners')) await handOver(node);
     if (node.hasRoute('GET /audit')) await node.must('GET /audit');
     await readSwarmObjects(node);
     await readEngineObjects(node);
@@ -139,6 +140,15 @@ async function deployStack(node: RecordingClient): Promise<void> {
   await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
   await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
   for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+}
+
+async function handOver(node: RecordingClient): Promise<void> {
+  const target = { Kind: 'config', Name: 'handed' };
+  await node.must('POST /configs/create', { Name: target.Name, Data: btoa('data') });
+  await node.must('POST /owners/set', { ...target, Stack: 'shop' });
+  await node.must('POST /owners/share', { ...target, Stacks: ['blog', 'wiki'] });
+  await node.must('POST /owners/unshare', { ...target, Stacks: ['wiki'] });
+  await node.must('GET /owners');
 }
 
 /** The receiver is the lab's registry, which refuses the notification. */
