@@ -1,4 +1,5 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { scheduleWarnings } from '../model/cron-day-rule.ts';
@@ -95,7 +96,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   ];
   for (const violations of rules) {
     for (const { error, redacted } of violations)
-      yield `The stored spec is no longer valid: ${redacted ?? error.message}`;
+      yield `The stored spec is no longer valid: ${redacted ?? withoutHiddenValues(error.message)}`;
   }
   const container = containerOf(spec);
   if (container) yield* containerWarnings(container);

@@ -1,5 +1,6 @@
 import { abbreviate } from '../../common/abbreviate.ts';
 import type { AlertKind } from '../../common/alerts.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { withoutCheckOutput } from '../../common/docker/task-errors.ts';
 import { newId } from '../../common/ids.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
@@ -98,7 +99,10 @@ export class AlertEvaluator implements Controller {
       objectId: object.id,
       objectName: object.name,
       // A health check's output is a log, which webhooks and viewers do not get.
-      summary: abbreviate(withoutCheckOutput(summary), ALERT_LIMITS.summary.max),
+      summary: abbreviate(
+        withoutHiddenValues(withoutCheckOutput(summary)),
+        ALERT_LIMITS.summary.max,
+      ),
       advice,
       startedAt: new Date(clock.now()),
       startSequence: ++this.#sequence,

@@ -1,5 +1,6 @@
 // The stored alerts as a queue of starts and ends, in which each webhook has its own position.
 import type { AlertKind, AlertObject, AlertSubject } from '../../common/alerts.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import type { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -72,7 +73,8 @@ export function describeTransition({ sequence, alert }: Transition): AlertObject
     status: isEnd ? 'resolved' : 'firing',
     kind: alert.kind as AlertKind,
     object: subjectOf(alert),
-    summary: alert.summary,
+    // An earlier release may have stored it.
+    summary: withoutHiddenValues(alert.summary),
     advice: alert.advice,
     startedAt: alert.startedAt?.toISOString(),
     ...(isEnd && { endedAt: alert.endedAt?.toISOString() }),

@@ -223,7 +223,7 @@ export class Dispatcher implements Startable {
         const { taskId } = update;
         const task = tx.get('task', taskId);
         refuseForeign(task, nodeId);
-        const status = task && reportedStatus(update);
+        const status = task && reportedStatus(update, task);
         return status ? [{ taskId, nodeId, status }] : [];
       }),
     );

@@ -2,6 +2,7 @@ import { SwarmError } from '../../common/errors.ts';
 import type { TaskStatusUpdate } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { publicTaskError } from '../model/task-error.ts';
 
 /** What an agent may see of a task; the other states are for managers to give. */
 const OBSERVED = new Set([
@@ -25,7 +26,10 @@ const BYTES_MAX = 32 * 1024;
  * What a node reported of a task, as it may be stored: in one transaction with the reports of others,
  * none of which may fail for it. Long texts are cut. Throws SWM_INVALID_ARGUMENT for what no agent says.
  */
-export function reportedStatus({ taskId, status }: TaskStatusUpdate): TaskStatus | undefined {
+export function reportedStatus(
+  { taskId, status }: TaskStatusUpdate,
+  task: Task,
+): TaskStatus | undefined {
   if (!status) return undefined;
   if (!OBSERVED.has(status.state)) {
     throw unusable(taskId, `its state is ${TaskState[status.state] ?? status.state}`);
@@ -39,7 +43,7 @@ export function reportedStatus({ taskId, status }: TaskStatusUpdate): TaskStatus
   if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }
-  return { ...status, message: cut(status.message), err: cut(status.err) };
+  return { ...status, message: cut(status.message), err: publicTaskError(task, cut(status.err)) };
 }
 
 function sizeOf(facts: Partial<TaskStatus>): number {

@@ -68,6 +68,31 @@ test("a stack's limits and the daemons' listeners refuse a service", { skip }, a
   await swarmctl('stack limits rm small');
 });
 
+test("a failing mount's error has its cause, and no driver option", { skip }, async (t) => {
+  const options = ['type=none', 'o=bind', 'device=/absent/canary'].map((o) => `volume-opt=${o}`);
+  const flags = `--restart-condition none --mount src=share,dst=/share,${options.join()}`;
+  await swarmctl(`service create -d --name unmounted ${flags} ${image('whoami')}`);
+  t.after(() => swarmctl('service rm unmounted'));
+  const [id = ''] = await webContainers();
+  const socket = `/run/swarm/api-sockets/${id}/docker.sock`;
+  const asViewer = (path: string) =>
+    lab.exec(WORKER, 'curl', '-sS', '--unix-socket', socket, `http://api${path}`);
+  const cause = /cannot open its device: ENOENT/;
+  await converges(async () => assert.match(await asViewer('/tasks'), cause));
+  for (const command of ['service ps --no-trunc unmounted', 'why unmounted']) {
+    const { stdout } = await attempt(command);
+    assert.match(stdout.replace(/\s+/g, ' '), cause);
+    assert.doesNotMatch(stdout, /canary/);
+  }
+  const containers: { Id: string }[] = JSON.parse(await asViewer('/containers/json?all=1'));
+  const paths = [
+    ...'/tasks /services /findings /alerts /volumes /metrics /info /cluster/network'.split(' '),
+    `/events?since=1&until=${Date.now() / 1000}`,
+    ...containers.map(({ Id }) => `/containers/${Id}/json`),
+  ];
+  assert.doesNotMatch((await Promise.all(paths.map(asViewer))).join('\n'), /canary/);
+});
+
 test('the audit log has the changes of all nodes, without secrets', { skip }, async () => {
   await lab.swarmctl(WORKER, 'volume', 'create', 'audited');
   const records = await swarmctl('audit --format', '{{.Node}} {{.User}} {{.Action}} {{.Object}}');

@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Trigger } from '../../common/async/trigger.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { preparingMessage } from '../../common/docker/pull-progress.ts';
+import { isUnhealthy } from '../../common/docker/task-errors.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
@@ -175,7 +177,11 @@ export class TaskManager {
     // The message stays what the task was doing when it failed, as `service ps` shows the error.
     const message = this.#status.message;
     const exit = error instanceof TaskExitError ? { exitCode: error.exitCode } : {};
-    this.#enter(state, { message, err, ...exit });
+    this.#enter(state, {
+      message,
+      err: isUnhealthy(err) ? err : withoutHiddenValues(err),
+      ...exit,
+    });
   }
 
   async #pause(error: TemporaryError, failures: number): Promise<void> {

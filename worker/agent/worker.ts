@@ -1,6 +1,7 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { Listeners } from '../../common/async/listeners.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { isSameReport } from '../../common/task-status.ts';
@@ -216,7 +217,7 @@ function unresolved(status: TaskStatus, error: unknown, timestamp: Date): TaskSt
     state,
     timestamp,
     message: 'resolving controller failed',
-    err: errorMessage(error),
+    err: withoutHiddenValues(errorMessage(error)),
   };
 }
 

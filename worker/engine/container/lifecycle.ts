@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
+import { withoutHiddenValues } from '../../../common/docker/hidden-values.ts';
 import { conflict, errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
@@ -253,7 +254,12 @@ export class Lifecycle {
     const { status } = entry.record.state;
     const isLast = status !== 'restarting';
     const after = isLast && status !== 'created' ? 'exited' : status;
-    const failed = { status: after, exitCode, error: message, pid: 0 } as const;
+    const failed = {
+      status: after,
+      exitCode,
+      error: withoutHiddenValues(message),
+      pid: 0,
+    } as const;
     await this.#parts.table.note(entry, { state: { ...entry.record.state, ...failed } });
     // A container waiting for the swarm retries every 2 s; do not report each attempt.
     const isWorthReporting = isLast || !isWaiting(error);

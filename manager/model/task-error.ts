@@ -1,0 +1,26 @@
+import { HIDDEN, withoutHiddenValues } from '../../common/docker/hidden-values.ts';
+import { isUnhealthy } from '../../common/docker/task-errors.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { containerOf } from './specs.ts';
+
+/** Masking a short value or a plain word would garble other messages, and so reveal the value. */
+const DISTINCTIVE = /^(?=.*[=:/]).{8}/s;
+
+/** A node's error as every role may read it, also if it quotes the spec in an unknown wording. */
+export function publicTaskError(task: Task, error: string): string {
+  // The API shows health check output by role.
+  if (error === '' || isUnhealthy(error)) return error;
+  return hiddenValuesOf(task)
+    .filter((value) => error.includes(value) && DISTINCTIVE.test(value))
+    .sort((a, b) => b.length - a.length)
+    .reduce((text, value) => text.replaceAll(value, HIDDEN), withoutHiddenValues(error));
+}
+
+function hiddenValuesOf({ spec, logDriver }: Task): string[] {
+  const { env = [], mounts = [] } = containerOf({ task: spec, networks: [] }) ?? {};
+  const drivers = [logDriver, ...mounts.map(({ volumeOptions }) => volumeOptions?.driverConfig)];
+  const options = drivers.flatMap((driver) => Object.values(driver?.options ?? {}));
+  const publicPaths = mounts.map(({ source, target }) => `${source}\n${target}`).join('\n');
+  const parts = options.flatMap((option) => [option, ...option.split(',')]);
+  return [...env, ...parts.filter((part) => !publicPaths.includes(part))];
+}
