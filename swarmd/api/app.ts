@@ -6,8 +6,11 @@ import fastify, {
   LogController,
 } from 'fastify';
 import { abbreviate } from '../../common/abbreviate.ts';
+import { roleHas } from '../../common/access.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { invalid, isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
+import { callerOf } from './access/caller.ts';
 import { localEngines } from './access/engines.ts';
 import { guardRoutes } from './access/guard.ts';
 import { auditRequests } from './audit/hook.ts';
@@ -158,6 +161,9 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
 
 function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
   const { status, ...body } = httpErrorOf(error);
+  // A deployer's errors quote its own specs. An operator's rollback may quote a spec that it cannot read.
+  const role = callerOf(request.raw)?.Role;
+  if (role && !roleHas(role, 'deploy')) body.message = withoutHiddenValues(body.message);
   if (status >= 500) {
     request.log.warn(
       { err: loggedError(error) },

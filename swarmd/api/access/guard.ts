@@ -40,7 +40,8 @@ async function authorize(access: Access): Promise<void> {
   const what = `run ${action}${ref && ` on ${ref}`}`;
   if (!roleHas(caller.Role, right)) throw lacksRight(caller, right, what);
   refuseAmbiguousUrl(request.url, operation);
-  if (redact) setResponseFilter(request, redactor(redact, access, ref));
+  const filter = redact && redactor(redact, access, ref);
+  if (filter) setResponseFilter(request, filter);
   if (right === 'read') return;
 
   let target: Target | undefined;

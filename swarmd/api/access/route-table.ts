@@ -3,7 +3,7 @@ import type { Right } from '../../../common/access.ts';
 import type { Shape } from './redact.ts';
 
 export interface RouteOptions {
-  /** The shape of the response, if it has parts to redact. */
+  /** The field table of the response. Routes with the right `read` or `operate` must have one. */
   readonly redact?: Shape;
   /** The route names no object: any one stack will do, and a body is judged by the policy. */
   readonly anyStack?: true;
@@ -18,16 +18,16 @@ export interface RouteOptions {
 export type RouteRule = readonly [right: Right, action: string, options?: RouteOptions];
 
 export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
-  'GET /_ping': ['read', 'system.ping'],
-  'HEAD /_ping': ['read', 'system.ping'],
-  'GET /version': ['read', 'system.version'],
-  'GET /whoami': ['read', 'system.whoami'],
+  'GET /_ping': ['read', 'system.ping', { redact: 'none' }],
+  'HEAD /_ping': ['read', 'system.ping', { redact: 'none' }],
+  'GET /version': ['read', 'system.version', { redact: 'version' }],
+  'GET /whoami': ['read', 'system.whoami', { redact: 'caller' }],
   'GET /info': ['read', 'system.info', { redact: 'info' }],
   'GET /events': ['read', 'system.events', { redact: 'event' }],
-  'GET /system/df': ['read', 'system.df', { redact: 'volumes' }],
-  'GET /metrics': ['read', 'system.metrics'],
+  'GET /system/df': ['read', 'system.df', { redact: 'diskUsage' }],
+  'GET /metrics': ['read', 'system.metrics', { redact: 'none' }],
   'GET /findings': ['read', 'system.findings', { redact: 'diagnosis' }],
-  'GET /cluster/usage': ['read', 'system.usage'],
+  'GET /cluster/usage': ['read', 'system.usage', { redact: 'usage' }],
   'POST /auth': ['deploy', 'registry.login', { anyStack: true, isSafe: true }],
   'GET /distribution/{id}/json': ['deploy', 'registry.inspect', { anyStack: true }],
 
@@ -52,8 +52,8 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /webhooks/{id}': ['admin', 'webhook.remove'],
 
   'GET /audit': ['admin', 'audit.list'],
-  'POST /dashboard/logins': ['read', 'dashboard.create-login'],
-  'POST /dashboard/tunnel': ['read', 'dashboard.tunnel', { isSafe: true }],
+  'POST /dashboard/logins': ['read', 'dashboard.create-login', { redact: 'login' }],
+  'POST /dashboard/tunnel': ['read', 'dashboard.tunnel', { redact: 'none', isSafe: true }],
 
   'GET /swarm': ['read', 'swarm.inspect', { redact: 'swarm' }],
   'GET /swarm/unlockkey': ['admin', 'swarm.unlock-key'],
@@ -65,9 +65,9 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /swarm/update': ['admin', 'swarm.update'],
   'POST /swarm/recover': ['admin', 'swarm.recover'],
 
-  'GET /nodes': ['read', 'node.list'],
-  'GET /nodes/{id}': ['read', 'node.inspect'],
-  'GET /nodes/{id}/drain': ['read', 'node.drain-status'],
+  'GET /nodes': ['read', 'node.list', { redact: 'node' }],
+  'GET /nodes/{id}': ['read', 'node.inspect', { redact: 'node' }],
+  'GET /nodes/{id}/drain': ['read', 'node.drain-status', { redact: 'drain' }],
   'POST /nodes/{id}/drain': ['admin', 'node.drain'],
   'POST /nodes/{id}/update': ['admin', 'node.update'],
   'DELETE /nodes/{id}': ['admin', 'node.remove'],
@@ -75,7 +75,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks': ['read', 'stack.list', { redact: 'stack' }],
   'GET /stacks/{id}': ['read', 'stack.inspect', { redact: 'stack' }],
   'GET /stacks/{id}/revisions': ['read', 'stack.history', { redact: 'revision' }],
-  'POST /stacks/{id}/rollback': ['operate', 'stack.rollback'],
+  'POST /stacks/{id}/rollback': ['operate', 'stack.rollback', { redact: 'plan' }],
   'POST /stacks/{id}/deploy': ['deploy', 'stack.deploy'],
   'GET /stack-limits': ['read', 'stack.list-limits'],
   'GET /stacks/{id}/limits': ['read', 'stack.inspect-limits'],
@@ -87,39 +87,39 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /services/{id}': ['read', 'service.inspect', { redact: 'service' }],
   'GET /services/{id}/logs': ['logs', 'service.logs'],
   // Anything but scaling, a restart or a rollback needs `deploy`: see service-writes.ts.
-  'POST /services/{id}/update': ['operate', 'service.update'],
+  'POST /services/{id}/update': ['operate', 'service.update', { redact: 'serviceUpdate' }],
   'POST /services/create': ['deploy', 'service.create', { anyStack: true }],
   'DELETE /services/{id}': ['deploy', 'service.remove'],
   'POST /services/rebalance': ['admin', 'service.rebalance'],
 
   'GET /jobs': ['read', 'job.list', { redact: 'job' }],
   'GET /jobs/{id}': ['read', 'job.inspect', { redact: 'job' }],
-  'POST /jobs/{id}/run': ['operate', 'job.run'],
+  'POST /jobs/{id}/run': ['operate', 'job.run', { redact: 'jobRun' }],
 
   'GET /tasks': ['read', 'task.list', { redact: 'task' }],
   'GET /tasks/{id}': ['read', 'task.inspect', { redact: 'task' }],
-  'GET /tasks/{id}/placement': ['read', 'task.placement'],
+  'GET /tasks/{id}/placement': ['read', 'task.placement', { redact: 'placement' }],
   'GET /tasks/{id}/logs': ['logs', 'task.logs'],
 
-  'GET /secrets': ['read', 'secret.list', { redact: 'file' }],
-  'GET /secrets/{id}': ['read', 'secret.inspect', { redact: 'file' }],
+  'GET /secrets': ['read', 'secret.list', { redact: 'secret' }],
+  'GET /secrets/{id}': ['read', 'secret.inspect', { redact: 'secret' }],
   'POST /secrets/create': ['deploy', 'secret.create', { anyStack: true }],
   'POST /secrets/{id}/update': ['deploy', 'secret.update'],
   'POST /secrets/{id}/rotate': ['deploy', 'secret.rotate'],
   'DELETE /secrets/{id}': ['deploy', 'secret.remove'],
 
-  'GET /configs': ['read', 'config.list', { redact: 'file' }],
-  'GET /configs/{id}': ['read', 'config.inspect', { redact: 'file' }],
+  'GET /configs': ['read', 'config.list', { redact: 'config' }],
+  'GET /configs/{id}': ['read', 'config.inspect', { redact: 'config' }],
   'POST /configs/create': ['deploy', 'config.create', { anyStack: true }],
   'POST /configs/{id}/update': ['deploy', 'config.update'],
   'POST /configs/{id}/rotate': ['deploy', 'config.rotate'],
   'DELETE /configs/{id}': ['deploy', 'config.remove'],
 
-  'GET /networks': ['read', 'network.list'],
-  'GET /networks/{id}': ['read', 'network.inspect'],
-  'GET /cluster/network': ['read', 'network.doctor'],
+  'GET /networks': ['read', 'network.list', { redact: 'network' }],
+  'GET /networks/{id}': ['read', 'network.inspect', { redact: 'network' }],
+  'GET /cluster/network': ['read', 'network.doctor', { redact: 'doctor' }],
   // A trace sends packets from any container or node to any address.
-  'GET /cluster/trace': ['operate', 'network.trace'],
+  'GET /cluster/trace': ['operate', 'network.trace', { redact: 'trace' }],
   'POST /networks/create': ['deploy', 'network.create', { anyStack: true }],
   'DELETE /networks/{id}': ['deploy', 'network.remove'],
   'POST /networks/{id}/connect': ['admin', 'network.connect'],
@@ -129,7 +129,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
 
   'GET /volumes': ['read', 'volume.list', { redact: 'volumes' }],
   'GET /volumes/{id}': ['read', 'volume.inspect', { redact: 'volume' }],
-  'GET /cluster/volumes': ['read', 'volume.list', { redact: 'volumes' }],
+  'GET /cluster/volumes': ['read', 'volume.list', { redact: 'volumeCopies' }],
   'POST /volumes/create': ['admin', 'volume.create'],
   'POST /volumes/prune': ['admin', 'volume.prune'],
   'DELETE /volumes/{id}': ['admin', 'volume.remove'],
@@ -137,15 +137,15 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'PUT /volume-archive': ['admin', 'volume.restore'],
   'POST /volume-claims/adopt': ['admin', 'volume.adopt'],
   'POST /volume-claims/release': ['admin', 'volume.release'],
-  'GET /volume-moves': ['read', 'volume-move.list'],
-  'GET /volume-moves/{id}': ['read', 'volume-move.inspect'],
+  'GET /volume-moves': ['read', 'volume-move.list', { redact: 'volumeMove' }],
+  'GET /volume-moves/{id}': ['read', 'volume-move.inspect', { redact: 'volumeMove' }],
   'POST /volume-moves/create': ['admin', 'volume-move.create'],
   'POST /volume-moves/{id}/cancel': ['admin', 'volume-move.cancel'],
 
-  'GET /containers/json': ['read', 'container.list'],
+  'GET /containers/json': ['read', 'container.list', { redact: 'containers' }],
   'GET /containers/{id}/json': ['read', 'container.inspect', { redact: 'container' }],
-  'GET /containers/{id}/stats': ['read', 'container.stats'],
-  'POST /containers/{id}/wait': ['read', 'container.wait', { isSafe: true }],
+  'GET /containers/{id}/stats': ['read', 'container.stats', { redact: 'stats' }],
+  'POST /containers/{id}/wait': ['read', 'container.wait', { redact: 'exit', isSafe: true }],
   'GET /containers/{id}/logs': ['logs', 'container.logs'],
   // Command lines may hold expanded environment values.
   'GET /containers/{id}/top': ['exec', 'container.top'],
@@ -174,7 +174,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /containers/{id}/{id}': ['admin', 'container.unlink'],
   'POST /commit': ['admin', 'container.commit'],
 
-  'GET /images/json': ['read', 'image.list'],
+  'GET /images/json': ['read', 'image.list', { redact: 'images' }],
   'GET /images/{id}/json': ['read', 'image.inspect', { redact: 'image' }],
   'GET /images/{id}/history': ['read', 'image.history', { redact: 'layer' }],
   'GET /images/search': ['admin', 'image.search'],
@@ -192,6 +192,6 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /grpc': ['admin', 'build.grpc'],
   'POST /session': ['admin', 'build.session'],
 
-  'GET /plugins': ['read', 'plugin.list'],
-  'GET /plugins/{id}': ['read', 'plugin.inspect'],
+  'GET /plugins': ['read', 'plugin.list', { redact: 'none' }],
+  'GET /plugins/{id}': ['read', 'plugin.inspect', { redact: 'none' }],
 };

@@ -1,12 +1,12 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
+import { HIDDEN } from '../../../common/docker/hidden-values.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
 
 const VALUE_LENGTH = 200;
-export const HIDDEN = '(hidden)';
 /** Fields whose values may be credentials. */
 const SENSITIVE =
   /^TaskTemplate\.(ContainerSpec\.Env|LogDriver\.Options|ContainerSpec\.Mounts\[.*\]\.VolumeOptions\.DriverConfig\.Options)\./s;

@@ -8,6 +8,7 @@ import { isOlderThan } from '../http/api-version.ts';
 import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ByName } from '../http/params.ts';
 import { Query } from '../http/query.ts';
+import { responseFilter } from '../http/response-filter.ts';
 import {
   clientSignal,
   logReply,
@@ -110,7 +111,7 @@ async function wait(
   openStream(reply, 'application/json');
   const answer = await ended;
   if (signal.aborted) logger.debug(`the client stopped waiting for container ${id}`);
-  else reply.raw.end(`${JSON.stringify(answer)}\n`);
+  else reply.raw.end(`${JSON.stringify(responseFilter(request)?.(answer) ?? answer)}\n`);
 }
 
 async function stats(

@@ -75,7 +75,7 @@ export class RowChanges {
     const { row = null, isVolatile } = await TABLES[table].read(this.#source, key);
     if (isVolatile) volatile.add(key);
     else volatile.delete(key);
-    const json = this.#serialize(row);
+    const json = this.#serialize(row, table);
     if (sent && json === (sent.get(key) ?? 'null')) return undefined;
     if (row) sent?.set(key, json);
     else sent?.delete(key);

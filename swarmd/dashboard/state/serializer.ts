@@ -1,13 +1,18 @@
-import { type Caller, isAllowed } from '../../../common/access.ts';
-import { withoutCheckOutput } from '../../../common/docker/task-errors.ts';
+import type { Caller } from '../../../common/access.ts';
+import type { Table } from '../../../common/dashboard.ts';
+import { DASHBOARD_FIELDS } from '../../api/access/fields/dashboard.ts';
+import type { Reader } from '../../api/access/fields/table.ts';
+import { ruleOf } from '../../api/access/redact.ts';
 
-export type Serialize = (value: unknown) => string;
+/** `value` is a row of `table`, or else a whole message. */
+export type Serialize = (value: unknown, table?: Table) => string;
 
-/** Errors quote the output of health checks, which only those who may read every stack's logs get. */
+/** Owners are not looked up, so a task's health check output needs the right to read all stacks' logs. */
 export function serializerFor(caller: Caller): Serialize {
-  if (isAllowed(caller, 'logs', undefined)) return (value) => JSON.stringify(value);
-  return (value) =>
-    JSON.stringify(value, (_key, field) =>
-      typeof field === 'string' ? withoutCheckOutput(field) : field,
-    );
+  if (caller.Role === 'admin') return (value) => JSON.stringify(value);
+  const reader: Reader = { caller, ref: '', view: () => undefined };
+  return (value, table) => {
+    const rule = ruleOf(DASHBOARD_FIELDS[table ?? 'other']);
+    return JSON.stringify(rule ? rule(value, reader) : value);
+  };
 }

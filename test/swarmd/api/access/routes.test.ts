@@ -5,29 +5,8 @@ import { test } from 'node:test';
 import type { FastifyInstance } from 'fastify';
 import { ROLES, roleHas } from '../../../../common/access.ts';
 import { ROUTE_TABLE } from '../../../../swarmd/api/access/route-table.ts';
-import { CANARY, user, world } from './world.ts';
-
-const APIS = ['node', 'cluster'] as const;
-/** Makes streams end, and removals return at once. */
-const QUERY = '?since=0.001&until=4102444800&stream=0&detach=1&stdout=1&tail=5';
-/** Routes that daemon.ts adds, and routes of the cluster API alone, are 404 in a bench. */
-const isMissing = (text: string) => text.includes('page not found');
-
-function requests(objects: Record<string, string>) {
-  return Object.entries(ROUTE_TABLE).map(([route, [right, action, options]]) => {
-    const [method = '', path = ''] = route.split(' ');
-    const name = objects[action.split('.')[0] ?? ''] ?? 'nothing';
-    const query = path === '/events' ? `?since=1&until=${Date.now() / 1000}` : QUERY;
-    return {
-      route,
-      right,
-      action,
-      options,
-      method,
-      url: `${path.replaceAll('{id}', name)}${query}`,
-    };
-  });
-}
+import { APIS, isMissing, requests } from './requests.ts';
+import { user, world } from './world.ts';
 
 test('every route declares its right', async (t) => {
   const routes = new Set<string>();
@@ -93,29 +72,4 @@ test('a request without a caller is refused, and so is an undeclared action', as
   actAs(user('deployer'));
   assert.equal((await send('cluster', 'GET', '/containers/a/other')).status, 403);
   assert.deepEqual(JSON.parse((await send('cluster', 'GET', '/whoami')).text), user('deployer'));
-});
-
-test('no response shows a viewer a canary', async (t) => {
-  const { actAs, manager, objects, send } = await world(t);
-  const event = { type: 'container', id: 'c', attributes: {}, timeMs: Date.now() - 5_000 } as const;
-  manager.node.engine.publish({ ...event, action: `exec_create: echo ${CANARY}` });
-  const leaks = async () => {
-    const found = new Set<string>();
-    for (const api of APIS) {
-      for (const { method, right, route, url } of requests(objects.a)) {
-        if (method !== 'GET' || right !== 'read') continue;
-        const { text } = await send(api, method, url);
-        if ([CANARY, btoa(CANARY), 'SWMTKN'].some((one) => text.includes(one))) found.add(route);
-      }
-    }
-    return [...found];
-  };
-  actAs(user('admin'));
-  const visible = await leaks();
-  assert.ok(visible.length >= 11, `an admin sees canaries only in ${visible}`);
-  actAs(user('viewer'));
-  assert.deepEqual(await leaks(), []);
-  actAs(user('deployer'));
-  assert.match((await send('node', 'GET', '/services/a_web')).text, /KEY=hidden-canary/);
-  assert.match((await send('node', 'GET', '/services/b_web')).text, /KEY=\(hidden\)/);
 });

@@ -1,0 +1,39 @@
+// The rules for fields that are not public.
+import { isAllowed, type Right } from '../../../../common/access.ts';
+import { HIDDEN, withoutHiddenValues } from '../../../../common/docker/hidden-values.ts';
+import { withoutCheckOutput } from '../../../../common/docker/task-errors.ts';
+import type { Rule } from './table.ts';
+
+/** Keeps the keys of a map. */
+export const hide: Rule = everyText((text) => text && HIDDEN);
+export const omit: Rule = () => undefined;
+export const envValues: Rule = everyText((entry) => entry.replace(/=.*/s, `=${HIDDEN}`));
+export const urlCredentials: Rule = everyText((url) => url.replace(/\/\/[^/]*@/, `//${HIDDEN}@`));
+export const execCommand: Rule = everyText((text) =>
+  text.replace(/^(exec_\w+): .*/s, `$1: ${HIDDEN}`),
+);
+
+const quotedValues = everyText(withoutHiddenValues);
+const checkOutput = unless('logs', everyText(withoutCheckOutput));
+
+/** Free text, which may quote an error. */
+export const message: Rule = (value, reader) => quotedValues(checkOutput(value, reader), reader);
+
+/** A caller who has `right` in the owning stack reads the field whole. */
+export function unless(right: Right, rule: Rule): Rule {
+  return (value, reader) => {
+    const { caller, stack } = reader;
+    // Only an admin creates standalone containers.
+    const applies = stack !== null || right !== 'deploy';
+    return applies && isAllowed(caller, right, stack ?? undefined) ? value : rule(value, reader);
+  };
+}
+
+function everyText(edit: (text: string) => string): Rule {
+  return function visit(value: unknown): unknown {
+    if (typeof value === 'string') return edit(value);
+    if (Array.isArray(value)) return value.map(visit);
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, visit(child)]));
+  };
+}

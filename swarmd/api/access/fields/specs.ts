@@ -1,0 +1,74 @@
+// The fields of a service spec. Values that may be credentials are for the owner's deployers.
+import type { ServiceSpec } from '../../../../common/docker/api-types.ts';
+import { envValues, hide, unless } from './rules.ts';
+import { fieldsOf } from './table.ts';
+
+export const env = unless('deploy', envValues);
+export const driver = { $: 'Name', Options: unless('deploy', hide) } as const;
+export const healthcheck = 'Test Interval Timeout StartPeriod StartInterval Retries';
+export const port =
+  'Name Protocol TargetPort PublishedPort PublishMode HostAddresses PreferLocal ProxyProtocol';
+export const endpointSpec = { $: 'Mode', Ports: port } as const;
+export const resources = {
+  $: 'NanoCPUs MemoryBytes Pids',
+  GenericResources: { NamedResourceSpec: 'Kind Value', DiscreteResourceSpec: 'Kind Value' },
+} as const;
+
+export const mount = {
+  $: 'Type Source Target ReadOnly Consistency ClusterOptions',
+  BindOptions:
+    'Propagation NonRecursive CreateMountpoint ReadOnlyNonRecursive ReadOnlyForceRecursive',
+  VolumeOptions: { $: 'NoCopy Labels Subpath', DriverConfig: driver },
+  ImageOptions: 'Subpath',
+  TmpfsOptions: 'SizeBytes Mode Options',
+} as const;
+
+const attachment = 'Target Aliases DriverOpts';
+const fileTarget = 'Name UID GID Mode';
+const updateConfig = 'Parallelism Delay FailureAction Monitor MaxFailureRatio Order';
+
+export const taskSpec = {
+  $: 'ForceUpdate Runtime',
+  ContainerSpec: {
+    $: `Image Labels Command Args Hostname Dir User Groups Init StopSignal TTY OpenStdin ReadOnly
+      StopGracePeriod Hosts Isolation Sysctls CapabilityAdd CapabilityDrop OomScoreAdj`,
+    Env: env,
+    Mounts: mount,
+    Privileges: {
+      $: 'NoNewPrivileges',
+      CredentialSpec: 'Config File Registry',
+      SELinuxContext: 'Disable User Role Type Level',
+      Seccomp: 'Mode Profile',
+      AppArmor: 'Mode',
+    },
+    Healthcheck: healthcheck,
+    DNSConfig: 'Nameservers Search Options',
+    Secrets: { $: 'SecretID SecretName', File: fileTarget },
+    Configs: { $: 'ConfigID ConfigName Runtime', File: fileTarget },
+    Ulimits: 'Name Soft Hard',
+  },
+  NetworkAttachmentSpec: 'ContainerID',
+  Resources: { $: 'SwapBytes MemorySwappiness', Limits: resources, Reservations: resources },
+  RestartPolicy: 'Condition Delay MaxAttempts Window',
+  Placement: {
+    $: 'Constraints MaxReplicas',
+    Preferences: { Spread: 'SpreadDescriptor' },
+    Platforms: 'Architecture OS',
+  },
+  Networks: attachment,
+  LogDriver: driver,
+} as const;
+
+export const serviceSpec = fieldsOf<ServiceSpec>()({
+  $: 'Name Labels',
+  TaskTemplate: taskSpec,
+  Mode: {
+    $: 'Global GlobalJob',
+    Replicated: 'Replicas',
+    ReplicatedJob: 'MaxConcurrent TotalCompletions',
+  },
+  UpdateConfig: updateConfig,
+  RollbackConfig: updateConfig,
+  Networks: attachment,
+  EndpointSpec: endpointSpec,
+});

@@ -1,0 +1,111 @@
+// The fields of services, tasks, jobs, stacks, secrets and configs.
+import type { JobObject } from '../../../../common/docker/api-jobs.ts';
+import type { StackObject, StackPlan, StackRevision } from '../../../../common/docker/api-stack.ts';
+import type { ServiceObject, TaskObject } from '../../../../common/docker/api-types.ts';
+import type { attachedNetworkToApi } from '../../convert/network.ts';
+import type { configToApi, secretToApi } from '../../convert/secret.ts';
+import { stackOfStored, stackOfTask } from './owning-stack.ts';
+import { message, omit, unless } from './rules.ts';
+import { driver, endpointSpec, port, resources, serviceSpec, taskSpec } from './specs.ts';
+import { fieldsOf, type Reader, STACK } from './table.ts';
+
+const versioned = { $: 'ID CreatedAt UpdatedAt', Version: 'Index' } as const;
+const owned = { ...versioned, Owner: 'Stack SharedWith' } as const;
+const ipam = { Driver: 'Name Options', Configs: 'Subnet Range Gateway' } as const;
+const rejection = 'NodeID Filter Wanted Had';
+// `stackChangeToApi` hides the values of a change from every role.
+const change = { $: 'Kind Name Action Restarts', Fields: 'Path From To Restarts' } as const;
+const stackInUrl = (_: unknown, { ref }: Reader): string => ref;
+
+const attachedNetwork = fieldsOf<ReturnType<typeof attachedNetworkToApi>>()({
+  ...versioned,
+  Spec: {
+    $: 'Name Labels IPv6Enabled Internal Attachable Ingress Scope',
+    DriverConfiguration: 'Name Options',
+    IPAMOptions: ipam,
+    ConfigFrom: 'Network',
+  },
+  DriverState: 'Name Options',
+  IPAMOptions: ipam,
+});
+
+export const WORKLOAD_FIELDS = {
+  service: fieldsOf<ServiceObject>()({
+    [STACK]: stackOfStored('service'),
+    ...owned,
+    Spec: serviceSpec,
+    PreviousSpec: serviceSpec,
+    Endpoint: { Spec: endpointSpec, Ports: port, VirtualIPs: 'NetworkID Addr' },
+    UpdateStatus: { $: 'State StartedAt CompletedAt', Message: message },
+    ServiceStatus: 'RunningTasks DesiredTasks CompletedTasks',
+    JobStatus: { $: 'LastExecution', JobIteration: 'Index' },
+    Warnings: message,
+  }),
+  serviceUpdate: { Warnings: message },
+  task: fieldsOf<TaskObject>()({
+    [STACK]: stackOfTask,
+    $: `ID CreatedAt UpdatedAt Name Labels ServiceID NodeID Slot PlannedNodeID Replaces DesiredState
+      Volumes`,
+    Version: 'Index',
+    Spec: taskSpec,
+    Status: {
+      $: 'Timestamp State',
+      Message: message,
+      Err: message,
+      ContainerStatus: 'ContainerID PID ExitCode Ready',
+      PortStatus: { Ports: port },
+    },
+    JobIteration: 'Index',
+    NetworksAttachments: { $: 'Addresses', Network: attachedNetwork },
+    GenericResources: resources.GenericResources,
+    Warnings: message,
+    Rejections: rejection,
+  }),
+  placement: { Summary: message, Rejections: rejection },
+  job: fieldsOf<JobObject>()({
+    [STACK]: stackOfStored('service'),
+    $: 'ID Name',
+    Cron: 'Schedule Timezone Suspended NextRun Error Warning',
+    Runs: {
+      $: 'Number State ScheduledAt StartedAt EndedAt',
+      Message: message,
+      Skipped: 'Until Count Partial',
+    },
+  }),
+  jobRun: 'ID Number',
+  secret: fieldsOf<ReturnType<typeof secretToApi>>()({
+    [STACK]: stackOfStored('secret'),
+    ...owned,
+    Spec: { $: 'Name Labels', Driver: driver, Templating: 'Name Options' },
+  }),
+  config: fieldsOf<ReturnType<typeof configToApi>>()({
+    [STACK]: stackOfStored('config'),
+    ...owned,
+    Spec: { $: 'Name Labels', Data: unless('deploy', omit), Templating: 'Name Options' },
+  }),
+  stack: fieldsOf<StackObject>()({
+    [STACK]: ({ Name }: StackObject) => Name,
+    $: 'Name State Revision UpdatedAt',
+    Message: message,
+    Services: {
+      [STACK]: (service: { ID?: string }, reader: Reader) =>
+        service.ID ? stackOfStored('service')(service, reader) : reader.stack,
+      $: 'Key Name ID State UpToDate Desired FailedTask',
+      Message: message,
+      Warning: message,
+    },
+  }),
+  revision: fieldsOf<StackRevision>()({
+    [STACK]: stackInUrl,
+    $: 'Revision CreatedAt State RollbackOf',
+    Message: message,
+    Changes: change,
+  }),
+  plan: fieldsOf<StackPlan>()({
+    [STACK]: stackInUrl,
+    $: 'BaseRevision Revision',
+    Changes: change,
+    Data: { $: 'Service Slots Source Target Outcome Nodes NodeCount', Note: message },
+    Warnings: message,
+  }),
+} as const;
