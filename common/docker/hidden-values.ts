@@ -7,7 +7,7 @@ export const HIDDEN = '(hidden)';
 
 const NOTE = '(values hidden)';
 /** A quoted value can contain any delimiter, so it extends to the end, unless `NOTE` has replaced it. */
-const REST = String.raw`(?![^"';]{0,120}\(values hidden\))(.*)`;
+const REST = String.raw`(?![^"';]{0,200}\(values hidden\))(.*)`;
 const LOG_OPTION = '(?:(?:max|cache|syslog|fluentd|gelf)-[a-z-]{1,40}|compress|mode)';
 /** Of mount(2) and the resolver; Node.js lists none of them. */
 const OTHER_CODES = ['ENOTFOUND', 'ENOTBLK', 'ENOKEY', 'EKEYEXPIRED', 'EUCLEAN'];
@@ -26,6 +26,9 @@ const TEMPLATE_CAUSES: Causes = [
   [/unclosed action|unexpected |has no \{\{end/, 'it has a syntax error'],
   [/is over the limit of/, 'it is over a limit for templates'],
 ];
+
+/** A limit's message has only amounts. */
+const OVER_LIMIT = /^[\w -]{1,40}: \d[\w .]{0,40} is over the limit of [^()]{1,40}\([^()]{1,120}\)/;
 
 /** The start of each message that quotes a hidden value, and what replaces the message. */
 const QUOTES: readonly Quote[] = [
@@ -74,7 +77,8 @@ function causeOf(causes: Causes, text: string): string | undefined {
 }
 
 function templateCause(text: string): string {
-  return `${causeOf(TEMPLATE_CAUSES, text) ?? 'its evaluation failed'} ${NOTE}`;
+  const cause = OVER_LIMIT.exec(text)?.[0] ?? causeOf(TEMPLATE_CAUSES, text);
+  return `${cause ?? 'its evaluation failed'} ${NOTE}`;
 }
 
 /** `: ENOENT, no such file or directory`. Only known codes pass, since a value may look like one. */

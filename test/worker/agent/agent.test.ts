@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
+import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeDescription, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Reporter } from '../../../worker/agent/reporter.ts';
@@ -377,6 +378,17 @@ test('a new description is told with a new session', async () => {
   world.agent.describe(NodeDescription.fromPartial({ hostname: 'renamed' }));
   await world.run(100);
   assert.equal(world.manager.node('n1').description?.hostname, 'renamed');
+  await world.agent.stop({ leave: false });
+});
+
+test('an agent reports the cause of an error without the hidden value', async (t) => {
+  const world = await AgentWorld.start();
+  const reports = t.mock.method(Dispatcher.prototype, 'updateTaskStatus');
+  await world.manager.put({ tasks: [task('t1', 'n1', withContainer({ env: ['A={{.canary}}'] }))] });
+  await world.reaches('t1', TaskState.REJECTED);
+  const sent = JSON.stringify(reports.mock.calls.map((call) => call.arguments[2]));
+  assert.match(sent, /the value of A cannot be expanded: it uses a field that does not exist/);
+  assert.doesNotMatch(sent, /canary/);
   await world.agent.stop({ leave: false });
 });
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CRON_LABEL_PREFIX } from '../../../../common/cron/labels.ts';
 import { PRE_START_LABEL } from '../../../../common/docker/api-stack.ts';
-import { inheritedLabels, LABEL_TABLE } from '../../../../common/docker/labels.ts';
+import { LABEL_TABLE } from '../../../../common/docker/labels.ts';
 import { SCHEDULER_OPTION, VIP_OPTION } from '../../../../common/docker/network-options.ts';
 import { OPTION_LABEL_PREFIX } from '../../../../common/docker/service-options.ts';
 import { type Service, Task } from '../../../../proto/gen/swarm/objects.ts';
@@ -111,9 +111,4 @@ test('the pre-start label is refused to an admin, and a stored one suppresses no
     tx.create('task', Task.fromPartial({ ...run, status, desiredState: TaskState.SHUTDOWN }));
   });
   assert.match((await manager.call('GET', '/alerts')).text, /job-failed/);
-});
-
-test('a task inherits no reserved label from its image', () => {
-  const image = { ...inStack('b'), [PRE_START_LABEL]: 'x', 'com.docker.swarm.x': '', free: 'x' };
-  assert.deepEqual(inheritedLabels(image), { free: 'x' });
 });

@@ -163,4 +163,19 @@ describe('committing a container', { skip: skipReason }, () => {
     await engine.startContainer(id);
     await engine.images.commit(id, { pause: true });
   });
+
+  it("passes none of an image's reserved labels to a task", async () => {
+    const { engine } = lab;
+    const reserved = ['swarm.stack.pre-start', 'com.docker.swarm.x', 'com.docker.stack.namespace'];
+    const Labels = Object.fromEntries([...reserved, 'free'].map((key) => [key, 'x']));
+    const source = await engine.create({ Image: 'busybox', Labels }, {});
+    const Image = await engine.images.commit(source.id, { pause: false });
+    const task = { taskId: 'task', endpoints: [], files: [] };
+    const { id } = await engine.create({ Image }, { task });
+    const inherited = Object.keys(engine.get(id).config.Labels ?? {});
+    assert.deepEqual(
+      inherited.filter((key) => key in Labels),
+      ['free'],
+    );
+  });
 });
