@@ -28,7 +28,8 @@ const TEMPLATE_CAUSES: Causes = [
 ];
 
 /** A limit's message has only amounts. */
-const OVER_LIMIT = /^[\w -]{1,40}: \d[\w .]{0,40} is over the limit of [^()]{1,40}\([^()]{1,120}\)/;
+const OVER_LIMIT =
+  /^(evaluation|output|printf|pad): \d[\w .]{0,40} is over the limit of [^()]{1,40}\([^()]{1,120}\)/;
 
 /** The start of each message that quotes a hidden value, and what replaces the message. */
 const QUOTES: readonly Quote[] = [

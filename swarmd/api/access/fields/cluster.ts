@@ -77,6 +77,7 @@ export const CLUSTER_FIELDS = {
     Drain: 'MoveVolumes StartedAt',
     Description: {
       $: 'Hostname',
+      Listeners: 'Name Protocol Port IP',
       TLSInfo: tlsInfo,
       Platform: 'Architecture OS',
       Resources: resources,

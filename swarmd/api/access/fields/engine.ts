@@ -19,7 +19,7 @@ import { driver, env, healthcheck, mount } from './specs.ts';
 import { fieldsOf, STACK } from './table.ts';
 
 const platform = 'architecture os variant';
-const descriptor = { $: 'mediaType digest size annotations', platform } as const;
+const descriptor = { $: 'mediaType digest size annotations artifactType urls', platform } as const;
 const mountPoint = 'Type Name Source Destination Driver Mode RW Propagation';
 const bindings = { '*': 'HostIp HostPort IfPresent' } as const;
 const addresses =

@@ -1,6 +1,7 @@
 // The fields of services, tasks, jobs, stacks, secrets and configs.
 import type { JobObject } from '../../../../common/docker/api-jobs.ts';
 import type { StackObject, StackPlan, StackRevision } from '../../../../common/docker/api-stack.ts';
+import type { StackLimitsObject } from '../../../../common/docker/api-stack-limits.ts';
 import type { ServiceObject, TaskObject } from '../../../../common/docker/api-types.ts';
 import type { attachedNetworkToApi } from '../../convert/network.ts';
 import type { configToApi, secretToApi } from '../../convert/secret.ts';
@@ -12,6 +13,7 @@ import { fieldsOf, type Reader, STACK } from './table.ts';
 const versioned = { $: 'ID CreatedAt UpdatedAt', Version: 'Index' } as const;
 const owned = { ...versioned, Owner: 'Stack SharedWith' } as const;
 const ipam = { Driver: 'Name Options', Configs: 'Subnet Range Gateway' } as const;
+const amounts = 'Replicas NanoCPUs MemoryBytes Ports';
 const rejection = 'NodeID Filter Wanted Had';
 // `stackChangeToApi` hides the values of a change from every role.
 const change = { $: 'Kind Name Action Restarts', Fields: 'Path From To Restarts' } as const;
@@ -94,6 +96,12 @@ export const WORKLOAD_FIELDS = {
       Message: message,
       Warning: message,
     },
+  }),
+  limits: fieldsOf<StackLimitsObject>()({
+    $: 'Stack',
+    Limits: amounts,
+    Use: amounts,
+    Warnings: message,
   }),
   revision: fieldsOf<StackRevision>()({
     [STACK]: stackInUrl,
