@@ -56,7 +56,6 @@ function storedInService(kind: LabelledKind, { tx, name, stack }: Context): Labe
   const containers = [...tx.find('service', { name }), ...steps]
     .flatMap(({ spec, previousSpec }) => [spec, previousSpec])
     .flatMap((spec) => containerOf(spec) ?? []);
-  return containers.flatMap(({ labels, mounts }) =>
-    kind === 'container' ? labels : mounts.flatMap((mount) => mount.volumeOptions?.labels ?? []),
-  );
+  if (kind === 'container') return containers.map(({ labels }) => labels);
+  return containers.flatMap(({ mounts }) => mounts).map((one) => one.volumeOptions?.labels ?? {});
 }
