@@ -15,7 +15,7 @@ import type {
 } from '../../convert/image.ts';
 import { stackOfContainer } from './owning-stack.ts';
 import { envValues, hide, message, unless } from './rules.ts';
-import { driver, env, healthcheck, mount } from './specs.ts';
+import { driver, env, healthcheck, mount, owner } from './specs.ts';
 import { fieldsOf, STACK } from './table.ts';
 
 const platform = 'architecture os variant';
@@ -86,7 +86,7 @@ const volumeStatus = 'DataID Generation State Home Users MayHaveUniqueWrites Own
 const volume = {
   $: 'Name Driver Mountpoint CreatedAt Labels Scope',
   Options: hide,
-  Owner: 'Stack SharedWith',
+  Owner: owner,
   Status: fieldsOf<VolumeStatus>()(volumeStatus),
   UsageData: 'RefCount Size',
 };
@@ -145,7 +145,7 @@ export const ENGINE_FIELDS = {
   network: fieldsOf<NetworkObject>()({
     $: `Id Name Driver Scope Created EnableIPv4 EnableIPv6 Internal Attachable Ingress ConfigOnly
       Options Labels`,
-    Owner: 'Stack SharedWith',
+    Owner: owner,
     IPAM: { $: 'Driver Options', Config: 'Subnet IPRange Gateway AuxiliaryAddresses' },
     ConfigFrom: 'Network',
     Containers: { '*': 'Name EndpointID MacAddress IPv4Address IPv6Address' },

@@ -1,10 +1,12 @@
-// The fields of a service spec. Values that may be credentials are for the owner's deployers.
+// The fields of a service spec, and parts that other tables share.
+// Values that may be credentials are for the owner's deployers.
 import type { ServiceSpec } from '../../../../common/docker/api-types.ts';
 import { envValues, hide, unless } from './rules.ts';
 import { fieldsOf } from './table.ts';
 
 export const env = unless('deploy', envValues);
 export const driver = { $: 'Name', Options: unless('deploy', hide) } as const;
+export const owner = 'Stack SharedWith Detached';
 export const healthcheck = 'Test Interval Timeout StartPeriod StartInterval Retries';
 export const port =
   'Name Protocol TargetPort PublishedPort PublishMode HostAddresses PreferLocal ProxyProtocol';

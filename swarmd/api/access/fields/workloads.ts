@@ -7,11 +7,11 @@ import type { attachedNetworkToApi } from '../../convert/network.ts';
 import type { configToApi, secretToApi } from '../../convert/secret.ts';
 import { stackOfStored, stackOfTask } from './owning-stack.ts';
 import { message, omit, unless } from './rules.ts';
-import { driver, endpointSpec, port, resources, serviceSpec, taskSpec } from './specs.ts';
+import { driver, endpointSpec, owner, port, resources, serviceSpec, taskSpec } from './specs.ts';
 import { fieldsOf, type Reader, STACK } from './table.ts';
 
 const versioned = { $: 'ID CreatedAt UpdatedAt', Version: 'Index' } as const;
-const owned = { ...versioned, Owner: 'Stack SharedWith' } as const;
+const owned = { ...versioned, Owner: owner } as const;
 const ipam = { Driver: 'Name Options', Configs: 'Subnet Range Gateway' } as const;
 const amounts = 'Replicas NanoCPUs MemoryBytes Ports';
 const rejection = 'NodeID Filter Wanted Had';
