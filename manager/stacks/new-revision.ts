@@ -27,6 +27,7 @@ import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data/data-plan.ts';
 import { prunedServices } from './leftovers.ts';
+import { withoutCeiling } from './plan/limits.ts';
 import type { StackPlan } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
@@ -164,7 +165,7 @@ function* rehearsal(
   putStack(context, tx, { spec });
   for (const write of plan.fileWrites) yield writeFile(context, tx, write);
   for (const network of plan.content.networks) yield ensureNetwork(rollout, tx, network);
-  for (const entry of plan.content.entries) {
+  for (const entry of plan.content.entries.map(withoutCeiling)) {
     if (entry.action < Action.WRITE) continue;
     const service = serviceOf(entry);
     const name = nameOf(service.spec);

@@ -16,6 +16,7 @@ import {
   stackWithPort,
 } from '../../model/stack-limits/port-ranges.ts';
 import { ownedServices } from '../../model/stack-limits/use.ts';
+import { mayBeRunning } from '../../model/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 const OTHER_PORT = 'Publish another port.';
@@ -102,13 +103,33 @@ function foreignPort(
   ports: readonly PortConfig[],
   callerStacks: readonly string[],
 ): SwarmError | undefined {
+  const isForeign = (one: Service) =>
+    one.id !== id && !callerStacks.includes(owningStack('service', one) ?? '');
+  const chosen = nodeChosenPorts(tx, isForeign);
   for (const port of ports) {
-    const other = tx
-      .find('service', { publishedPort: { protocol: port.protocol, port: port.publishedPort } })
-      .find((one) => one.id !== id && !callerStacks.includes(owningStack('service', one) ?? ''));
+    const users = tx.find('service', {
+      publishedPort: { protocol: port.protocol, port: port.publishedPort },
+    });
+    const other = users.find(isForeign) ?? chosen.get(portText(port));
     if (!other) continue;
     const message = `port ${portText(port)} is already in use by service ${nameOf(other.spec)}, which has another owner`;
     return forbidden(message, OTHER_PORT);
   }
   return undefined;
+}
+
+/** Host-mode ports without a number get one from their node, which only the task's status has. */
+function nodeChosenPorts(
+  tx: ReadTx,
+  includes: (service: Service) => boolean,
+): Map<string, Service> {
+  const chosen = new Map<string, Service>();
+  for (const service of tx.all('service')) {
+    if (!service.endpoint?.ports.some(({ publishedPort }) => !publishedPort) || !includes(service))
+      continue;
+    const tasks = tx.find('task', { serviceId: service.id }).filter(mayBeRunning);
+    for (const port of tasks.flatMap(({ status }) => status?.portStatus?.ports ?? []))
+      if (port.publishedPort) chosen.set(portText(port), service);
+  }
+  return chosen;
 }

@@ -25,6 +25,7 @@ import {
   sumUse,
   totalUse,
   useChange,
+  useFrom,
 } from '../../model/stack-limits/use.ts';
 import { preStartName, preStartOf, preStartSpec, withStepLimits } from '../pre-start.ts';
 import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
@@ -80,6 +81,13 @@ export function* withinLimits(
     ? yield* releasingFirst(context, all, { allowed, before, ceiling, removed })
     : all.map(({ entry }) => entry);
   return new Map(ordered.map((entry) => [keyOf(entry), entry]));
+}
+
+/** For the rehearsal, which writes a service before its steps. The plan has checked the real order. */
+export function withoutCeiling(entry: StackEntry): StackEntry {
+  return entry.admission?.ceiling
+    ? withAdmission(entry, { ceiling: useFrom(() => Infinity) })
+    : entry;
 }
 
 /** A renamed or replaced service keeps a port that a new one would not get. */

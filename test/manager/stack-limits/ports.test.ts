@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceWarnings } from '../../../manager/admission/stored-problems.ts';
-import { type Cluster, Node, type Service } from '../../../proto/gen/swarm/objects.ts';
+import { type Cluster, Node, type Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
   PortConfig_PublishMode as Mode,
   type NodeListener,
   type PortConfig,
   PortConfig_Protocol as Protocol,
+  TaskState,
 } from '../../../proto/gen/swarm/types.ts';
 import { type Bench, CLUSTER_ID } from '../control-fixture.ts';
 import { deployer, limitsBench, range, replicas, type SpecInit } from './fixture.ts';
@@ -104,4 +105,17 @@ test('a service that had the port before the listener keeps it, with a warning',
     bench.store.view((tx) => serviceWarnings(tx, service.spec)).join(),
     /8443\/tcp is reserved .* keeps it/,
   );
+});
+
+test("a deployer does not get the host-mode port that a node chose for another stack's task", async () => {
+  const { create, store } = await limitsBench();
+  const { service } = await create('a_web', port(0, HOST));
+  const status = {
+    state: TaskState.RUNNING,
+    portStatus: { ports: [{ publishedPort: 40_000, ...HOST }] },
+  };
+  await store.update((tx) =>
+    tx.create('task', Task.fromPartial({ id: 't', serviceId: service.id, nodeId: 'n', status })),
+  );
+  await assert.rejects(create('b_web', port(40_000), deployer('b')), /in use by service a_web/);
 });

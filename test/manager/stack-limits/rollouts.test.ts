@@ -123,3 +123,16 @@ test('an update pauses if its automatic rollback no longer fits', async (t) => {
   assert.match(status()?.message ?? '', /previous spec is refused: stack app is limited/);
   assert.equal(peak(), 3);
 });
+
+test('a service can grow into what its pre-start step releases', async (t) => {
+  const { bench } = await limited(t, { nanoCpus: 4e9 });
+  const web = (count: number, nanoCpus: number) =>
+    service('web', {
+      replicas: count,
+      preStart: ['done'],
+      task: { resources: { limits: { nanoCpus } } },
+    });
+  await bench.deploy([web(1, 2e9)]);
+  await bench.deploy([web(3, 1e9)]);
+  assert.equal(await bench.state(), 'deployed 2');
+});
