@@ -164,13 +164,14 @@ function restrictionsOf(
   if (!service?.deployerNames) return undefined;
   const restricted = deployerNamesOn(service, networkId);
   const hostname = hostnameOf(task.spec, task.serviceAnnotations?.name ?? '');
-  const select = (isPrivate: boolean): string[] => {
-    const matches = (name: string): boolean => restricted.get(name)?.isPrivate === isPrivate;
+  const select = (flag: 'isFallback' | 'isPrivate'): string[] => {
+    const matches = (name: string): boolean => restricted.get(name)?.[flag] === true;
     const names = aliases.map((alias) => alias.toLowerCase()).filter(matches);
     return matches(hostname) ? [...names, OWN_HOSTNAME] : names;
   };
-  return restricted.size > 0
-    ? { fallbackNames: select(false), privateNames: select(true) }
+  const [fallbackNames, privateNames] = [select('isFallback'), select('isPrivate')];
+  return fallbackNames.length + privateNames.length > 0
+    ? { fallbackNames, privateNames }
     : undefined;
 }
 

@@ -17,6 +17,8 @@ export interface ForeignName {
   /** In lower case. */
   readonly name: string;
   readonly isHostname: boolean;
+  /** A deployer with a list of stacks added it. */
+  readonly isDeployers: boolean;
   /** Only its own stack resolves it, and that stack's names win anyway. */
   readonly isStackLocal: boolean;
 }
@@ -86,6 +88,7 @@ function heldNames(service: Service, networkId: string, isStackLocal: boolean): 
   const held = (name: string, isHostname: boolean): ForeignName => ({
     name,
     isHostname,
+    isDeployers: restricted.has(name),
     isStackLocal: isStackLocal || restricted.get(name)?.isPrivate === true,
   });
   return [

@@ -32,6 +32,7 @@ import { isJob } from '../model/modes.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
+import { withDeployerNames } from './deployer-names.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -109,6 +110,7 @@ export function putService(
   service = withCronStatus(tx, stored, service, now);
   if (write.source !== 'rollback' && !write.isStackRollback)
     service = withDayRule(tx, stored, service);
+  service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;
