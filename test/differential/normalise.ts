@@ -62,7 +62,7 @@ function clean(value: unknown, surroundings: Surroundings): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([key, field]) => !isVolumeStatus(key, field))
+      .filter(([key, field]) => !isVolumeStatus(key, field) && !isOwner(key, field))
       .map(([key, field]) => [
         withPlaceholders(key, surroundings),
         isChanging(key, field) ? `<${typeof field}>` : clean(field, surroundings),
@@ -73,6 +73,11 @@ function clean(value: unknown, surroundings: Surroundings): unknown {
 /** The status of a volume is an extension that every named volume has. */
 function isVolumeStatus(key: string, value: unknown): boolean {
   return key === 'Status' && typeof value === 'object' && value !== null && 'DataID' in value;
+}
+
+/** The owner is an extension that every service, network, secret and config has. */
+function isOwner(key: string, value: unknown): boolean {
+  return key === 'Owner' && typeof value === 'object' && value !== null && 'Stack' in value;
 }
 
 function isChanging(key: string, value: unknown): boolean {

@@ -1,5 +1,10 @@
 // Finds the object of a request, and with it the stack in which the caller needs its right.
-import { type OwnedKind, owningStack, owningStackOfTask } from '../../../manager/index.ts';
+import {
+  latestVersion,
+  type OwnedKind,
+  owningStack,
+  owningStackOfTask,
+} from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
 import { lookUp } from '../lookup.ts';
@@ -24,17 +29,16 @@ const OUTSIDE_STACKS: Target = { stack: undefined };
 export async function findTarget(access: Access, operation: Operation): Promise<Target> {
   const { type, ref, action } = operation;
   const { engines, request } = access;
-  // A rotation names a series of versions, and is only for secrets and configs outside stacks.
-  if (!operation.route.includes('{id}') || action.endsWith('.rotate')) return OUTSIDE_STACKS;
+  if (!operation.route.includes('{id}')) return OUTSIDE_STACKS;
   switch (type) {
     case 'stack':
       return { stack: ref };
     case 'job':
-      return stored(access, 'service', ref);
     case 'service':
+      return stored(access, 'service', ref);
     case 'secret':
     case 'config':
-      return stored(access, type, ref);
+      return action.endsWith('.rotate') ? series(access, type, ref) : stored(access, type, ref);
     case 'task':
       return storedTask(access, ref);
     case 'network':
@@ -55,6 +59,13 @@ function stored({ node }: Access, kind: OwnedKind, ref: string): Promise<Target>
   return requireManager(node).read((tx) => {
     const object = lookUp(tx, kind, ref);
     return { id: object.id, stack: owningStack(kind, object) };
+  });
+}
+
+function series({ node }: Access, kind: 'secret' | 'config', ref: string): Promise<Target> {
+  return requireManager(node).read((tx) => {
+    const latest = latestVersion(tx, kind, ref);
+    return { id: latest.id, stack: owningStack('config', latest) };
   });
 }
 

@@ -1,9 +1,11 @@
 import type { FastifyRequest } from 'fastify';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { isIngressPort, portText } from '../../../common/net/published-ports.ts';
 import {
   containerOf,
+  foreignWarnings,
   isFrozen,
   type ManagerApi,
   type ReadTx,
@@ -77,11 +79,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
   app.post('/services/create', async (request, reply) => {
     const manager = requireManager(node);
     const json = await readJson(request);
-    const { service, inUse } = await create(components, manager, request, json);
-    return reply.code(201).send({
-      ID: service.id,
-      Warnings: answered('POST /services/create', manager, service, json, inUse),
-    });
+    return reply.code(201).send(await create(components, manager, request, json));
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
@@ -101,7 +99,7 @@ async function create(
   manager: ManagerApi,
   request: FastifyRequest,
   json: JsonReader,
-): Promise<{ service: Service; inUse: PortsInUse }> {
+): Promise<{ ID: string; Warnings: string[] | null }> {
   const { node, random } = components;
   checkPortCount(json);
   const spec = await resolve(node, manager, serviceSpecFromApi(json));
@@ -113,10 +111,12 @@ async function create(
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
   const inUse = await hostListeners(components, request, spec);
+  const foreign = ownerWarnings(manager, spec);
   const { service } = await fromManager(
     controlFor(manager, request).createService({ spec: complete }),
   );
-  return { service, inUse };
+  const Warnings = answered('POST /services/create', manager, service, json, { inUse, foreign });
+  return { ID: service.id, Warnings };
 }
 
 /** Resolves with the warnings. */
@@ -145,6 +145,7 @@ async function update(
       ? intendedSpec(access, { current, version, spec: sent, credentialsFrom })
       : sent;
   const inUse = await hostListeners(components, request, spec, current);
+  const foreign = ownerWarnings(manager, spec);
   const { service: updated } = await fromManager(
     controlFor(manager, request).updateService({
       serviceId: current.id,
@@ -154,7 +155,7 @@ async function update(
     }),
   );
   annotate(request, { Detail: serviceChanges(current.spec, updated.spec ?? complete) });
-  return answered('POST /services/{id}/update', manager, updated, json, inUse);
+  return answered('POST /services/{id}/update', manager, updated, json, { inUse, foreign });
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */
@@ -180,6 +181,12 @@ function warningsOf(
   return [...specWarnings(manager, service), ...portWarnings(new Map([...reported, ...found]))];
 }
 
+/** For `docker stack deploy`. Asked before the spec is stored, since only a new use is reported. */
+function ownerWarnings(manager: ManagerApi, spec: ServiceSpec): string[] {
+  const stack = spec.annotations?.labels[STACK_LABEL];
+  return stack ? manager.readLocal((tx) => foreignWarnings(tx, stack, { spec })) : [];
+}
+
 function specWarnings(manager: ManagerApi, { spec }: Service): string[] {
   return manager.readLocal((tx) => serviceWarnings(tx, spec));
 }
@@ -190,11 +197,12 @@ function answered(
   manager: ManagerApi,
   service: Service,
   json: JsonReader,
-  inUse: PortsInUse,
+  { inUse, foreign }: { readonly inUse: PortsInUse; readonly foreign: readonly string[] },
 ): string[] | null {
   const mounts = json.object('TaskTemplate')?.object('ContainerSpec')?.objects('Mounts') ?? [];
   const warnings = [
     ...warningsOf(manager, service, inUse),
+    ...foreign,
     ...mountWarnings(mounts),
     ...ignoredFieldWarnings(route, json),
   ];

@@ -49,7 +49,7 @@ for (const api of APIS) {
           // Without the right, or with every right, the stack makes no difference.
           if (stack === 'b' && (role === 'admin' || right === 'read' || !roleHas(role, right)))
             continue;
-          const isOwn = stack === 'a' && route.includes('{id}') && !action.endsWith('.rotate');
+          const isOwn = stack === 'a' && route.includes('{id}');
           const inScope = right === 'read' || role === 'admin' || options?.anyStack || isOwn;
           const isAllowed = roleHas(role, right) && Boolean(inScope);
           for (const isUpgrade of isAllowed && right !== 'exec' ? [false] : [false, true]) {
