@@ -23,6 +23,7 @@ import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { FILE_KINDS } from '../files.ts';
+import { ownMembers } from '../ownership.ts';
 import type { StackPlan } from '../plan/plan.ts';
 import { contentOf, findStack, rollbackTarget, serviceOf } from '../revisions.ts';
 import { findByName } from '../specs.ts';
@@ -67,12 +68,11 @@ export function pinRevision(tx: ReadTx, request: RollbackStackRequest): Rollback
 export function* authorizeRemoval({ tx, caller }: Actor, stack: string): Steps {
   const scope = scopeOf(tx, caller);
   const what = `remove stack ${stack}`;
-  for (const kind of OWNED_KINDS) {
-    const foreign = tx.find(kind, { stack }).flatMap((one) => ownerViolations(scope, kind, one));
-    yield refuseViolations(caller, what, foreign);
-  }
+  const services = tx.find('service', { stack });
+  const foreign = services.flatMap((one) => ownerViolations(scope, 'service', one));
+  refuseViolations(caller, what, foreign);
   const files = FILE_KINDS.flatMap((kind) =>
-    tx.find(kind, { stack }).map(({ spec }) => ({ kind, name: nameOf(spec) })),
+    ownMembers(tx, stack, kind).map(({ spec }) => ({ kind, name: nameOf(spec) })),
   );
   refuseViolations(caller, what, yield* revisionUseViolations(scope, files, stack));
 }
