@@ -50,7 +50,12 @@ function updatedOwner(
 ): Owner | undefined {
   const shares = ({ spec }: OwnedObject) => spec?.annotations?.labels[SHARED_LABEL];
   const isReshared = shares(object) !== shares(stored) && !restrictedCaller(origin);
-  const kept = stored.owner && isReshared ? { ...stored.owner, unsharedWith: [] } : stored.owner;
+  const base = (one: OwnedObject) => versionIn(one as Config).base;
+  const kept = stored.owner && {
+    ...stored.owner,
+    unsharedWith: isReshared ? [] : stored.owner.unsharedWith,
+    isDetached: stored.owner.isDetached && base(object) === base(stored),
+  };
   const label = stackOf(kind, object);
   if (label === stackOf(kind, stored)) return kept;
   if (!supportsLevel(tx, OWNERS_FEATURE_LEVEL)) return undefined;

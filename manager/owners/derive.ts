@@ -51,7 +51,7 @@ function foreignSeries(tx: ReadTx, kind: FileKind, file: Config): string | undef
 function foreignUse(tx: ReadTx, kind: OwnedKind, object: OwnedObject): string | undefined {
   if (kind === 'service' || (kind === 'network' && isNodeNetwork(object as Network)))
     return undefined;
-  const ownership = ownershipOf(kind, object);
+  const ownership = ownershipOf<OwnedKind>(kind, object);
   const [first, ...others] = [...stacksUsing(tx, kind, object.id)]
     .filter((stack) => stack !== undefined && !isUsableBy(ownership, stack))
     .sort();

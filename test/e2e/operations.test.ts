@@ -128,6 +128,19 @@ test("why passes a healthy service, and shows a crash's exit code and log", { sk
   await swarmctl('service rm crash');
 });
 
+test('a rotated secret keeps the owner that an admin gave it', { skip }, async () => {
+  await swarmctl('secret create handed /etc/passwd');
+  await swarmctl('owner set secret handed --stack shop');
+  await swarmctl('owner share secret handed blog wiki');
+  await swarmctl('owner unshare secret handed wiki');
+  await swarmctl('secret rotate handed /etc/group');
+  const owners = await swarmctl('owner ls');
+  assert.match(owners, /^secret +handed\.v2 +shop +blog *$/m);
+  assert.match(owners, /^network +ingress +\(admins\)/m);
+  assert.doesNotMatch(await swarmctl('owner ls --undecided'), /handed/);
+  await swarmctl('secret rm handed.v2');
+});
+
 test('a webhook is notified when a job fails, and when it succeeds again', { skip }, async () => {
   const receiver = await startWebhookReceiver(lab, WORKER);
   const receives = (...alerts: string[]) =>
