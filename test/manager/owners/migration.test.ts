@@ -23,7 +23,7 @@ async function olderCluster(t: TestContext, secrets: Record<string, string>) {
       id: 'old',
       role: NodeRole.MANAGER,
       spec: {},
-      description: { featureLevel },
+      description: { featureLevel, engine: { engineVersion: `0.${featureLevel}.0` } },
     });
   await store.update((tx) => {
     tx.create('node', manager(2));

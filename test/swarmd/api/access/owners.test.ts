@@ -12,6 +12,12 @@ const UNSCOPED = { ...A, Stacks: undefined };
 
 test('ownership', async (t) => {
   const { send, actAs, root, manager } = await world(t);
+  await manager.control.store.update((tx) => {
+    for (const node of [...tx.all('node')]) {
+      const description = node.description && { ...node.description, featureLevel: 3 };
+      tx.update('node', { ...node, description });
+    }
+  });
   const call = async (who: Caller | undefined, route: string, body?: object) => {
     const [method = '', path = ''] = route.split(' ');
     actAs(who);
