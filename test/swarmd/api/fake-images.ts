@@ -57,6 +57,15 @@ export class FakeImages implements ImagesApi {
     return [`loaded:${size}`];
   }
 
+  async upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail> {
+    await this.load(tar);
+    return { ...image('uploaded:latest'), owner: stack };
+  }
+
+  async uploadUsage(): ReturnType<ImagesApi['uploadUsage']> {
+    return { Images: 0, Bytes: 0, Architecture: 'amd64' };
+  }
+
   async import(tar: AsyncIterable<Buffer>, options: object): Promise<string> {
     this.calls.push(`import ${JSON.stringify(options)} ${(await this.load(tar)).join()}`);
     return DIGEST;

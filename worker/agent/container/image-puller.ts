@@ -2,6 +2,7 @@ import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { decodeRegistryAuth } from '../../../common/docker/registry-auth.ts';
+import { checkImageOwner } from '../../../common/docker/uploaded-images.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
@@ -75,6 +76,7 @@ export class ImagePuller {
     const { images, clock, logger } = this.#components;
     const local = await this.#local(reference);
     if (local) {
+      checkImageOwner(reference, local.owner);
       if (reference.includes('@') || clock.monotonic() < (this.#freshUntil.get(reference) ?? 0))
         return reference;
       if (!(await this.#moved(reference, local, auth))) return this.#markFresh(reference);

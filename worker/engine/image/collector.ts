@@ -14,6 +14,7 @@ import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import { gcCandidates, type ImageGcPolicy, usedPercent } from './gc-policy.ts';
 import type { ImagesApi } from './types.ts';
+import type { Uploads } from './uploads.ts';
 import type { ImageUsage } from './usage.ts';
 
 const CHECK_MS = 60_000;
@@ -28,6 +29,7 @@ export interface ImageCollectorComponents {
   readonly events: EventBus;
   readonly reserve: DiskReserve;
   readonly imageUsage: ImageUsage;
+  readonly uploads: Uploads;
   readonly prune: ImagesApi['prune'];
 }
 
@@ -78,6 +80,7 @@ export class ImageCollector {
   async #check(): Promise<void> {
     const { imageUsage, table } = this.#parts;
     for (const id of table.all().flatMap(({ record }) => imagesOf(record))) imageUsage.touch(id);
+    await this.#parts.uploads.collectIfDue().catch((error) => this.#warn(errorMessage(error)));
     const policy = this.#policy;
     if (policy?.enabled && (await this.#used()) >= policy.highPercent) {
       await this.#runs.run(() => this.#collect(Math.min(policy.lowPercent, policy.highPercent)));

@@ -1,4 +1,5 @@
 import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
+import { type UploadUsage, uploadRepository } from '../../../common/docker/uploaded-images.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
@@ -10,6 +11,7 @@ import { parsePlatform } from '../../runtime/image/platform.ts';
 import { isIdAsName, parseReference } from '../../runtime/image/reference.ts';
 import { saveArchive } from '../../runtime/image/save.ts';
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
+import { ownerOf } from '../../runtime/image/types.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { type ContainerRecord, imagesOf } from '../container/record.ts';
@@ -27,6 +29,7 @@ import { ImageCollector } from './collector.ts';
 import { type CommitComponents, commitContainer } from './commit.ts';
 import { LayerSizes } from './layer-sizes.ts';
 import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave } from './names.ts';
+import { Uploads } from './uploads.ts';
 import type { ImageUsage } from './usage.ts';
 import { digestOf, imageDetail, imageSummary } from './view.ts';
 
@@ -47,14 +50,14 @@ export class Images implements ImagesApi {
   readonly #parts: ImagesComponents;
   readonly sizes: LayerSizes;
   readonly collector: ImageCollector;
+  readonly uploads: Uploads;
 
   constructor(components: ImagesComponents, init: { dir: string }) {
     this.#parts = components;
     this.sizes = new LayerSizes(components.runtime);
-    this.collector = new ImageCollector(
-      { ...components, prune: (options) => this.#prune(options) },
-      init,
-    );
+    const prune = (options: PruneOptions) => this.#prune(options);
+    this.uploads = new Uploads({ ...components, prune, sizes: this.sizes }, init);
+    this.collector = new ImageCollector({ ...components, prune, uploads: this.uploads }, init);
   }
 
   async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
@@ -68,6 +71,7 @@ export class Images implements ImagesApi {
       if (!isDiskFull(error.cause) || !(await this.collector.makeRoom())) throw error;
       return runtime.puller.pull(parsed, work);
     });
+    if (ownerOf(image.config)) this.uploads.scheduleCollection();
     if (options.auth)
       this.#parts.imageUsage.pulledWith(image.id, familiarName(parsed), options.auth);
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
@@ -94,6 +98,16 @@ export class Images implements ImagesApi {
       this.#event('load', id, name);
     }
     return loaded;
+  }
+
+  async upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail> {
+    const image = await this.uploads.store(stack, tar);
+    this.#event('load', image.id, uploadRepository(stack));
+    return this.inspect(image.id);
+  }
+
+  uploadUsage(stack: string): Promise<UploadUsage> {
+    return this.uploads.usage(stack);
   }
 
   async save(references: readonly string[]): Promise<AsyncIterable<Buffer>> {

@@ -1,3 +1,4 @@
+import type { UploadUsage } from '../../../common/docker/uploaded-images.ts';
 import type { ContainerConfig } from '../../runtime/config-types.ts';
 import type { Distribution } from '../../runtime/image/pull.ts';
 import type {
@@ -27,6 +28,8 @@ export interface ImageSummary {
 }
 
 export interface ImageDetail extends ImageSummary {
+  /** The stack that it was uploaded for. */
+  readonly owner?: string | undefined;
   readonly architecture: string;
   readonly os: string;
   readonly author: string;
@@ -88,6 +91,9 @@ export interface ImagesApi {
    * the references, or IDs for untagged images.
    */
   load(tar: AsyncIterable<Buffer>, options?: { platforms: readonly Platform[] }): Promise<string[]>;
+  /** Stores the one image of an untrusted archive by digest, for `stack` alone. Sets no tag. */
+  upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail>;
+  uploadUsage(stack: string): Promise<UploadUsage>;
   /** Imports a root filesystem as a single layer. */
   import(
     tar: AsyncIterable<Buffer>,

@@ -1,6 +1,7 @@
 import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
+import { ownerOf } from '../../runtime/image/types.ts';
 import type { ImageDetail, ImageSummary } from '../types.ts';
 
 /** An image as `docker images` lists it. `size` is the unpacked size of its layers. */
@@ -43,6 +44,7 @@ export function imageDetail(image: NamedImage, sizes: readonly number[]): ImageD
     ),
     architecture,
     os,
+    owner: ownerOf(image.config),
     author: author ?? '',
     config: config ?? {},
     layers: rootfs.diff_ids,

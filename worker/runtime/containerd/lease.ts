@@ -32,8 +32,12 @@ export async function createLease(
   await client.call(leases.create, CreateRequest.fromPartial({ id: name, labels }));
 }
 
-/** Never rejects: one that stays will expire. */
-export async function deleteLease(client: ContainerdClient, name: string): Promise<void> {
+/** Never rejects: one that stays will expire. `collect` waits for the garbage collector. */
+export async function deleteLease(
+  client: ContainerdClient,
+  name: string,
+  { collect = false }: { collect?: boolean } = {},
+): Promise<void> {
   const { leases } = client;
-  await client.call(leases.delete, { id: name, sync: false }).catch(() => {});
+  await client.call(leases.delete, { id: name, sync: collect }).catch(() => {});
 }

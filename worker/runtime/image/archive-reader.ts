@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
-import { ARCHIVE_LIMITS, IMAGE_LIMITS } from '../../../common/limits/image.ts';
+import { ARCHIVE_LIMITS, IMAGE_LIMITS, UPLOAD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { decodeUtf8 } from '../../../common/tar/entry.ts';
 import { formatOf, layerMediaType, peek } from './compression.ts';
@@ -22,6 +22,9 @@ export interface ArchiveContent {
   readonly blobs: ReadonlyMap<string, Descriptor>;
   /** Follows links between entries. */
   resolve(path: string): string;
+  /** Both throw SWM_INVALID_ARGUMENT for a missing entry. */
+  layer(path: string): Descriptor;
+  document(path: string): Promise<Buffer>;
 }
 
 /**
@@ -30,13 +33,15 @@ export interface ArchiveContent {
  */
 export async function readArchive(
   content: ContentStore,
-  tar: AsyncIterable<Buffer>,
+  tar: AsyncIterable<Uint8Array>,
   lease: string,
+  { isUntrusted = false }: { isUntrusted?: boolean } = {},
 ): Promise<ArchiveContent> {
   const documents = new Map<string, Buffer>();
   const blobs = new Map<string, Descriptor>();
   const links = new Map<string, string>();
   let kept = 0;
+  let blobCount = 0;
   const keep = (bytes: number) => {
     kept += bytes;
     checkLimit(ARCHIVE_LIMITS.metadata, 'archive', kept);
@@ -56,7 +61,10 @@ export async function readArchive(
     const hex = BLOB.exec(path)?.[1];
     const isLayer = hex !== undefined || size > IMAGE_LIMITS.document.max || LAYER.test(path);
     if (isLayer) {
-      blobs.set(path, await storeBlob(content, { entry: bytes, path, size, hex, lease }));
+      if (isUntrusted) checkLimit(UPLOAD_LIMITS.blobs, 'archive', ++blobCount);
+      // A claimed digest would select a stored blob, whatever the entry contains.
+      const blob = { entry: bytes, path, size, hex: isUntrusted ? undefined : hex, lease };
+      blobs.set(path, await storeBlob(content, blob));
       continue;
     }
     keep(size);
@@ -65,7 +73,16 @@ export async function readArchive(
   if (documents.size + blobs.size === 0) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', 'the archive is empty or is not a tar archive');
   }
-  return { documents, blobs, resolve: (path) => follow(links, path) };
+  const resolve = (path: string) => follow(links, path);
+  const layer = (path: string) => {
+    const blob = blobs.get(resolve(path));
+    if (blob) return blob;
+    const message = `the archive references ${path} but does not contain it`;
+    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  };
+  const document = async (path: string) =>
+    documents.get(resolve(path)) ?? content.read(layer(path).digest);
+  return { documents, blobs, resolve, layer, document };
 }
 
 async function storeBlob(

@@ -5,7 +5,7 @@ import { withLease } from '../containerd/lease.ts';
 import { parentMounts, readOnlyMounts } from '../rootfs.ts';
 import type { ImportComponents } from './import.ts';
 import type { StoredImage } from './store.ts';
-import { type Descriptor, type ImageConfig, MediaType } from './types.ts';
+import { type Descriptor, type ImageConfig, MediaType, OWNER_FIELD } from './types.ts';
 
 export interface CommitInit {
   readonly leaseId: string;
@@ -40,7 +40,7 @@ export async function commitImage(
       if (!diff) throw new Error('containerd did not create a layer');
       return { mediaType: MediaType.ociLayer, digest: diff.digest, size: diff.size };
     });
-    const { history = [], rootfs, ...inherited } = parent.config;
+    const { history = [], rootfs, [OWNER_FIELD]: _owner, ...inherited } = parent.config;
     const created = new Date(now()).toISOString();
     const by = author ? { author } : {};
     const imageConfig: ImageConfig = {

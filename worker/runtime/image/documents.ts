@@ -107,7 +107,7 @@ export function parseManifest(data: Buffer): Manifest {
  * type than it must have, which would be in the way of whoever lists images; and when it has other
  * layers than the manifest: the topmost could be one of somebody else's image.
  */
-export function parseImageConfig(data: Buffer, { layers }: Manifest): ImageConfig {
+export function parseImageConfig(data: Buffer, { layers }: Pick<Manifest, 'layers'>): ImageConfig {
   try {
     const config = JSON.parse(data.toString('utf8')) as ImageConfig;
     const image = new JsonReader({ image: config }).object('image');

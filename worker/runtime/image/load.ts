@@ -107,9 +107,9 @@ class Loader {
   async fromDockerManifest(docker: readonly DockerImage[]): Promise<string[]> {
     const loaded: string[][] = [];
     for (const { Config, RepoTags, Layers } of docker) {
-      const config = await this.#document(Config);
+      const config = await this.#archive.document(Config);
       if (!this.#isWanted(config)) continue;
-      const layers = Layers.map((path) => this.#layer(path));
+      const layers = Layers.map((path) => this.#archive.layer(path));
       const image = await this.#parts.assembler.build(config, layers, this.#lease);
       loaded.push(await this.#name(image, RepoTags ?? []));
     }
@@ -165,28 +165,13 @@ class Loader {
     return names.length > 0 ? names : [image.id];
   }
 
-  async #document(path: string): Promise<Buffer> {
-    const resolved = this.#archive.resolve(path);
-    const document = this.#archive.documents.get(resolved);
-    if (document) return document;
-    const blob = this.#archive.blobs.get(resolved);
-    if (blob) return this.#parts.content.read(blob.digest);
-    throw missing(path);
-  }
-
-  #layer(path: string): Descriptor {
-    const blob = this.#archive.blobs.get(this.#archive.resolve(path));
-    if (blob) return blob;
-    throw missing(path);
-  }
-
   #digestOf(path: string): string | undefined {
     return this.#archive.blobs.get(this.#archive.resolve(path))?.digest;
   }
 }
 
 /** The images of docker save's manifest.json; none without that file. */
-function dockerImages({ documents }: ArchiveContent): DockerImage[] {
+export function dockerImages({ documents }: ArchiveContent): DockerImage[] {
   const data = documents.get('manifest.json');
   if (!data) return [];
   const json = new JsonReader({
@@ -204,11 +189,4 @@ function dockerImages({ documents }: ArchiveContent): DockerImage[] {
 /** OCI layouts may carry a bare tag there, which names nothing by itself. */
 function isReference(text: string | undefined): text is string {
   return text !== undefined && /[/:]/.test(text);
-}
-
-function missing(path: string): SwarmError {
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `the archive references ${path} but does not contain it`,
-  );
 }

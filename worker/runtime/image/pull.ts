@@ -8,6 +8,7 @@ import {
   type Reference,
 } from '../../../common/docker/image-reference.ts';
 import type { ProgressMessage } from '../../../common/docker/pull-progress.ts';
+import { checkImageOwner, UPLOADS_DOMAIN } from '../../../common/docker/uploaded-images.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { ContainerdClient } from '../containerd/client.ts';
@@ -22,6 +23,7 @@ import { explainDiskFull } from './disk-full.ts';
 import {
   type FetchedManifest,
   manifestOf,
+  parseImageConfig,
   parseIndex,
   parseManifest,
   sha256,
@@ -39,7 +41,7 @@ import { isAttachment, type Selection, selectManifest } from './select-manifest.
 import { SharedWork } from './shared-work.ts';
 import type { ImageStore, StoredImage } from './store.ts';
 import type { Progress, PullState, RegistryAuth } from './types.ts';
-import { type ImageConfig, isIndexType, type Platform } from './types.ts';
+import { type ImageConfig, isIndexType, ownerOf, type Platform } from './types.ts';
 import { chainIds, type Unpacker } from './unpack.ts';
 
 const PARALLEL_DOWNLOADS = 4;
@@ -161,6 +163,11 @@ export class Puller {
   }
 
   #open(reference: Reference, auth: RegistryAuth | undefined, signal: AbortSignal): Repository {
+    if (reference.domain === UPLOADS_DOMAIN) {
+      throw new SwarmError('SWM_NOT_FOUND', `no registry has ${familiarReference(reference)}`, {
+        hint: 'An uploaded image is named by its digest.',
+      });
+    }
     const { content, logger } = this.#parts;
     const backoff = this.#backoff;
     return new Repository(reference, { ...this.#hosts, auth, backoff, content, logger, signal });
@@ -180,7 +187,9 @@ export class Puller {
   ): Promise<StoredImage> {
     const { images } = this.#parts;
     const { asksRegistryFirst, auth, onPullState, platform, progress, signal } = options;
-    const repository = isIdAsName(reference) ? undefined : this.#open(reference, auth, signal);
+    const isUpload = reference.domain === UPLOADS_DOMAIN && reference.digest !== undefined;
+    const repository =
+      isUpload || isIdAsName(reference) ? undefined : this.#open(reference, auth, signal);
     const source = new ImageSource(this.#parts, { repository, asksRegistryFirst });
     const name = canonicalName(reference);
     const before = await images.get(name);
@@ -197,7 +206,7 @@ export class Puller {
     }
     const pulled = this.#leases.run(top.descriptor.digest, async (lease) => {
       const labels = originLabels(source);
-      const context = { source, labels, lease, onPullState, progress, signal };
+      const context = { name, source, labels, lease, onPullState, progress, signal };
       const stored = await this.#fetchImage(selection.manifest, context);
       await this.#keepIndexes(selection, { labels, lease });
       // Peers serve a digest under any name, so only the registry's copy may stand in for the tag.
@@ -251,6 +260,10 @@ export class Puller {
     );
     for (const line of lines) line.status('Pulling fs layer');
     await this.#fetcher.fetch(manifest.config, init);
+    // Before any label or record changes: the image may be stored here for another stack.
+    const config = await content.read(manifest.config.digest);
+    checkDocumentLimits(config, 'image config');
+    checkImageOwner(context.name, ownerOf(parseImageConfig(config, manifest)));
     await content.writeBuffer(fetched.data, fetched.descriptor.mediaType, { labels, lease });
     const image = await assembler.admit(fetched.descriptor);
     checkOs(image.config);
@@ -281,6 +294,7 @@ export class Puller {
 }
 
 interface FetchContext {
+  readonly name: string;
   readonly source: ImageSource;
   /** Of its documents. */
   readonly labels: Record<string, string>;

@@ -12,8 +12,8 @@ import { ignoreNotFound, isAlreadyExists, isNotFound } from '../containerd/error
 import { labelFilter } from '../containerd/filter.ts';
 import type { ContentStore } from './content.ts';
 import { parseImageConfig, parseManifest } from './documents.ts';
-import { isDigest, parseReference } from './reference.ts';
-import type { Descriptor, ImageConfig, Manifest } from './types.ts';
+import { idIn, isDigest, parseReference } from './reference.ts';
+import { type Descriptor, type ImageConfig, type Manifest, ownerOf } from './types.ts';
 
 /** On a name that was pulled: the digest it had at the registry, of an index often. */
 const PULLED_LABEL = 'swarm/repo-digest';
@@ -122,7 +122,10 @@ export class ImageStore {
     if (/^sha256:[0-9a-f]{1,64}$/.test(prefix)) {
       const exact = isDigest(prefix) ? await this.get(prefix) : undefined;
       if (exact) return this.load(exact.target);
-      const matches = (await this.list()).filter(({ id }) => id.startsWith(prefix));
+      // A deployer can choose the first digits of an ID, and must not capture a name such as `db`.
+      const matches = (await this.list()).filter(
+        ({ id, config }) => id.startsWith(prefix) && (idIn(text) || !ownerOf(config)),
+      );
       if (matches.length === 1) return matches[0] as NamedImage;
       if (matches.length > 1) {
         throw new SwarmError('SWM_INVALID_ARGUMENT', `image ID prefix ${text} is ambiguous`, {

@@ -35,7 +35,19 @@ export interface Index {
   readonly manifests: readonly Descriptor[];
 }
 
+/**
+ * Names the stack of an uploaded image. In the config, it is covered by the ID and the digest, and
+ * reaches every node. A label would be inherited by containers and derived images.
+ */
+export const OWNER_FIELD = 'swarm/stack';
+
+export function ownerOf(config: ImageConfig): string | undefined {
+  const owner = config[OWNER_FIELD];
+  return typeof owner === 'string' && owner !== '' ? owner : undefined;
+}
+
 export interface ImageConfig {
+  readonly [OWNER_FIELD]?: unknown;
   readonly architecture: string;
   readonly os: string;
   readonly variant?: string;
