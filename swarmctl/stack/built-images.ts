@@ -19,18 +19,23 @@ import type { ServiceBuild } from './convert/types.ts';
 export interface PlannedBuild {
   readonly build: ServiceBuild;
   readonly tag: string;
+  /** The tag of a build on a node. Differs from `tag` for an upload. */
+  readonly nodeTag: string;
   /** The image that the service has now. */
   readonly deployed: PinnedImage | undefined;
   /** Build even if an image has the tag. */
   readonly isForced: boolean;
 }
 
+export type ImageBuilder = (planned: PlannedBuild) => Promise<PinnedImage>;
+
 const TAG_LENGTH = 12;
 
+/** `repository` is that of an upload. */
 export async function planBuild(
   build: ServiceBuild,
   deployed: PinnedImage | undefined,
-  force: boolean,
+  { force, repository }: { readonly force: boolean; readonly repository: string | undefined },
 ): Promise<PlannedBuild> {
   const { t: _tags, nocache, pull, ...inputs } = build.query;
   const hash = createHash('sha256');
@@ -41,37 +46,50 @@ export async function planBuild(
   } catch (error) {
     throw new CliError(`cannot read the build context of ${build.key}: ${describeError(error)}`);
   }
-  const tag = `${splitReference(build.image).name}:${hash.digest('hex').slice(0, TAG_LENGTH)}`;
-  return { build, tag, deployed, isForced: force || Boolean(nocache || pull) };
+  const version = hash.digest('hex').slice(0, TAG_LENGTH);
+  const nodeTag = `${splitReference(build.image).name}:${version}`;
+  const tag = repository ? `${repository}:${version}` : nodeTag;
+  return { build, tag, nodeTag, deployed, isForced: force || Boolean(nocache || pull) };
 }
 
 /** The deployed image, if it was built from the same inputs. */
-export function upToDateImage({ deployed, tag }: PlannedBuild): PinnedImage | undefined {
-  return deployed?.image.startsWith(`${tag}@`) ? deployed : undefined;
+export function upToDateImage({ deployed, nodeTag, tag }: PlannedBuild): PinnedImage | undefined {
+  return [tag, nodeTag].some((one) => deployed?.image.startsWith(`${one}@`)) ? deployed : undefined;
 }
 
 export function needsBuild(planned: PlannedBuild): boolean {
   return planned.isForced || !upToDateImage(planned);
 }
 
-export async function runBuild(
-  context: Context,
-  { build, deployed, isForced, tag }: PlannedBuild,
-  { quiet }: { readonly quiet?: boolean },
-): Promise<PinnedImage> {
-  if (isForced || !(await imageId(context, tag))) {
-    if (!quiet) print(context, `Building ${build.key}`);
-    const query = { ...build.query, t: [...[build.query['t'] ?? []].flat().map(String), tag] };
-    const progress = quiet ? undefined : progressTarget(context);
-    await sendBuild(context, contextOf(build), query, progress).catch((error: unknown) => {
-      const cause = describeError(error);
-      throw new CliError(`the build of ${build.key} failed, so nothing was deployed: ${cause}`);
-    });
-  }
-  const built = await resolveImage(context, tag, (await imageId(context, tag)) ?? tag);
+export async function runBuild(builder: ImageBuilder, planned: PlannedBuild): Promise<PinnedImage> {
+  const { build, deployed } = planned;
+  const built = await builder(planned).catch((error: unknown) => {
+    const cause = describeError(error);
+    throw new CliError(`the build of ${build.key} failed, so nothing was deployed: ${cause}`);
+  });
   // A change to a file that no step copies gives the same image under a new tag.
   const digestOf = ({ image }: PinnedImage) => splitReference(image).digest;
   return deployed && digestOf(deployed) === digestOf(built) ? deployed : built;
+}
+
+/** Builds on the manager that the client talks to. */
+export function nodeBuilder(
+  context: Context,
+  { quiet }: { readonly quiet?: boolean },
+): ImageBuilder {
+  return async ({ build, isForced, tag }) => {
+    if (isForced || !(await imageId(context, tag))) {
+      if (!quiet) print(context, `Building ${build.key}`);
+      const query = { ...build.query, t: [...[build.query['t'] ?? []].flat().map(String), tag] };
+      await sendBuild(
+        context,
+        contextOf(build),
+        query,
+        quiet ? undefined : progressTarget(context),
+      );
+    }
+    return resolveImage(context, tag, (await imageId(context, tag)) ?? tag);
+  };
 }
 
 async function imageId(context: Context, image: string): Promise<string | undefined> {
@@ -79,7 +97,7 @@ async function imageId(context: Context, image: string): Promise<string | undefi
   return (await context.api.get<{ Id: string }>(path).catch(ignoreNotFound))?.Id;
 }
 
-function contextOf({ context, dockerfile }: ServiceBuild, mtime?: Date): BuildContext {
+export function contextOf({ context, dockerfile }: ServiceBuild, mtime?: Date): BuildContext {
   if ('text' in dockerfile) return packContext(context, { dockerfile, mtime });
   const { path } = dockerfile;
   // As with Compose, a Dockerfile's own ignore file replaces the context's.

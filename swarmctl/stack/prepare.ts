@@ -1,25 +1,15 @@
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackPlan, StackService, StackSpec } from '../../common/docker/api-stack.ts';
 import type { LoadedProject } from '../compose/project.ts';
-import { type Context, print } from '../context.ts';
-import { imageName, imageOf, type PinnedImage } from '../service/pin-image.ts';
-import {
-  needsBuild,
-  type PlannedBuild,
-  planBuild,
-  runBuild,
-  upToDateImage,
-} from './built-images.ts';
+import type { Context } from '../context.ts';
+import { imageName, imageOf } from '../service/pin-image.ts';
 import { convertProject, diskFiles } from './convert/index.ts';
 import { serviceName } from './convert/scope.ts';
 import { ImagePins, type PinOptions } from './image-pins.ts';
 import { seedingOptions, withDeferredVolumes } from './seeding.ts';
+import { type BuildFlags, planStackBuilds } from './stack-builds.ts';
 
-export interface PrepareOptions extends PinOptions {
-  /** Rebuild images whose inputs are unchanged. */
-  readonly build?: boolean;
-  readonly dryRun?: boolean;
-  readonly quiet?: boolean;
+export interface PrepareOptions extends PinOptions, BuildFlags {
   /** The keys of the services to deploy; empty for all. */
   readonly service: readonly string[];
 }
@@ -32,7 +22,7 @@ export interface PreparedStack {
 
 /**
  * Turns a project into a stack with pinned images. `validate` runs before the first build, so that a
- * mistake in the file costs no build. A dry run builds nothing.
+ * mistake in the file or a refusal costs no build. A dry run builds nothing.
  */
 export async function prepareStack(
   context: Context,
@@ -41,42 +31,36 @@ export async function prepareStack(
   options: PrepareOptions,
   validate: (draft: PreparedStack) => Promise<StackPlan>,
 ): Promise<PreparedStack> {
-  const inputs = { files: diskFiles, deployed, ...(await seedingOptions(context, loaded)) };
+  const inputs = {
+    files: diskFiles,
+    deployed,
+    skipsBuilds: options.build === false,
+    ...(await seedingOptions(context, loaded)),
+  };
   const first = convertProject(loaded, inputs);
   const { spec, builds } = first;
   const keys = selectedKeys(spec.Services, options.service, deployed);
-  const names = new Map(spec.Services.map(({ Key, Spec }) => [Key, Spec.Name]));
+  const specs = new Map(spec.Services.map(({ Key, Spec }) => [Key, Spec]));
   // As in Compose, the services of inactive profiles are not orphans.
   const Keep = Object.keys(loaded.disabledServices)
     .map((key) => serviceName(loaded.project.name, key))
     .filter((name) => deployed.has(name));
-  const planned: PlannedBuild[] = [];
-  for (const build of builds.filter(({ key }) => keys.has(key))) {
-    const current = imageOf(deployed.get(names.get(build.key) ?? ''));
-    planned.push(await planBuild(build, current, options.build ?? false));
-  }
+  const current = new Map(
+    [...keys].map((key) => [key, imageOf(deployed.get(specs.get(key)?.Name ?? ''))]),
+  );
+  const { images, run } = await planStackBuilds(context, { ...loaded, builds }, current, options);
 
   const pins = new ImagePins(context, deployed, options);
-  const images = new Map<PlannedBuild, PinnedImage>(
-    planned.map((one) => [
-      one,
-      upToDateImage(one) ?? { image: one.tag, platforms: one.deployed?.platforms },
-    ]),
-  );
+  const writtenName = (key: string) => imageName(imageOf(specs.get(key))?.image ?? '');
   const assemble = async (stack: StackSpec): Promise<PreparedStack> => {
     const selected = stack.Services.filter(({ Key }) => keys.has(Key));
     // A service without `build` may name the image of one that has it.
-    const shared = new Map(
-      [...images].map(([{ build }, image]) => [imageName(build.image), image]),
-    );
-    const own = new Map([...images].map(([{ build }, image]) => [build.key, { build, image }]));
+    const shared = new Map([...images].map(([key, image]) => [writtenName(key), image]));
     const pinned = await Promise.all(
       selected.map((service) => {
-        const its = own.get(service.Key);
-        const isShadowed = its && shared.get(imageName(its.build.image)) !== its.image;
-        const built = isShadowed
-          ? new Map(shared).set(imageName(its.build.image), its.image)
-          : shared;
+        const own = images.get(service.Key);
+        const isShadowed = own && shared.get(writtenName(service.Key)) !== own;
+        const built = isShadowed ? new Map(shared).set(writtenName(service.Key), own) : shared;
         return pins.pin(service, built);
       }),
     );
@@ -96,13 +80,9 @@ export async function prepareStack(
   for (const warning of [...loaded.warnings, ...final.warnings])
     context.err.write(`WARNING: ${warning}\n`);
   const draft = await assemble(final.spec);
-  const pending = planned.filter(needsBuild);
-  if (options.dryRun) {
-    for (const { build, tag } of pending) print(context, `Would build ${build.key} as ${tag}`);
-  }
-  if (options.dryRun || pending.length === 0) return draft;
+  if (!run) return draft;
   await validate(draft);
-  for (const one of pending) images.set(one, await runBuild(context, one, options));
+  await run();
   return assemble(final.spec);
 }
 

@@ -3,6 +3,7 @@ import type { StackDeployRequest, StackPlan } from '../../../common/docker/api-s
 import { CliError } from '../../cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
 import type { Context } from '../../context.ts';
+import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
 import { findStack, stackPath, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
@@ -33,6 +34,13 @@ export function register(stack: Command, context: Context): void {
     .option('--rollback-on-failure', 'restore the previous revision if the deploy fails')
     .option('--force', 'supersede a deploy that is under way')
     .option('--build', 'rebuild images even if their build contexts are unchanged')
+    .option('--no-build', 'build nothing: deploy the "image" of each service')
+    .addOption(
+      new Option(
+        '--builder <tool>',
+        'build on this machine with this tool, and upload the images',
+      ).choices(BUILDERS),
+    )
     .addOption(
       new Option('--resolve-image <when>', 'when to ask registries for the digests of images')
         .choices(['always', 'changed', 'never'])
@@ -49,6 +57,9 @@ async function deploy(
 ): Promise<void> {
   if (flags.prune && flags.service.length > 0) {
     throw new CliError('--prune needs the whole project: omit it, or --service');
+  }
+  if (flags.builder && flags.build === false) {
+    throw new CliError('--builder and --no-build conflict: omit one');
   }
   const loaded = await loadComposeProject(context, flags, { name: given, services: flags.service });
   const { name } = loaded.project;

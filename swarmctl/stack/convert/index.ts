@@ -1,7 +1,7 @@
 /** Converts a resolved Compose project into the spec of a stack. */
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import type { LoadedProject } from '../../compose/project.ts';
+import type { LoadedProject, Project } from '../../compose/project.ts';
 import { convertBuild } from './builds.ts';
 import { checkKeys } from './check-keys.ts';
 import { addDeclaredFiles } from './files.ts';
@@ -29,7 +29,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     configs: new Map(),
     deferred: new Set(),
   };
-  checkKeys(project, report);
+  checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');
   const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>
@@ -48,9 +48,17 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     Configs: sortedBy([...stack.configs.values()], ({ Name }) => Name),
   };
   const builds = scopes.flatMap((scope) =>
-    scope.service.build ? [convertBuild(scope, scope.service.build)] : [],
+    scope.service.build && !options.skipsBuilds ? [convertBuild(scope, scope.service.build)] : [],
   );
   return { spec, builds, deferred: stack.deferred, warnings: report.finish() };
+}
+
+function withoutBuilds(project: Project): Project {
+  const services = Object.entries(project.services).map(([key, { build: _build, ...service }]) => [
+    key,
+    service,
+  ]);
+  return { ...project, services: Object.fromEntries(services) };
 }
 
 function checkNames(scopes: readonly ServiceScope[]): void {

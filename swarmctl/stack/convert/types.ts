@@ -7,6 +7,8 @@ export interface ConvertOptions {
   readonly deployed?: ReadonlyMap<string, ServiceSpec>;
   /** The names of the cluster's volumes, which outlive a stack. */
   readonly volumes?: ReadonlySet<string>;
+  /** `build` is neither checked nor converted. */
+  readonly skipsBuilds?: boolean;
   /** Some node cannot seed volumes. */
   readonly hasOlderNodes?: boolean;
   /** The names of the services whose tasks this deploy replaces in any case. */

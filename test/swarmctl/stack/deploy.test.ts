@@ -286,3 +286,50 @@ test('a dry run shows the data, which a deploy without changes omits', async () 
   );
   assert.doesNotMatch((await deploy('--detach')).stdout, /Data:/);
 });
+
+const AS_DEPLOYER = {
+  'GET /whoami': { json: { Role: 'deployer' } },
+  'GET /stacks/app/uploads': { json: { Architecture: 'amd64' } },
+};
+
+test("a deployer's dry run fails as the deploy does, before any build", async () => {
+  await buildTag();
+  const obstacles: [Record<string, Route>, RegExp][] = [
+    [{ 'POST /stacks/app/deploy': { status: 403, json: { message: 'host path' } } }, /host path/],
+    [{ 'GET /stacks/app/uploads': { status: 404 } }, /upgrade it/],
+    [{ 'GET /stacks/app/uploads': { json: { Refusal: 'over the limit' } } }, /over the limit/],
+    [{}, /docker: not installed.*--no-build/],
+  ];
+  for (const [routes, cause] of obstacles) {
+    for (const flag of ['--dry-run', '--detach']) {
+      serve({ ...AS_DEPLOYER, ...routes });
+      const args = ['stack', 'deploy', '-f', project.file, 'app', flag];
+      const { code, stderr, stdout } = await run(engine, args, { env: { PATH: '/nonexistent' } });
+      assert.match(stderr, cause);
+      assert.deepEqual([code, stdout], [1, '']);
+    }
+  }
+});
+
+test("a deployer keeps an admin's build of the same source, but not the reverse", async () => {
+  const tag = await buildTag();
+  const built = `${tag}@${digest('1')}`;
+  const uploaded = built.replace('app-web', 'uploads.swarm.internal/app');
+  for (const web of [built, uploaded]) {
+    serve(AS_DEPLOYER, { web });
+    assert.deepEqual(await deployedImages(), [web]);
+  }
+  serve({}, { web: uploaded });
+  assert.deepEqual(await deployedImages('--dry-run'), [tag]);
+});
+
+test('--no-build needs no sources, and deploys the named or the current image', async () => {
+  const build = { context: 'absent', ssh: ['default'] };
+  project.compose({ services: { a: { build, image: 'registry.test/a:2' }, b: { build } } });
+  const registry = { 'GET /distribution/registry.test/a:2/json': distribution('2') };
+  serve(registry);
+  assert.match((await deploy('--no-build')).stderr, /service b has no image to deploy/);
+  const b = `app-b:old@${digest('1')}`;
+  serve(registry, { b });
+  assert.deepEqual(await deployedImages('--no-build'), [`registry.test/a:2@${digest('2')}`, b]);
+});

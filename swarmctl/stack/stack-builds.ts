@@ -1,0 +1,95 @@
+import { uploadRepository } from '../../common/docker/uploaded-images.ts';
+import { CliError } from '../cli-error.ts';
+import type { Project } from '../compose/project.ts';
+import { type Context, print } from '../context.ts';
+import type { BuilderName } from '../images/local-builder.ts';
+import type { PinnedImage } from '../service/pin-image.ts';
+import {
+  needsBuild,
+  nodeBuilder,
+  type PlannedBuild,
+  planBuild,
+  runBuild,
+  upToDateImage,
+} from './built-images.ts';
+import { clientBuilder, isAdmin } from './client-builds.ts';
+import type { ServiceBuild } from './convert/types.ts';
+
+export interface BuildFlags {
+  /** True rebuilds images whose inputs are unchanged; false builds nothing. */
+  readonly build?: boolean;
+  readonly builder?: BuilderName;
+  readonly dryRun?: boolean;
+  readonly quiet?: boolean;
+}
+
+export interface StackBuilds {
+  /** By service key. A pending build has a tag without a digest. */
+  readonly images: ReadonlyMap<string, PinnedImage>;
+  /** Runs the pending builds and updates `images`; absent if there are none. A dry run only checks. */
+  readonly run?: () => Promise<void>;
+}
+
+/** `deployed` has the key of each service to deploy, with its current image. */
+export async function planStackBuilds(
+  context: Context,
+  { project, builds }: { readonly project: Project; readonly builds: readonly ServiceBuild[] },
+  deployed: ReadonlyMap<string, PinnedImage | undefined>,
+  flags: BuildFlags,
+): Promise<StackBuilds> {
+  if (flags.build === false) return { images: keptImages(project, deployed) };
+  const images = new Map<string, PinnedImage>();
+  const selected = builds.filter(({ key }) => deployed.has(key));
+  if (selected.length === 0) return { images };
+  const asAdmin = await isAdmin(context);
+  const uploads = !asAdmin || flags.builder !== undefined;
+  const repository = uploads ? uploadRepository(project.name) : undefined;
+  // The hash in an upload's tag is a deployer's claim, which an admin's deploy does not rely on.
+  const force = flags.build || (asAdmin && uploads);
+  const pending: PlannedBuild[] = [];
+  for (const build of selected) {
+    const planned = await planBuild(build, deployed.get(build.key), { force, repository });
+    // The policy must judge a forced build as a change of image.
+    const current = uploads && planned.isForced ? undefined : upToDateImage(planned);
+    images.set(
+      build.key,
+      current ?? { image: planned.tag, platforms: planned.deployed?.platforms },
+    );
+    if (needsBuild(planned)) pending.push(planned);
+  }
+  if (pending.length === 0) return { images };
+
+  const run = async (): Promise<void> => {
+    const builder = uploads
+      ? await clientBuilder(context, project.name, flags)
+      : nodeBuilder(context, flags);
+    for (const planned of pending) {
+      const { key } = planned.build;
+      if (uploads && project.services[key]?.build?.tags?.length)
+        context.err.write(
+          `WARNING: build.tags of ${key} is ignored: an uploaded image has no tags\n`,
+        );
+      if (flags.dryRun) print(context, `Would build ${key} as ${planned.tag}`);
+      else images.set(key, await runBuild(builder, planned));
+    }
+  };
+  return { images, run };
+}
+
+/** With --no-build, a service without `image` keeps its own: the default name would mean Docker Hub. */
+function keptImages(
+  { services }: Project,
+  deployed: ReadonlyMap<string, PinnedImage | undefined>,
+): Map<string, PinnedImage> {
+  const images = new Map<string, PinnedImage>();
+  for (const [key, current] of deployed) {
+    if (!services[key]?.build || services[key].image) continue;
+    if (!current) {
+      throw new CliError(
+        `service ${key} has no image to deploy: set its "image" to one in a registry, or omit --no-build`,
+      );
+    }
+    images.set(key, current);
+  }
+  return images;
+}
