@@ -7,6 +7,7 @@ import {
   type ServiceOptionName,
 } from '../../common/docker/service-options.ts';
 import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
+import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
@@ -82,6 +83,7 @@ export const FEATURES: readonly Feature[] = [
   feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
   feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
+  feature(3, 'nodes', 'service', 'an uploaded image', hasUploadedImage),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {
@@ -139,6 +141,10 @@ function hasSeededVolume({ spec }: Service): boolean {
   return volumeMounts(spec?.task).some(
     ({ volumeOptions }) => volumeOptions?.labels[SEED_LABEL] !== undefined,
   );
+}
+
+function hasUploadedImage({ spec }: Service): boolean {
+  return uploadOwner(containerOf(spec)?.image ?? '') !== undefined;
 }
 
 function listsUnreadyTasks({ spec }: Service): boolean {

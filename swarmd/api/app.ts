@@ -42,6 +42,7 @@ import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
 import { serviceRoutes } from './routes/services.ts';
 import { stackLimitRoutes } from './routes/stack-limits.ts';
+import { stackUploadRoutes } from './routes/stack-uploads.ts';
 import { stackRoutes } from './routes/stacks.ts';
 import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
@@ -67,6 +68,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   jobRoutes,
   stackLimitRoutes,
   stackRoutes,
+  stackUploadRoutes,
   taskRoutes,
   findingRoutes,
   alertRoutes,

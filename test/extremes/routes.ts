@@ -51,7 +51,12 @@ export const OTHER_ROUTES = {
     '/users/:id/certificates',
   ],
   'would make the daemon send requests to the mutated URL': ['/webhooks/create'],
-  'take an archive': ['/containers/:name/archive', '/images/load', '/swarm/recover'],
+  'take an archive': [
+    '/containers/:name/archive',
+    '/images/load',
+    '/stacks/:name/uploads',
+    '/swarm/recover',
+  ],
 };
 
 export function serviceSpec({ image }: Fixtures, Name = SUBJECT) {

@@ -10,6 +10,7 @@ import {
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver } from '../../../proto/gen/swarm/types.ts';
+import { imageViolations } from './images.ts';
 import { labelViolations } from './labels.ts';
 import { fileViolations } from './ownership.ts';
 import {
@@ -89,7 +90,7 @@ const mount: Rule<Mount> = function* (value, context) {
 };
 
 const containerFields = fields<ContainerSpec>({
-  image: harmless,
+  image: imageViolations,
   command: harmless,
   args: harmless,
   // It is also a DNS name, which `attachmentViolations` judges.

@@ -81,6 +81,8 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks/{id}/limits': ['read', 'stack.inspect-limits', { redact: 'limits' }],
   'POST /stacks/{id}/limits': ['admin', 'stack.set-limits'],
   'DELETE /stacks/{id}/limits': ['admin', 'stack.remove-limits'],
+  'GET /stacks/{id}/uploads': ['deploy', 'stack.upload-usage'],
+  'POST /stacks/{id}/uploads': ['deploy', 'stack.upload'],
   'DELETE /stacks/{id}': ['deploy', 'stack.remove'],
 
   'GET /services': ['read', 'service.list', { redact: 'service' }],

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
 import { converges, image, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
+import { imageArchive, layerWith } from '../../support/image-archive.ts';
 import { RecordingClient } from './client.ts';
 import { blockHeartbeats, diagnoseFaults, diagnoseHealthy } from './diagnostics.ts';
 import { fieldEntries } from './entries.ts';
@@ -140,6 +141,10 @@ async function deployStack(node: RecordingClient): Promise<void> {
   await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
   await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
   for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+  if (node.hasRoute('POST /stacks/:id/uploads')) {
+    await node.must('POST /stacks/{shop}/uploads', imageArchive(layerWith('')));
+    await node.must('GET /stacks/{shop}/uploads');
+  }
 }
 
 async function handOver(node: RecordingClient): Promise<void> {

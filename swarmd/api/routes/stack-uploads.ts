@@ -1,0 +1,36 @@
+import {
+  type UploadedImage,
+  type UploadUsage,
+  uploadRepository,
+} from '../../../common/docker/uploaded-images.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { RouteGroup } from '../components.ts';
+import { requireManager } from '../guards.ts';
+import type { ByName } from '../http/params.ts';
+
+/** Images that a client has built for a stack. The stack need not exist yet. */
+export const stackUploadRoutes: RouteGroup = (app, { node }) => {
+  const checkedStack = (name: string): string => {
+    requireManager(node);
+    checkLimit(CLUSTER_LIMITS.fileName, 'stack name', name.length);
+    return name;
+  };
+
+  app.get<ByName>(
+    '/stacks/:name/uploads',
+    async ({ params }): Promise<UploadUsage> =>
+      node.engine.images.uploadUsage(checkedStack(params.name)),
+  );
+
+  app.post<ByName>('/stacks/:name/uploads', async (request, reply): Promise<UploadedImage> => {
+    const stack = checkedStack(request.params.name);
+    const { architecture, manifest, os } = await node.engine.images.upload(stack, request.raw);
+    void reply.code(201);
+    return {
+      Repository: uploadRepository(stack),
+      Digest: manifest.digest,
+      Platform: { Architecture: architecture, OS: os },
+    };
+  });
+};
