@@ -1,3 +1,5 @@
+import type { ObjectOwner } from '../owners.ts';
+
 /** A route of the cluster API. */
 export const CLUSTER_VOLUMES_PATH = '/cluster/volumes';
 
@@ -23,6 +25,8 @@ export interface VolumeStatus {
   readonly State: 'current' | 'moving' | 'stale';
   /** The node with the current copy. Only a manager knows it for a stale copy. */
   readonly Home?: string | undefined;
+  /** Who may mount it. Only a manager knows. */
+  readonly Owner?: ObjectOwner | undefined;
   /** The slots that have started with this data. */
   readonly Users: readonly string[];
   /** Set for a stale copy that may have writes which the current copy lacks. */

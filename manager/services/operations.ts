@@ -16,6 +16,7 @@ import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
+import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
 import {
   type ControlContext,
   refuseStale,
@@ -86,8 +87,9 @@ export async function removeService(
   { id }: RemoveRequest,
 ): Promise<Empty> {
   await writeOnce(context, (tx) => {
-    requireObject(tx, 'service', id);
+    const stored = requireObject(tx, 'service', id);
     tx.remove('service', id);
+    if (!restrictedCaller(context.origin)) revokeGrants(tx, stored);
     return id;
   });
   return {};
@@ -114,7 +116,10 @@ export function putService(
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;
+  const isDeploy = write.source === 'stack' && !write.isStackRollback;
+  recordMounts(tx, { stored, service: complete, caller: write.caller, isDeploy });
   tx[stored ? 'update' : 'create']('service', complete);
+  if (stored && !write.caller) revokeGrants(tx, stored);
   return complete;
 }
 

@@ -1,9 +1,11 @@
 // The writes of a rollout. A request rehearses them in a draft; the leader's loop commits them.
+
 import { newId } from '../../common/ids.ts';
 import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
+import { revokeGrants } from '../admission/service/volume-access.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
 import { isJob } from '../model/modes.ts';
 import { isSameMessage } from '../model/same-message.ts';
@@ -65,7 +67,12 @@ export function writeStep(
 ): void {
   if (step.type === 'remove-replaced') {
     if (entry.replacedIds.length > 0) context.policy?.authorizeService(tx, entry);
-    for (const id of entry.replacedIds) if (tx.get('service', id)) tx.remove('service', id);
+    for (const id of entry.replacedIds) {
+      const service = tx.get('service', id);
+      if (!service) continue;
+      tx.remove('service', id);
+      if (!context.policy) revokeGrants(tx, service);
+    }
     return;
   }
   const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));

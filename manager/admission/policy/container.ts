@@ -80,7 +80,7 @@ const mount: Rule<Mount> = function* (value, context) {
     const { subpath = '', driverConfig, labels = {} } = volumeOptions ?? {};
     const driver = [driverConfig?.name || 'local', driverConfig?.options];
     const volume = { capability: 'volume', value: [type, source, subpath, driver], readOnly };
-    if (type === MountType.VOLUME) yield* asPrivilege(volume, volumeViolations(source, context));
+    if (type === MountType.VOLUME) yield* asPrivilege(volume, volumeViolations(value, context));
     yield* asPrivilege({ ...volume, value: [volume.value, labels] }, mountFields(value, context));
     return;
   }

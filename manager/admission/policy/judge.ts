@@ -29,6 +29,7 @@ import {
 } from './rules.ts';
 import { type Context, owns, type Scope } from './scope.ts';
 import { subnetViolations } from './subnets.ts';
+import { slotVolumeViolations } from './volumes.ts';
 
 interface ServiceSubject {
   readonly kind: 'service';
@@ -153,6 +154,10 @@ function* specViolations(context: Context, subject: Subject): Iterable<Violation
   }
   if (subject.kind !== 'service') return yield* file(subject.spec, context);
   yield* service(subject.spec, context);
+  yield* asPrivilege(
+    { capability: 'slot volumes', value: context.name },
+    slotVolumeViolations(context),
+  );
   yield* attachmentViolations(context, subject.spec, subject.stored);
 }
 

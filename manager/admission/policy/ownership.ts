@@ -34,7 +34,7 @@ export function judgeOwnership(scope: Scope, write: Write): WriteOwnership {
   const existing = id === undefined ? tx.find(kind, { name })[0] : tx.get(kind, id);
   const object = existing ?? latest;
   const stack = object && caller.Stacks ? owningStack(kind, object) : label;
-  const context = { ...scope, name, stack };
+  const context = { ...scope, name, labels, stack };
   if (!owns(scope, stack)) {
     const violation = object
       ? `${kind} ${existing ? name : base} belongs to ${describeOwner(stack)}`

@@ -1,18 +1,15 @@
 // Who owns what: stacks, the names that they reserve, and what an admin has shared.
 
 import { type Caller, SHARED_LABEL } from '../../../common/access.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { describeOwner, isSharedWith, type Ownership, owningStack } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** A volume on some node, or one that a service's mount will create. */
+/** A volume as its node lists it. */
 export interface KnownVolume {
-  /** With `isPrefix`, only the start of a templated name. */
   readonly name: string;
-  readonly isPrefix?: boolean;
   readonly labels: Labels;
   readonly options: Labels;
 }
@@ -23,11 +20,13 @@ export interface Scope {
   readonly caller: Caller;
   /** The stacks whose names the caller must respect. */
   readonly stacks: readonly string[];
+  /** Empty, except in the API's check for nodes that report no volumes. */
   readonly volumes: readonly KnownVolume[];
 }
 
 /** A scope, while one object is judged. */
 export interface Context extends Scope {
+  readonly labels?: Labels;
   readonly name: string;
   readonly stack: string | undefined;
 }
@@ -61,18 +60,6 @@ export function* accessViolations(
 
 export function owns({ caller }: Scope, stack: string | undefined): boolean {
   return !caller.Stacks || (stack !== undefined && caller.Stacks.includes(stack));
-}
-
-export function isShared({ stack }: Context, labels: Labels): boolean {
-  const stacks = (labels[SHARED_LABEL] ?? '').split(',').map((name) => name.trim());
-  return stacks.includes('*') || (Boolean(stack) && stacks.includes(stack ?? ''));
-}
-
-/** Why an existing object with these labels cannot be used. */
-export function* useViolations(context: Context, what: string, labels: Labels): Iterable<string> {
-  const stack = labels[STACK_LABEL];
-  if (owns(context, stack) || isShared(context, labels)) return;
-  yield `${what} ${stack ? `belongs to stack ${stack}` : 'is outside any stack'} and lacks the label ${SHARED_LABEL}`;
 }
 
 /** A stack reserves the names `STACK_…`. Stack `a_b` takes precedence over stack `a` for `a_b_c`. */

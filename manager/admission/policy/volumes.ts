@@ -1,87 +1,119 @@
-// Which volumes a workload may mount. Volumes are local to nodes and go by name, so the name is what is judged.
+// Which volumes a workload may mount. See docs/internals/volume-ownership.md.
 
-import { SHARED_LABEL } from '../../../common/access.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import {
-  type ContainerSpec,
-  type Mount,
-  Mount_MountType as MountType,
-  type ServiceSpec,
-} from '../../../proto/gen/swarm/specs.ts';
-import { containerOf } from '../../model/specs.ts';
-import { stackOf } from '../../store/index-keys.ts';
-import type { ReadTx } from '../../store/types.ts';
+  belongsTo,
+  includesStack,
+  originFrom,
+  shareRemedy,
+} from '../../../common/volume-origin.ts';
+import { isSlotVolumeName } from '../../../common/volume-stamp.ts';
+import { Mount } from '../../../proto/gen/swarm/specs.ts';
+import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import {
-  type Context,
-  isReservedBy,
-  isShared,
-  type KnownVolume,
-  type Labels,
-  nameViolations,
-  useViolations,
-} from './scope.ts';
+  accessOf,
+  indexMounts,
+  isGranted,
+  type MountIndex,
+  originsOf,
+  ownerOfData,
+  sharedWith,
+  templatesOver,
+} from '../../model/volumes/access.ts';
+import { isTemplate, mayOverlap, prefixOf, volumeKey } from '../../model/volumes/named-mounts.ts';
+import { knownVolumes } from '../../model/volumes/ownership.ts';
+import { type Context, nameViolations, owns } from './scope.ts';
 
-type VolumeName = Pick<KnownVolume, 'name' | 'isPrefix'>;
-
-export function* volumeViolations(source: string, context: Context): Iterable<string> {
-  if (source === '') return;
-  const wanted = volumeName(source, context.name);
-  const what = `volume ${source}`;
-  let isGranted = false;
-  for (const known of context.volumes.filter((volume) => mayBeSame(volume, wanted))) {
-    const { labels, options } = known;
-    const isExact = !wanted.isPrefix && !known.isPrefix;
-    if (isShared(context, labels)) {
-      isGranted ||= isExact;
-      continue;
-    }
-    if (Object.keys(options).length > 0) {
-      yield `${what} has driver options and lacks the label ${SHARED_LABEL}`;
-    }
-    if (labels[STACK_LABEL] === undefined) continue;
-    yield* useViolations(context, what, labels);
-    isGranted ||= isExact;
-  }
-  if (!isGranted) yield* nameViolations(context, what, wanted.name, wanted.isPrefix);
+/** What all mounts of one spec share. */
+interface Inventory {
+  readonly index: MountIndex;
+  keys?: readonly string[];
 }
 
-/** The volumes that services mount: a node creates them only with its first task. */
-export function* declaredVolumes(tx: ReadTx): Iterable<KnownVolume> {
-  for (const service of tx.all('service')) {
-    const stack = stackOf('service', service);
-    for (const { source, volumeOptions } of namedVolumes(containerOf(service.spec))) {
-      const name = volumeName(source, service.spec?.annotations?.name ?? '');
-      const owner: Labels = stack && isReservedBy(stack, name.name) ? { [STACK_LABEL]: stack } : {};
-      const labels = { ...volumeOptions?.labels, ...owner };
-      yield { ...name, labels, options: volumeOptions?.driverConfig?.options ?? {} };
-    }
+const inventories = new WeakMap<Context, Inventory>();
+
+export function* volumeViolations(mount: Mount, context: Context): Iterable<string> {
+  if (mount.source === '') return;
+  const { name, labels = {}, stack = '' } = context;
+  const key = volumeKey(mount.source, { name, labels });
+  const access = findAccess(context, key);
+  if (access) yield* accessViolations(context, access, mount);
+  else yield* newNameViolations(context, key, mount);
+  if (access && (!isTemplate(key) || includesStack(access.sharedWith, stack))) return;
+  for (const other of overlapping(context, key)) {
+    // A grant of a template extends to its volumes, except those that an admin has reassigned.
+    const isAssigned =
+      other.meta && (other.overridesLabels || (other.coversAllCopies && !other.undecided));
+    const inherits = access && !isAssigned;
+    yield* accessViolations(context, inherits ? { ...other, mounts: access.mounts } : other, mount);
   }
 }
 
-export function mountsNamedVolume(subject: {
-  readonly kind: string;
-  readonly spec: object;
-  readonly preStart?: readonly ContainerSpec[] | undefined;
-}): boolean {
-  if (subject.kind !== 'service') return false;
-  const containers = [containerOf(subject.spec as ServiceSpec), ...(subject.preStart ?? [])];
-  return containers.some((container) => namedVolumes(container).length > 0);
+/** A service gets the slot volumes of its name without mounting them, also those of a removed service. */
+export function* slotVolumeViolations(context: Context): Iterable<string> {
+  const { tx, name } = context;
+  const exists = tx.find('service', { name }).length > 0;
+  for (const { volume, stamp } of tx.find('claim', { slotVolumesOf: name })) {
+    if (exists && (!stamp || stamp.users.some(({ service }) => service === name))) continue;
+    const access = findAccess(context, volume);
+    if (access) yield* accessViolations(context, access, Mount.fromPartial({}));
+  }
 }
 
-function namedVolumes(container: ContainerSpec | undefined): Mount[] {
-  return container?.mounts.filter(({ type, source }) => type === MountType.VOLUME && source) ?? [];
+function* accessViolations(context: Context, access: VolumeAccess, mount: Mount): Iterable<string> {
+  const { tx, stack = '', volumes } = context;
+  const { id } = access;
+  const unreported = volumes
+    .filter(({ name }) => name === id)
+    .map(({ labels, options }) => originFrom(labels, options));
+  const origins = [...originsOf(tx, id), ...unreported];
+  if (includesStack(sharedWith(access, origins), stack)) return;
+  const owner = ownerOfData(access, origins);
+  // Options can reach the host, so neither ownership nor a grant is enough.
+  if ([access, ...origins].some(({ hasOptions }) => hasOptions))
+    yield `volume ${id} has driver options ${shareRemedy(id, stack)}`;
+  else if (!isGranted(access, { stack, mount })) {
+    const foreign = [owner, access.stack].find((one) => !owns(context, one || undefined));
+    if (foreign !== undefined) yield `volume ${id} ${belongsTo(foreign)} ${shareRemedy(id, stack)}`;
+  }
 }
 
-/** Any template but the service's name may expand to anything, so only the text before it is known. */
-function volumeName(source: string, service: string): VolumeName {
-  const name = source.replace(/\{\{\s*\.Service\.Name\s*\}\}/g, () => service);
-  const start = name.indexOf('{{');
-  // `{{-` trims the white space before it.
-  return start < 0 ? { name } : { name: name.slice(0, start).trimEnd(), isPrefix: true };
+function* newNameViolations(context: Context, key: string, { source }: Mount): Iterable<string> {
+  yield* nameViolations(context, `volume ${source}`, prefixOf(key), isTemplate(key));
+  if (context.caller.Stacks && isSlotVolumeName(key))
+    yield `the name of volume ${source} is reserved for a service's anonymous volume`;
 }
 
-function mayBeSame(a: VolumeName, b: VolumeName): boolean {
-  const covers = (one: VolumeName, other: VolumeName) =>
-    one.isPrefix === true && other.name.startsWith(one.name);
-  return a.name === b.name || covers(a, b) || covers(b, a);
+function findAccess(context: Context, key: string): VolumeAccess | undefined {
+  const access = accessOf(context.tx, key, inventoryOf(context).index);
+  if (access?.meta || access?.stack) return access;
+  const unreported = context.volumes.find(({ name }) => name === key);
+  return unreported
+    ? VolumeAccess.fromPartial({ ...access, id: key, stack: originFrom(unreported.labels).stack })
+    : access;
+}
+
+/** The other volumes and templates that `key` may name. */
+function overlapping(context: Context, key: string): VolumeAccess[] {
+  const { tx, volumes } = context;
+  const inventory = inventoryOf(context);
+  if (isTemplate(key))
+    inventory.keys ??= [...knownVolumes(tx, inventory.index), ...volumes.map(({ name }) => name)];
+  const keys = inventory.keys ?? [
+    ...inventory.index.keys(),
+    ...templatesOver(tx, key).map(({ id }) => id),
+  ];
+  return keys
+    .filter((other) => other !== key && mayOverlap(key, other) && reservesNames(context, other))
+    .flatMap((other) => findAccess(context, other) ?? []);
+}
+
+/** A template such as `{{.Node.Hostname}}` would otherwise take all of a stack's names. */
+function reservesNames({ stack = '' }: Context, key: string): boolean {
+  return !isTemplate(key) || prefixOf(key).length > stack.length;
+}
+
+function inventoryOf(context: Context): Inventory {
+  const inventory = inventories.get(context) ?? { index: indexMounts(context.tx) };
+  inventories.set(context, inventory);
+  return inventory;
 }

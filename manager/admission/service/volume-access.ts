@@ -98,7 +98,7 @@ function withMount(
   access: VolumeAccess,
   use: StoredMount,
   caller: Caller | undefined,
-): StackMount[] {
+): readonly StackMount[] {
   const { mounts } = access;
   if (!use.stack || isGranted(access, use)) return mounts;
   const confined = mounts.findIndex((one) => one.stack === use.stack && !isGrant(one));

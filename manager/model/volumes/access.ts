@@ -17,7 +17,7 @@ export interface StoredMount {
 
 export type MountIndex = Pick<ReadonlyMap<string, readonly StoredMount[]>, 'get' | 'keys'>;
 
-const NO_ORIGIN = VolumeOrigin.fromPartial({});
+export const NO_ORIGIN = VolumeOrigin.fromPartial({});
 
 /** By key. Its first use visits every service, so callers with many keys share one. */
 export function indexMounts(tx: ReadTx): MountIndex {

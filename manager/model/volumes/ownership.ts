@@ -1,8 +1,9 @@
 // Volume ownership as admins see and change it.
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { levelOf } from '../../../common/feature-level.ts';
 import { belongsTo } from '../../../common/volume-origin.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import {
@@ -10,12 +11,13 @@ import {
   indexMounts,
   isGrant,
   type MountIndex,
+  NO_ORIGIN,
   originsOf,
   ownerOfData,
   putAccess,
   sharedWith,
 } from './access.ts';
-import { hasStamps } from './copy-state.ts';
+import { claimId } from './claims.ts';
 
 export interface VolumeOwnership {
   /** A volume's name, or a template of names. */
@@ -62,6 +64,19 @@ export function* volumeOwnerships(tx: ReadTx): Iterable<VolumeOwnership> {
   }
 }
 
+/** Of the copy on one node, which may have been created for another owner than the name's. */
+export function copyOwnership(
+  tx: ReadTx,
+  nodeId: string,
+  name: string,
+): Pick<VolumeOwnership, 'stack' | 'sharedWith'> | undefined {
+  const access = isBindName(name) ? undefined : accessOf(tx, name, new Map());
+  if (!access) return undefined;
+  const stamp = tx.get('claim', claimId(nodeId, name))?.stamp;
+  const stack = ownerOfData(access, stamp ? [stamp.origin ?? NO_ORIGIN] : []);
+  return { stack: stack || undefined, sharedWith: sharedWith(access, originsOf(tx, name)) };
+}
+
 /** Names and templates. */
 export function knownVolumes(tx: ReadTx, index: MountIndex): Set<string> {
   const names = new Set(index.keys());
@@ -92,9 +107,12 @@ export function unshareVolume(tx: WriteTx, name: string, stacks: readonly string
 
 /** False while a node may have volumes that the store does not know. */
 export function knowsAllVolumes(tx: ReadTx): boolean {
-  return [...tx.all('node')].every(
-    ({ id, description, volumesUnreported }) =>
-      !description || (hasStamps(tx, id) && !volumesUnreported),
+  return !hasOlderNodes(tx) && ![...tx.all('node')].some((node) => node.volumesUnreported);
+}
+
+export function hasOlderNodes(tx: ReadTx): boolean {
+  return [...tx.all('node')].some(
+    ({ description }) => (levelOf(description) ?? Infinity) < STAMPS_FEATURE_LEVEL,
   );
 }
 

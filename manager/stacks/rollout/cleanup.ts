@@ -1,5 +1,6 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
+import { revokeGrants } from '../../admission/service/volume-access.ts';
 import type { OwnedKind } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { Store } from '../../store/types.ts';
@@ -12,6 +13,20 @@ import { isLingering } from '../progress.ts';
 export function removeUnused(store: Store, objects: readonly ObjectRef[]): Promise<void> {
   return store.batch(objects, (tx, object) => {
     if (tx.get(object.kind, object.id) && !isInUse(tx, object)) tx.remove(object.kind, object.id);
+  });
+}
+
+/** An admin's prune also ends the volume grants of these services. */
+export function pruneServices(
+  store: Store,
+  { spec }: Stack,
+  services: readonly ObjectRef[],
+): Promise<void> {
+  return store.batch(services, (tx, { id }) => {
+    const service = tx.get('service', id);
+    if (!service) return;
+    tx.remove('service', id);
+    if (!spec?.caller) revokeGrants(tx, service);
   });
 }
 

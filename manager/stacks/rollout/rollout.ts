@@ -15,7 +15,7 @@ import { RolloutPolicy } from '../policy/rollout-policy.ts';
 import { contentOf, keyOf } from '../revisions.ts';
 import { describeFailure } from '../status.ts';
 import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../writes.ts';
-import { removeUnused } from './cleanup.ts';
+import { pruneServices, removeUnused } from './cleanup.ts';
 import { RolloutTracker } from './tracker.ts';
 
 /** A write that validation refused, as opposed to one that Raft did not commit. */
@@ -72,8 +72,9 @@ export class Rollout {
     const { stack: name, clock } = this.#context;
     const { isRollback } = this.#context;
     this.#pruningSince ??= clock.monotonic();
-    await removeUnused(
+    await pruneServices(
       store,
+      this.stack,
       store.view((tx) => prunedServices(tx, name, this.#content, isRollback)),
     );
     const networks = store.view((tx) => prunedNetworks(tx, name, this.#content));

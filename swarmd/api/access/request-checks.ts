@@ -1,4 +1,5 @@
 // Checks of the requests that a node's engine serves. The leader judges the others: manager/server/policies.ts.
+
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { judge, scopeOf } from '../../../manager/index.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -8,6 +9,7 @@ import { Query } from '../http/query.ts';
 import type { Access } from './access.ts';
 import type { Operation } from './operation.ts';
 import type { Target } from './targets.ts';
+import { checkUnreportedVolumes } from './unreported-volumes.ts';
 
 /** Resolves with the violations. */
 export async function checkRequest(
@@ -51,6 +53,7 @@ async function judgedTask(access: Access, target: Target | undefined): Promise<s
         : [],
     ),
   };
+  await checkUnreportedVolumes(access.request, `enter task ${task.id}`, () => [{ spec }]);
   return requireManager(access.node).read((tx) =>
     judge(scopeOf(tx, access.caller), { kind: 'service', spec, stored: spec }),
   );

@@ -6,6 +6,7 @@ import type {
 import { isBindName, isSameSlot, isStale } from '../../../common/volume-stamp.ts';
 import {
   claimId,
+  copyOwnership,
   copyState,
   currentCopyOf,
   nodeName,
@@ -15,6 +16,7 @@ import {
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { nonEmptyList } from './common.ts';
 
 export function volumeStatusToApi(stamp: VolumeStamp, home: string | undefined): VolumeStatus {
   const inactive = isStale(stamp) ? 'stale' : 'moving';
@@ -36,6 +38,18 @@ export function homeOf(tx: ReadTx, nodeId: string, volume: string): string | und
   return current && nodeName(tx, current.nodeId);
 }
 
+export function volumeOwnerToApi(
+  tx: ReadTx,
+  nodeId: string,
+  volume: string,
+): Pick<VolumeStatus, 'Owner'> {
+  const ownership = copyOwnership(tx, nodeId, volume);
+  if (!ownership) return {};
+  return {
+    Owner: { Stack: ownership.stack ?? '', ...nonEmptyList('SharedWith', ownership.sharedWith) },
+  };
+}
+
 /** Remote bind sources are not the node's data, and a released copy on a removed node is gone. */
 export function isListedCopy(tx: ReadTx, claim: VolumeClaim): boolean {
   if (isBindName(claim.volume) && claim.stamp?.isRemote) return false;
@@ -51,6 +65,7 @@ export function volumeCopyToApi(tx: ReadTx, claim: VolumeClaim): VolumeCopyObjec
     Node: { ID: nodeId, Name: nodeName(tx, nodeId) },
     Owners: owners.map(ownerName),
     ...(stamp && volumeStatusToApi(stamp, homeOf(tx, nodeId, volume))),
+    ...(stamp && volumeOwnerToApi(tx, nodeId, volume)),
     State: stateOf(claim),
     ...(Current && { Current }),
   };

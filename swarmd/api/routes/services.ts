@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { FastifyRequest } from 'fastify';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
@@ -18,6 +19,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
 import { intendedSpec } from '../access/service-writes.ts';
+import { checkUnreportedVolumes } from '../access/unreported-volumes.ts';
 import { annotate } from '../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
@@ -110,6 +112,9 @@ async function create(
   if (named !== spec) annotate(request, { Object: named.annotations?.name });
   const registryAuth = registryAuthHeader(request);
   const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
+  await checkUnreportedVolumes(request, `create service ${named.annotations?.name}`, () => [
+    { spec: complete },
+  ]);
   const inUse = await hostListeners(components, request, spec);
   const foreign = ownerWarnings(manager, spec);
   const { service } = await fromManager(
@@ -144,6 +149,12 @@ async function update(
     access && !rollback
       ? intendedSpec(access, { current, version, spec: sent, credentialsFrom })
       : sent;
+  await checkUnreportedVolumes(request, `update service ${spec.annotations?.name}`, () => {
+    if (rollback) return [{ spec: current.previousSpec, held: current.spec }];
+    return isDeepStrictEqual(containerOf(complete), containerOf(current.spec))
+      ? []
+      : [{ spec: complete }];
+  });
   const inUse = await hostListeners(components, request, spec, current);
   const foreign = ownerWarnings(manager, spec);
   const { service: updated } = await fromManager(

@@ -13,6 +13,11 @@ import {
   StackRevision_State as RevisionState,
   type StackChange,
 } from '../../../proto/gen/swarm/stacks.ts';
+import {
+  checkUnreportedVolumes,
+  deployedWorkloads,
+  restoredWorkloads,
+} from '../access/unreported-volumes.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
@@ -80,6 +85,9 @@ export const stackRoutes: RouteGroup = (app, components) => {
     const steps = deployRequestFromApi(request.params.name, await readJson(request));
     const slices = new TimeSlices(components, 'api: stacks');
     const decoded = await slices.run(steps);
+    await checkUnreportedVolumes(request, `deploy stack ${decoded.name}`, () =>
+      deployedWorkloads(decoded),
+    );
     const plan = await control.deployStack(decoded);
     const shown = decoded.options?.dryRun ? (decoded.model?.services ?? []) : [];
     return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
@@ -88,6 +96,9 @@ export const stackRoutes: RouteGroup = (app, components) => {
   app.post<ByName>('/stacks/:name/rollback', async (request) => {
     const control = controlFor(requireManager(node), request);
     const decoded = rollbackRequestFromApi(request.params.name, await readOptionalJson(request));
+    await checkUnreportedVolumes(request, `roll back stack ${decoded.name}`, (tx) =>
+      restoredWorkloads(tx, decoded),
+    );
     return planToApi(components, await control.rollbackStack(decoded));
   });
 

@@ -2,7 +2,7 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
-import { homeOf, volumeStatusToApi } from '../convert/volume-status.ts';
+import { homeOf, volumeOwnerToApi, volumeStatusToApi } from '../convert/volume-status.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
@@ -81,7 +81,8 @@ function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[]) {
       stamp.state === State.ACTIVE
         ? hostname
         : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
-    return { ...volumeToApi(volume), Status: volumeStatusToApi(stamp, home) };
+    const owner = node.manager?.readLocal((tx) => volumeOwnerToApi(tx, nodeId, volume.name));
+    return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...owner } };
   });
 }
 

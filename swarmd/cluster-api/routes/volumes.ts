@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { homeOf } from '../../api/convert/volume-status.ts';
+import { homeOf, volumeOwnerToApi } from '../../api/convert/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
 import type { ByWildcard } from '../../api/http/params.ts';
@@ -40,7 +40,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     markUnreachable(reply, unreachable);
     const all = answers.flatMap((answer) =>
       contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
-        ...withHome(call, answer.node, volume),
+        ...withRecord(call, answer.node, volume),
         Name: `${answer.node.name}/${volume.Name}`,
       })),
     );
@@ -67,7 +67,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const call = new ClusterCall(components, request);
     const { name, node } = await findVolume(call, request.params['*'], { prefersCurrent: true });
     const answer = await call.ask(node, { path: `/volumes/${encodeURIComponent(name)}` });
-    return withHome(call, node, contentOf<Volume>(answer));
+    return withRecord(call, node, contentOf<Volume>(answer));
   });
 
   app.delete<ByWildcard>('/volumes/*', async (request, reply) => {
@@ -102,12 +102,15 @@ export async function ensureVolumes(
   }
 }
 
-/** A worker does not know where the current copy of its stale one is. */
-function withHome(call: ClusterCall, node: ClusterNode, volume: Volume): Volume {
+/** A worker knows neither a volume's owner, nor where the current copy of its stale one is. */
+function withRecord(call: ClusterCall, node: ClusterNode, volume: Volume): Volume {
   const { Name, Status } = volume;
-  if (!Status || Status.Home) return volume;
-  const Home = call.manager.readLocal((tx) => homeOf(tx, node.id, Name));
-  return { ...volume, Status: { ...Status, Home } };
+  if (!Status) return volume;
+  const recorded = call.manager.readLocal((tx) => ({
+    Home: Status.Home || homeOf(tx, node.id, Name),
+    ...volumeOwnerToApi(tx, node.id, Name),
+  }));
+  return { ...volume, Status: { ...Status, ...recorded } };
 }
 
 /** With `prefersCurrent`, stale copies do not make a name ambiguous. A removal must not use it. */

@@ -82,12 +82,13 @@ const images = fieldsOf<ReturnType<typeof imageSummary | typeof imageManifests>>
   },
 });
 
-const volumeStatus = 'DataID Generation State Home Users MayHaveUniqueWrites Owner SharedWith';
+const volumeStatus = 'DataID Generation State Home Users MayHaveUniqueWrites';
+const volumeOwner = 'Stack SharedWith Detached';
 const volume = {
   $: 'Name Driver Mountpoint CreatedAt Labels Scope',
   Options: hide,
   Owner: owner,
-  Status: fieldsOf<VolumeStatus>()(volumeStatus),
+  Status: fieldsOf<VolumeStatus>()({ $: volumeStatus, Owner: volumeOwner }),
   UsageData: 'RefCount Size',
 };
 
@@ -161,7 +162,12 @@ export const ENGINE_FIELDS = {
   volume,
   volumes: { Volumes: volume, Warnings: message },
   volumeCopies: fieldsOf<ClusterVolumes>()({
-    Volumes: { $: `${volumeStatus} Name Owners Size`, Node: 'ID Name', Current: 'Owner Node' },
+    Volumes: {
+      $: `${volumeStatus} Name Owners Size`,
+      Owner: volumeOwner,
+      Node: 'ID Name',
+      Current: 'Owner Node',
+    },
     Warnings: message,
   }),
   volumeMove: fieldsOf<VolumeMoveObject>()({

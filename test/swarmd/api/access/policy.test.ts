@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SHARED_LABEL } from '../../../../common/access.ts';
 import { judge } from '../../../../manager/admission/policy/judge.ts';
+import { VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import fc from '../../../support/fast-check.ts';
 import { inStack, serviceSpec, user, world } from './world.ts';
 
@@ -24,7 +25,7 @@ const CONTAINER_PARTS: [isConfined: boolean, part: object][] = [
   [false, BIND],
   [false, volume('a_data', { DriverConfig: { Options: { o: 'bind', device: '/canary' } } })],
   [false, volume('a_data', { Labels: { [SHARED_LABEL]: '*' } })],
-  ...['a_nfs', 'b_data', 'a_b_data', 'a_{{"b"}}_data', '{{"b_data"}}'].map(
+  ...['a_nfs', 'a_unreported', 'b_data', 'a_b_data', 'a_{{"b"}}_data', '{{"b_data"}}'].map(
     (name): [boolean, object] => [false, volume(name)],
   ),
   [false, secret('b_secret')],
@@ -45,9 +46,13 @@ const TASK_PARTS: [isConfined: boolean, part: object][] = [
 ];
 
 test('no accepted spec reaches a canary, and every confined one is accepted', async (t) => {
-  const { actAs, root, send } = await world(t);
+  const { actAs, manager, root, send } = await world(t);
   const Labels = { [SHARED_LABEL]: 'a,b' };
   await root('/volumes/create', { Name: 'common', Labels, DriverOpts: { type: 'tmpfs' } });
+  const stamp = { id: 'x', origin: { sharedWith: ['a', 'b'], hasOptions: true } };
+  const reported = VolumeClaim.fromPartial({ id: 'n/common', volume: 'common', stamp });
+  await manager.control.store.update((tx) => tx.create('claim', reported));
+  await root('/volumes/create', { Name: 'a_unreported' });
   await root('/networks/create', { Name: 'proxy', Labels, Driver: 'overlay' });
   const Networks = [{ Target: 'proxy' }, { Target: 'b_net' }];
   await root('/services/create', serviceSpec('b', 'front', {}, { Networks }));
