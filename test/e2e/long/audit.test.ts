@@ -58,3 +58,53 @@ test('an unreachable node is named, and its records survive a crash', { skip }, 
   await lab.verb('restart', WORKER);
   await converges(async () => assert.deepEqual(await audit(), records));
 });
+
+test('records of changes outlive the manager that served them', { skip }, async () => {
+  await swarmctl(`node promote ${WORKER}`);
+  await converges(async () => assert.match(await swarmctl('node ls', WORKER), /Reachable/));
+  const sleeper = { image: image('busybox'), init: true, command: ['sleep', '1d'] };
+  const deploy = 'swarmctl stack deploy -d -f - shop'.split(' ');
+  const { code, stderr } = await lab.tryExecWith(
+    JSON.stringify({ services: { sleeper } }),
+    WORKER,
+    ...deploy,
+  );
+  assert.equal(code, 0, stderr);
+  await swarmctl(
+    `service create -d --init --replicas 0 --name api ${sleeper.image} sleep 1d`,
+    WORKER,
+  );
+  await swarmctl('service scale -d api=1', WORKER);
+  await swarmctl('volume create data', WORKER);
+  await swarmctl(`volume backup -o /srv/data.tar ${WORKER}/data`, WORKER);
+  await swarmctl(`volume restore --stop -i /srv/data.tar ${WORKER}/copy`, WORKER);
+  const filters = ['object=shop', 'object=api', 'object=copy', 'outcome=ok'].flatMap((filter) => [
+    '-f',
+    filter,
+  ]);
+  const hasRecords = async () =>
+    assert.deepEqual(
+      (await audit(...filters)).filter((line) => !line.includes('dry run')),
+      [
+        'worker-1 root stack.deploy shop ok revision 0 → 1',
+        `worker-1 root service.create api ok image ${sleeper.image}:latest`,
+        'worker-1 root service.update api ok scale 0 → 1',
+        'worker-1 root volume.hold worker-1/copy ok for volume.restore',
+        'worker-1 root volume.restore worker-1/copy ok',
+      ],
+    );
+  await hasRecords();
+
+  // One of two managers: the quorum is lost too.
+  await lab.verb('poweroff', WORKER);
+  await hasRecords();
+  await swarmctl('swarm recover --yes');
+  await converges(() => swarmctl(`node rm --force ${WORKER}`));
+  await hasRecords();
+
+  await swarmctl('swarm backup -o /srv/swarm.tar');
+  await swarmctl('leave --force');
+  assert.deepEqual(await audit(...filters), []);
+  await swarmctl(`swarm recover /srv/swarm.tar --yes --advertise-addr ${lab.address(MANAGER)}`);
+  await hasRecords();
+});

@@ -137,7 +137,25 @@ test('leaving the terminal ends its shell', { skip }, async (t) => {
   await converges(async () => assert.doesNotMatch(await processes(), /sleep 4321| sh$/m));
 });
 
-test("the TLS port has a certificate of the swarm's CA, and takes links and tokens", {
+test('an open page and its logs reconnect after a daemon restart', { skip }, async (t) => {
+  const { tab } = await openOverSsh(t);
+  await tab.press('Logs');
+  await tab.shows('.log-task', `talk.${WORKER}`);
+  await lab.verb('restart', lab.manager);
+  const status = `fetch('/session', { headers: { authorization: 'Bearer ' + localStorage.getItem('swarm-session') } }).then(({ status }) => status)`;
+  await converges(async () => assert.equal(await tab.evaluate(status), 200));
+  await lab.verb('kill', lab.manager);
+  await tab.shows('.banner', 'Connection lost');
+  await tab.shows('.logs [role=status]', 'Reconnect');
+  await lab.verb('restart', lab.manager);
+  await converges(async () =>
+    assert.doesNotMatch((await tab.texts('main')).join(), /Connection lost|Reconnect/),
+  );
+  await tab.shows('.log-task', `talk.${WORKER}`);
+  assert.deepEqual(tab.violations, []);
+});
+
+test("the TLS port has a certificate of the swarm's CA, and its logins last until revoked", {
   skip,
 }, async (t) => {
   const ca = join(await tempDir(t), 'ca.pem');
@@ -162,14 +180,25 @@ test("the TLS port has a certificate of the swarm's CA, and takes links and toke
 
   const [url, code] = (await swarmctl('dashboard --link --role viewer')).split('/#login=');
   assert.equal(url, origin);
-  assert.equal((await logIn({ code })).caller.Role, 'viewer');
+  const root = ['-H', `Authorization: Bearer ${(await logIn({ code })).key}`];
 
   const { Token: token } = await createToken('ann');
   const bearer = ['-H', `Authorization: Bearer ${(await logIn({ token })).key}`];
   assert.match(await curl('/api/services', ...bearer), /"Name":"talk"/);
+  await lab.verb('kill', lab.manager);
+  await lab.verb('restart', lab.manager);
+  await converges(async () =>
+    assert.match(await curl('/api/services', ...bearer), /"Name":"talk"/),
+  );
+  assert.match(await curl('/session', ...root), /"Role":"viewer"/);
   await swarmctl('user rm ann');
   assert.match(await curl('/api/services', ...bearer), /SWM_UNAUTHENTICATED/);
   assert.match(await swarmctl('audit'), /ann.*dashboard\.login/);
+
+  await swarmctl('leave --force');
+  await swarmctl(`init --advertise-addr ${lab.address(lab.manager)}`);
+  await writeFile(ca, await swarmctl('ca'));
+  assert.match(await converges(() => curl('/session', ...root)), /SWM_UNAUTHENTICATED/);
 });
 
 async function createToken(Name: string): Promise<{ Token: string }> {
