@@ -19,7 +19,6 @@ import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
 import { withForcedUpdate } from './plan/plan-service.ts';
-import { refuseReplacedReferences } from './policy/replaced-references.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import { preStartName, preStartSpec, withStepLimits } from './pre-start.ts';
 import type { Step } from './progress.ts';
@@ -152,11 +151,9 @@ function writeService(
   tx: WriteTx,
   { current, spec, stamp, runsJob, entry }: StampedWrite,
 ): void {
-  const resolved = byId(tx, spec);
-  refuseReplacedReferences(tx, context, resolved);
   const { id } = putService(context, tx, current, {
     source: 'stack',
-    spec: resolved,
+    spec: byId(tx, spec),
     group: groupOf(entry),
     caller: context.policy?.caller,
     admission: entry.admission,

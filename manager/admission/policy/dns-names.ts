@@ -44,7 +44,7 @@ function problemOf(
     if (name.includes('.')) return `an external domain ${rename}`;
     const stack =
       name.includes('_') &&
-      context.stacks.find((one) => !owns(context, one) && isReservedBy(one, name));
+      context.stacks().find((one) => !owns(context, one) && isReservedBy(one, name));
     if (stack) return `a service of stack ${stack} ${rename}`;
   }
   // Hostnames such as the node's often repeat, and rank below services' names on every release.

@@ -1,8 +1,7 @@
 // Who owns what: stacks, the names that they reserve, and what an admin has shared.
 
 import { type Caller, SHARED_LABEL } from '../../../common/access.ts';
-import { describeOwner, isSharedWith, type Ownership, owningStack } from '../../model/owners.ts';
-import { nameOf } from '../../model/specs.ts';
+import { describeOwner, existingStacks, isSharedWith, type Ownership } from '../../model/owners.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -18,8 +17,8 @@ export interface KnownVolume {
 export interface Scope {
   readonly tx: ReadTx;
   readonly caller: Caller;
-  /** The stacks whose names the caller must respect. */
-  readonly stacks: readonly string[];
+  /** The stacks whose names the caller must respect. Lazy, since it visits every service. */
+  readonly stacks: () => readonly string[];
   /** Empty, except in the API's check for nodes that report no volumes. */
   readonly volumes: readonly KnownVolume[];
 }
@@ -32,19 +31,21 @@ export interface Context extends Scope {
 }
 
 export function scopeOf(tx: ReadTx, caller: Caller): Scope {
-  return { tx, caller, stacks: caller.Stacks ? knownStacks(tx, caller.Stacks) : [], volumes: [] };
+  let known: readonly string[] | undefined;
+  const stacks = () => {
+    known ??= caller.Stacks ? knownStacks(tx, caller.Stacks) : [];
+    return known;
+  };
+  return { tx, caller, stacks, volumes: [] };
 }
 
 /** The stacks that exist, and those that a user's list announces. */
 function knownStacks(tx: ReadTx, own: readonly string[]): string[] {
-  const names = new Set(Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)));
-  for (const kind of ['service', 'network'] as const)
-    for (const object of tx.all(kind)) names.add(owningStack(kind, object) ?? '');
+  const names = existingStacks(tx);
   // Of two announced names that differ only in case, the first to deploy wins: else neither could.
   const folded = new Set(own.map((name) => name.toLowerCase()));
   for (const { spec } of tx.all('user'))
     for (const name of spec?.stacks ?? []) if (!folded.has(name.toLowerCase())) names.add(name);
-  names.delete('');
   return [...names];
 }
 
@@ -75,7 +76,7 @@ export function* nameViolations(
     yield `the name of ${what} does not start with "${stack}_"`;
     return;
   }
-  const rival = stacks.find(
+  const rival = stacks().find(
     (other) =>
       other.length >= stack.length &&
       !owns(context, other) &&

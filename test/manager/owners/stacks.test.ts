@@ -3,8 +3,9 @@ import { test } from 'node:test';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { OWNED_KINDS } from '../../../manager/model/owners.ts';
 import { nameOf } from '../../../manager/model/specs.ts';
+import { RequestOrigin } from '../../../proto/gen/swarm/origin.ts';
 import { StackBench } from '../stacks/bench.ts';
-import { service } from '../stacks/models.ts';
+import { deployOf, service } from '../stacks/models.ts';
 import { find, mounted, secretSpec } from './bench.ts';
 
 test('a stack owns what it creates, and removes only what it both lists and owns', async (t) => {
@@ -53,6 +54,38 @@ test('a rollback refuses a name that another stack has taken since', async (t) =
   await control.shareObject({ kind: 'secret', name: 'shop_key', stacks: ['app'] });
   await bench.rollback();
   assert.equal(mounted(bench, 'web'), 'shop_key');
+});
+
+test('a rollout refuses a name that another stack takes meanwhile', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const { control } = bench.plane;
+  const { secret } = await control.createSecret({ spec: secretSpec('shop_key') });
+  const web = service('web', { secret: 'shop_key', needs: { done: 'completed' } });
+  await bench.submit([service('done', { isJob: true }), web]);
+  await control.removeSecret({ id: secret.id });
+  await control.createSecret({ spec: secretSpec('shop_key', 'shop') });
+  await bench.settle();
+  assert.match(await bench.state(), /^failed.*shop_key was created after the revision/);
+  assert.equal(bench.service('web'), undefined);
+});
+
+test('a deployer redeploys with new versions, but not a service of the admins', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const { control } = bench.plane;
+  const caller = { name: 'ci', role: 'deployer', via: 'token', stacks: ['app'] };
+  const services = [service('web', { secret: 'app_password' })];
+  const deploy = async (password: string) => {
+    const origin = RequestOrigin.fromPartial({ caller });
+    await bench.plane.during(control.deployStack(deployOf(services, { password }), origin));
+    await bench.settle();
+  };
+  await deploy('one');
+  await deploy('two');
+  assert.equal(mounted(bench, 'web'), 'app_password.v2');
+  await control.setOwner({ kind: 'service', name: 'app_web', stack: '' });
+  await bench.deploy(services, { password: 'three' });
+  await assert.rejects(deploy('four'), { code: 'SWM_PERMISSION_DENIED' });
+  assert.equal(mounted(bench, 'web'), 'app_password.v3');
 });
 
 test("a superseded version stays while another stack's revision names it", async (t) => {
