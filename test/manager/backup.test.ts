@@ -43,6 +43,11 @@ for (const locked of [false, true]) {
     await leader.manager.control.createSecret({
       spec: SecretSpec.fromPartial({ annotations: { name: 'password' }, data }),
     });
+    await leader.manager.control.setStackLimits({
+      stack: 'shop',
+      spec: { replicas: 0 },
+      cleared: [],
+    });
     const archive = await collect(await follower.manager.backup({ local: false }));
     assert(!archive.includes(SECRET), 'the state is sealed');
     assert.equal(archive.includes('BEGIN ENCRYPTED PRIVATE KEY'), locked);
@@ -61,6 +66,8 @@ for (const locked of [false, true]) {
     assert.equal(await recovered.manager.unlockKey(), text);
     const [secret] = await recovered.manager.read((tx) => tx.find('secret', { name: 'password' }));
     assert.equal(secret?.spec?.data.toString(), SECRET);
+    const limits = await recovered.manager.read((tx) => tx.get('stackLimits', 'shop'));
+    assert.equal(limits?.spec?.replicas, 0);
     assert.ok((await versionOfSecret(recovered, 'new')) > lost, 'versions are not given twice');
     const [member, ...others] = recovered.manager.members();
     assert.deepEqual([member?.nodeId, member?.addr, others], [identity.nodeId, recovered.addr, []]);

@@ -15,6 +15,11 @@ async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<R
   const isLevel2 = !RELEASES.slice(0, 2).some((release) => release.commit === commit);
   const level2 = isLevel2 ? await deployLevel2Features(lab) : undefined;
   if (level2) laterPaths.push(...LEVEL_2_PATHS);
+  if (!RELEASES.slice(0, 3).some((release) => release.commit === commit)) {
+    const set = 'stack limits set limited --replicas 4 --cpus 2 --memory 1g --ports 9000-9009';
+    await lab.swarmctl(lab.manager, ...set.split(' '));
+    laterPaths.push('/stacks/limited/limits');
+  }
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
