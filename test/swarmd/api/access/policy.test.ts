@@ -102,7 +102,7 @@ test('a field without a rule is refused', async (t) => {
   const violations = manager.control.store.view((tx) => {
     const spec = { ...tx.find('service', { name: 'a_web' })[0]!.spec!, added: 1 };
     return judge(
-      { tx, caller: user('deployer'), stacks: [], volumes: [] },
+      { tx, caller: user('deployer'), stacks: () => [], volumes: [] },
       { kind: 'service', spec },
     );
   });
