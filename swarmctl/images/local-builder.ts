@@ -65,7 +65,8 @@ export async function buildLocally(
   const save = {
     docker: ['save', `--output=${archive}`, tag],
     podman: ['save', '--format=docker-archive', `--output=${archive}`, tag],
-    buildah: ['push', tag, `docker-archive:${archive}`],
+    // Its default authfile, $DOCKER_CONFIG/config.json, would have to exist.
+    buildah: ['push', '--authfile=', tag, `docker-archive:${archive}`],
   };
   await run(builder, buildArguments(builder.name, build), output);
   await run(builder, save[builder.name], undefined);
