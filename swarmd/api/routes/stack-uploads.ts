@@ -3,8 +3,7 @@ import {
   type UploadUsage,
   uploadRepository,
 } from '../../../common/docker/uploaded-images.ts';
-import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
+import { validateStackName } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import type { ByName } from '../http/params.ts';
@@ -13,7 +12,7 @@ import type { ByName } from '../http/params.ts';
 export const stackUploadRoutes: RouteGroup = (app, { node }) => {
   const checkedStack = (name: string): string => {
     requireManager(node);
-    checkLimit(CLUSTER_LIMITS.fileName, 'stack name', name.length);
+    validateStackName(name);
     return name;
   };
 

@@ -4,7 +4,7 @@ import { uploadRepository } from '../../../../common/docker/uploaded-images.ts';
 import { serviceSpec, user, world } from './world.ts';
 
 test("a deployer names its own stack's uploads, and learns no diff ID", async (t) => {
-  const { actAs, send } = await world(t);
+  const { actAs, manager, send } = await world(t);
   const layers = async () =>
     JSON.parse((await send('cluster', 'GET', '/images/alpine/json')).text).RootFS.Layers;
   actAs(user('admin'));
@@ -17,6 +17,13 @@ test("a deployer names its own stack's uploads, and learns no diff ID", async (t
   };
   for (const owner of ['b', 'A'])
     assert.match((await create(owner)).text, /permission denied.*was uploaded for stack/);
+  assert.match((await create('a')).text, /an uploaded image requires feature level 3/);
+  await manager.control.store.update((tx) => {
+    for (const node of [...tx.all('node')]) {
+      const description = node.description && { ...node.description, featureLevel: 3 };
+      tx.update('node', { ...node, description });
+    }
+  });
   assert.equal((await create('a')).status, 201);
   assert.notEqual((await layers())?.[0], diffId);
 });
