@@ -6,12 +6,14 @@ import {
   LABEL_TABLE,
   type LabelledKind,
 } from '../../../common/docker/labels.ts';
-import { closestWord } from '../../../common/spelling.ts';
 import { containerOf } from '../../model/specs.ts';
 import type { Context, Labels } from './scope.ts';
 
 /** Compose's `labels` and `deploy.labels` are easily confused. That is harmless, so it is not refused. */
 const OF_WORKLOAD: readonly LabelledKind[] = ['service', 'container'];
+
+/** A spec may have thousands of labels, and the leader judges them in a transaction. */
+const storedByContext = new WeakMap<Context, ReadonlySet<string>>();
 
 /** Why the caller may not put `labels` on an object of `kind`. Those of `stored` may stay. */
 export function* labelViolations(
@@ -30,7 +32,7 @@ export function* labelViolations(
       continue;
     }
     const reason = refusalOf(kind, key);
-    if (reason && !storedInService(kind, context).some((other) => other[key] === value)) {
+    if (reason && !storedInService(context).has(identity(kind, key, value))) {
       yield `it sets the label ${key}, ${reason}`;
     }
   }
@@ -38,24 +40,33 @@ export function* labelViolations(
 
 function refusalOf(kind: LabelledKind, key: string): string | undefined {
   const rule = LABEL_TABLE.get(key);
-  if (!rule) {
-    const meant = closestWord(key, [...LABEL_TABLE.keys()]);
-    return meant ? `which is unknown (did you mean ${meant}?)` : 'whose prefix is reserved';
-  }
+  if (!rule) return 'which is unknown and has a reserved prefix';
   if (rule.writer === 'server') return 'which only the managers write';
   const kinds = OF_WORKLOAD.includes(kind) ? OF_WORKLOAD : [kind];
   if (rule.on.some((one) => kinds.includes(one))) return undefined;
   return `which belongs on a ${rule.on.join(' or ')}, not on a ${kind}`;
 }
 
-/** The container or volume labels that the judged service and its pre-start steps already have. */
-function storedInService(kind: LabelledKind, { tx, name, stack }: Context): Labels[] {
-  if (kind !== 'container' && kind !== 'volume') return [];
+function storedInService(context: Context): ReadonlySet<string> {
+  const stored = storedByContext.get(context) ?? new Set(storedLabels(context));
+  storedByContext.set(context, stored);
+  return stored;
+}
+
+/** The container and volume labels that the judged service and its pre-start steps already have. */
+function* storedLabels({ tx, name, stack }: Context): Iterable<string> {
   const members = stack ? tx.find('service', { stack }) : [];
   const steps = members.filter(({ stackStamp }) => stackStamp?.preStartOf === name);
   const containers = [...tx.find('service', { name }), ...steps]
     .flatMap(({ spec, previousSpec }) => [spec, previousSpec])
     .flatMap((spec) => containerOf(spec) ?? []);
-  if (kind === 'container') return containers.map(({ labels }) => labels);
-  return containers.flatMap(({ mounts }) => mounts).map((one) => one.volumeOptions?.labels ?? {});
+  for (const { labels, mounts } of containers) {
+    for (const [key, value] of Object.entries(labels)) yield identity('container', key, value);
+    const ofVolumes = mounts.flatMap((mount) => Object.entries(mount.volumeOptions?.labels ?? {}));
+    for (const [key, value] of ofVolumes) yield identity('volume', key, value);
+  }
+}
+
+function identity(kind: LabelledKind, key: string, value: string): string {
+  return JSON.stringify([kind, key, value]);
 }

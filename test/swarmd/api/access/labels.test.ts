@@ -65,7 +65,6 @@ test('a deployer writes only the labels that the table gives it, on every kind',
   const create = (container: object) =>
     send('node', 'POST', '/services/create', serviceSpec('a', 'new', container));
   assert.match((await create({ Labels: { 'swarm.version': '2' } })).text, /belongs on a secret/);
-  assert.match((await create({ Labels: { 'swarm.rebalanse': '' } })).text, /mean swarm.rebalance/);
   const Labels = { 'swarm.container.shm-size': '1m', 'swarm.rebalance': 'auto', free: 'x' };
   const { text } = await create({ Labels, ...withVolume({ 'swarm.volume.policy': 'any' }) });
   assert.match(text, /"ID"/);
