@@ -27,7 +27,7 @@ export class RolloutPolicy {
   readonly #kind: RolloutKind;
   /** By name, the specs of the services that the rollout removes before it writes them again. */
   readonly #replaced: ReadonlyMap<string, ServiceSpec | undefined>;
-  #scope: Scope | undefined;
+  #stacks: readonly string[] | undefined;
 
   /** Undefined for an admin's rollout. */
   static of(
@@ -84,8 +84,12 @@ export class RolloutPolicy {
 
   /** Lists the cluster's stacks once, since that reads every service. */
   #scopeIn(tx: ReadTx): Scope {
-    this.#scope ??= scopeOf(tx, this.caller);
-    return { ...this.#scope, tx };
+    const scope = scopeOf(tx, this.caller);
+    const stacks = (): readonly string[] => {
+      this.#stacks ??= scope.stacks();
+      return this.#stacks;
+    };
+    return { ...scope, stacks };
   }
 
   /** An automatic rollback may restore what the failed deploy itself dropped, until the next update. */
