@@ -45,7 +45,7 @@ for (const api of APIS) {
         const all = requests(role === 'admin' ? {} : objects[stack]);
         // Removals last, since the other routes need the objects.
         all.sort((x, y) => Number(x.method === 'DELETE') - Number(y.method === 'DELETE'));
-        for (const { route, right, action, options, method, url } of all) {
+        for (const { route, right, options, method, url } of all) {
           // Without the right, or with every right, the stack makes no difference.
           if (stack === 'b' && (role === 'admin' || right === 'read' || !roleHas(role, right)))
             continue;
