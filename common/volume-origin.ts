@@ -31,9 +31,9 @@ export function copyRefusal(
 ): string | undefined {
   const { name, stack, confinedStack, coversAllCopies } = permit;
   if (!confinedStack) return undefined;
-  if (origin?.hasOptions) return `has driver options ${shareRemedy(name, confinedStack)}`;
+  if (origin?.hasOptions) return `has driver options: ${shareRemedy(name, confinedStack)}`;
   if (coversAllCopies || origin?.stack === stack) return undefined;
-  return `${belongsTo(origin?.stack)} ${shareRemedy(name, confinedStack)}`;
+  return `${belongsTo(origin?.stack)}: ${shareRemedy(name, confinedStack)}`;
 }
 
 export function belongsTo(stack: string | undefined): string {
@@ -42,5 +42,5 @@ export function belongsTo(stack: string | undefined): string {
 
 export function shareRemedy(name: string, stack: string | undefined): string {
   const quoted = /^[\w.-]+$/.test(name) ? name : `'${name}'`;
-  return `(an admin can share it: "swarmctl owner share volume ${quoted} ${stack || "'*'"}")`;
+  return `have an admin run "swarmctl owner share volume ${quoted} ${stack || "'*'"}"`;
 }

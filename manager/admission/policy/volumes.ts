@@ -70,10 +70,11 @@ function* accessViolations(context: Context, access: VolumeAccess, mount: Mount)
   const owner = ownerOfData(access, origins);
   // Options can reach the host, so neither ownership nor a grant is enough.
   if ([access, ...origins].some(({ hasOptions }) => hasOptions))
-    yield `volume ${id} has driver options ${shareRemedy(id, stack)}`;
+    yield `volume ${id} has driver options: ${shareRemedy(id, stack)}`;
   else if (!isGranted(access, { stack, mount })) {
     const foreign = [owner, access.stack].find((one) => !owns(context, one || undefined));
-    if (foreign !== undefined) yield `volume ${id} ${belongsTo(foreign)} ${shareRemedy(id, stack)}`;
+    if (foreign !== undefined)
+      yield `volume ${id} ${belongsTo(foreign)}: ${shareRemedy(id, stack)}`;
   }
 }
 

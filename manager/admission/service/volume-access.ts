@@ -126,7 +126,7 @@ function refuseTakenVolume(tx: ReadTx, access: VolumeAccess, use: StoredMount): 
   if (!isTaken || includesStack(sharedWith(access, originsOf(tx, id)), stack)) return;
   throw new SwarmError(
     'SWM_CONFLICT',
-    `volume ${id} ${belongsTo(owner)} ${shareRemedy(id, stack)}`,
+    `volume ${id} ${belongsTo(owner)}: ${shareRemedy(id, stack)}`,
     {
       hint: 'To keep the data of the two stacks apart, give this volume another name.',
     },

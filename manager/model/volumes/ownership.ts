@@ -2,7 +2,7 @@
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { levelOf } from '../../../common/feature-level.ts';
-import { belongsTo } from '../../../common/volume-origin.ts';
+import { belongsTo, includesStack } from '../../../common/volume-origin.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -40,9 +40,11 @@ export function volumeOwnership(
   const access = isBindName(name) ? undefined : accessOf(tx, name, index);
   if (!access) return undefined;
   const origins = originsOf(tx, name);
-  const other = access.coversAllCopies
-    ? undefined
-    : origins.find(({ stack }) => stack !== access.stack);
+  const shared = sharedWith(access, origins);
+  const other =
+    access.coversAllCopies || includesStack(shared, access.stack)
+      ? undefined
+      : origins.find(({ stack }) => stack !== access.stack);
   const stack = ownerOfData(access, origins);
   const granted = access.mounts.filter(isGrant).map((mount) => mount.stack);
   const conflict =
@@ -50,7 +52,7 @@ export function volumeOwnership(
   return {
     name,
     stack: stack || undefined,
-    sharedWith: sharedWith(access, origins),
+    sharedWith: shared,
     grantedTo: [...new Set(granted)].filter((one) => one !== stack),
     undecided: access.undecided || conflict,
   };

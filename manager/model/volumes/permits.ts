@@ -102,7 +102,7 @@ function refusalOn(tx: ReadTx, task: Task, use: TaskMount, nodeId: string): stri
   if (!permit?.confinedStack) return undefined;
   const { name, stack, confinedStack } = permit;
   if (!use.confined?.confinedTo.includes(stack))
-    return `volume ${name} ${belongsTo(stack)} ${shareRemedy(name, confinedStack)}`;
+    return `volume ${name} ${belongsTo(stack)}: ${shareRemedy(name, confinedStack)}`;
   const stamp = tx.get('claim', claimId(nodeId, name))?.stamp;
   const refusal = stamp && copyRefusal(permit, stamp.origin);
   return refusal && `volume ${name} on ${nodeName(tx, nodeId)} ${refusal}`;

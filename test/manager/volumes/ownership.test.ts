@@ -49,7 +49,7 @@ test("an admin's volume is refused until it is shared, also on a node that is do
   await bench.copy('b', 'shop_backup');
   await bench.down('b');
   for (const source of ['shop_backup', 'shop_{{"backup"}}'])
-    await assert.rejects(bench.deploy(source), /the admins .*owner share volume shop_backup shop/);
+    await assert.rejects(bench.deploy(source), /the admins: .*owner share volume shop_backup shop/);
   await bench.deploy('shop_{{.Task.Slot}}', { name: 'shop_slots' });
   await bench.write((tx) => shareVolume(tx, 'shop_backup', ['shop']));
   await bench.deploy('shop_backup');
@@ -63,7 +63,7 @@ for (const source of ['shop_1', 'shop_{{.Task.Slot}}']) {
     await bench.deploy(source, { replicas: 0 });
     await bench.copy('b', 'shop_1');
     await bench.update(inShop(source));
-    assert.match(bench.places(), /^volume shop_1 .*belongs to the admins/);
+    assert.match(bench.places(), /^volume shop_1 [^:]*belongs to the admins: have an admin run/);
     assert.equal(bench.ownership('shop_1')?.stack, undefined);
     await bench.write((tx) => setVolumeOwner(tx, 'shop_1', 'shop'));
     assert.equal(bench.places(), 'shop_db.1@b');
@@ -103,7 +103,7 @@ test("a prefix gives no right to another stack's volumes", async (t) => {
   await bench.deploy('shop_us_data');
   await assert.rejects(
     bench.create({ name: 'shop_us_db', stack: 'shop_us', volumes: ['shop_us_data'] }),
-    /belongs to stack shop /,
+    /belongs to stack shop:/,
   );
 });
 
