@@ -31,7 +31,7 @@ async function olderCluster(t: TestContext, secrets: Record<string, string>) {
       tx.create('secret', Secret.fromPartial({ id: `id-${id}`, spec: secretSpec(id, stack) }));
   });
   const runner = runnerOf(OwnerMigration, { store, clock });
-  runner.start();
+  await runner.start();
   t.after(() => runner.stop());
   const slices = new TimeSlices({ clock }, 'test');
   return {
