@@ -61,7 +61,7 @@ export function attachmentTo(
   // A copy: the store still has to fill in the version of a network of the same transaction.
   // Without the owner, which would go stale in it.
   return {
-    network: { ...network },
+    network: { ...network, owner: undefined },
     addresses,
     aliases: config.aliases,
     driverAttachmentOpts: config.driverAttachmentOpts,

@@ -17,7 +17,6 @@ import {
   ownedServices,
   specUse,
   sumUse,
-  taskUse,
   totalUse,
   useChange,
 } from './use.ts';
@@ -60,19 +59,6 @@ export function allowedUse(tx: ReadTx, stack: string): StackUse | undefined {
 /** The use of `services`, with the tasks that their updates have yet to replace. */
 export function currentUse(tx: ReadTx, services: readonly Service[]): StackUse {
   return sumUse([totalUse(tx, services), ...services.map((service) => outdatedUse(tx, service))]);
-}
-
-/** How many replicas a replicated service can add within its stack's limits; Infinity without any. */
-export function replicaHeadroom(tx: ReadTx, service: Service): number {
-  const stack = owningStack('service', service) ?? '';
-  const allowed = allowedUse(tx, stack);
-  if (!allowed) return Infinity;
-  const used = currentUse(tx, ownedServices(tx, stack));
-  const each = taskUse(service.spec?.task);
-  const fitting = DIMENSIONS.filter((key) => each[key] > 0).map((key) =>
-    Math.floor((allowed[key] - used[key]) / each[key]),
-  );
-  return Math.max(0, Math.min(...fitting));
 }
 
 /**

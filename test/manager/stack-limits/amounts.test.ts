@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { requiredLevel } from '../../../manager/model/cluster-level.ts';
-import { replicaHeadroom } from '../../../manager/model/stack-limits/headroom.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { addNode } from '../control-fixture.ts';
@@ -104,17 +103,4 @@ test('a task that an update has not replaced keeps its share', async () => {
   await update('a_web', cpus(1));
   await assert.rejects(create('a_db', cpus(1)), /uses 4 CPUs/);
   await rollBack('a_web');
-});
-
-test('the headroom is the largest scale-up that is admitted', async () => {
-  const { create, limit, store, stored, update } = await limitsBench();
-  const headroom = () => store.view((tx) => replicaHeadroom(tx, stored('a_web')));
-  await create('a_web', cpus(0.3));
-  assert.equal(headroom(), Infinity);
-  await limit('a', { replicas: 9, nanoCpus: 1e9 });
-  assert.equal(headroom(), 2);
-  await assert.rejects(update('a_web', { ...cpus(0.3), ...replicas(4) }), /limited to 1 CPU/);
-  await update('a_web', { ...cpus(0.3), ...replicas(3) });
-  await limit('a', { replicas: 1 });
-  assert.equal(headroom(), 0);
 });
