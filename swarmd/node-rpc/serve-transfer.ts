@@ -36,6 +36,7 @@ export async function serveTransfer(
     isStamped: query.get('stamped') === 'true',
   };
   const restore = { ...ref, force: query.get('force') === 'true' };
+  const owner = query.get('owner') ?? undefined;
   const { backups } = transfers;
   const closed = new AbortController();
   response.once('close', () => closed.abort(new Error('the manager closed the connection')));
@@ -67,9 +68,9 @@ export async function serveTransfer(
     inspect: async () => backups.check(ref.volume),
     backup: () => {
       if (backups.isInUse(ref.volume)) response.setHeader('warning', LIVE_BACKUP_WARNING);
-      return backups.backUp(ref.volume, false, { signal, write });
+      return backups.backUp(ref.volume, false, { signal, write }, owner);
     },
-    'backup-stopped': () => backups.backUp(ref.volume, true, { signal, write }),
+    'backup-stopped': () => backups.backUp(ref.volume, true, { signal, write }, owner),
     unpack: () => backups.unpack(restore, false, io),
     'unpack-running': () => backups.unpack(restore, true, io),
     replace: () => backups.replace(restore, signal).then(flushVolumes),

@@ -11,6 +11,7 @@ import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import {
   accessOf,
+  declaredOrigin,
   indexMounts,
   isGranted,
   type MountIndex,
@@ -69,13 +70,18 @@ function* accessViolations(context: Context, access: VolumeAccess, mount: Mount)
   if (includesStack(sharedWith(access, origins), stack)) return;
   const owner = ownerOfData(access, origins);
   // Options can reach the host, so neither ownership nor a grant is enough.
-  if ([access, ...origins].some(({ hasOptions }) => hasOptions))
+  if (declaresOptions(context, access) || origins.some(({ hasOptions }) => hasOptions))
     yield `volume ${id} has driver options: ${shareRemedy(id, stack)}`;
   else if (!isGranted(access, { stack, mount })) {
     const foreign = [owner, access.stack].find((one) => !owns(context, one || undefined));
     if (foreign !== undefined)
       yield `volume ${id} ${belongsTo(foreign)}: ${shareRemedy(id, stack)}`;
   }
+}
+
+function declaresOptions(context: Context, { id, hasOptions }: VolumeAccess): boolean {
+  const mounts = hasOptions ? inventoryOf(context).index.get(id) : undefined;
+  return mounts?.some(({ mount }) => declaredOrigin(mount).hasOptions) ?? false;
 }
 
 function* newNameViolations(context: Context, key: string, { source }: Mount): Iterable<string> {

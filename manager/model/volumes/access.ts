@@ -164,6 +164,8 @@ function fromCopies(tx: ReadTx, id: string): VolumeAccess | undefined {
       .map(({ service }) => service),
   );
   const services = users.flatMap((name) => tx.find('service', { name }));
+  // Only an older node knows the labels of this volume, and the API asks it.
+  if (services.length === 0 && !claims.some(({ stamp }) => stamp)) return undefined;
   const owners = distinct(services.map((service) => owningStack('service', service) ?? ''));
   const [stack = ''] = owners;
   const coversAllCopies = older.some(({ stamp }) => stamp);

@@ -1,4 +1,5 @@
 // Volume ownership as admins see and change it.
+
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { levelOf } from '../../../common/feature-level.ts';
@@ -6,6 +7,7 @@ import { belongsTo, includesStack } from '../../../common/volume-origin.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { owningStack } from '../owners.ts';
 import {
   accessOf,
   indexMounts,
@@ -18,6 +20,7 @@ import {
   sharedWith,
 } from './access.ts';
 import { claimId } from './claims.ts';
+import { mayOverlap, namedMounts } from './named-mounts.ts';
 
 export interface VolumeOwnership {
   /** A volume's name, or a template of names. */
@@ -91,7 +94,15 @@ export function knownVolumes(tx: ReadTx, index: MountIndex): Set<string> {
 export function setVolumeOwner(tx: WriteTx, name: string, stack: string | undefined): void {
   const access = requireAccess(tx, name);
   const { mounts } = access.stack === stack ? access : withoutGrants(access, [access.stack]);
-  putAccess(tx, { ...access, stack: stack ?? '', mounts, coversAllCopies: true, undecided: '' });
+  const keptBy = currentUsers(tx, access, access.stack === stack ? [] : [access.stack]);
+  putAccess(tx, {
+    ...access,
+    stack: stack ?? '',
+    mounts,
+    keptBy,
+    coversAllCopies: true,
+    undecided: '',
+  });
 }
 
 export function shareVolume(tx: WriteTx, name: string, stacks: readonly string[]): void {
@@ -104,7 +115,8 @@ export function shareVolume(tx: WriteTx, name: string, stacks: readonly string[]
 export function unshareVolume(tx: WriteTx, name: string, stacks: readonly string[]): void {
   const access = withoutGrants(requireAccess(tx, name), stacks);
   const left = sharedWith(access, originsOf(tx, name)).filter((one) => !stacks.includes(one));
-  putAccess(tx, { ...access, sharedWith: left, overridesLabels: true });
+  const keptBy = currentUsers(tx, access, stacks);
+  putAccess(tx, { ...access, sharedWith: left, keptBy, overridesLabels: true });
 }
 
 /** False while a node may have volumes that the store does not know. */
@@ -116,6 +128,20 @@ export function hasOlderNodes(tx: ReadTx): boolean {
   return [...tx.all('node')].some(
     ({ description }) => (levelOf(description) ?? Infinity) < STAMPS_FEATURE_LEVEL,
   );
+}
+
+/** The services of `stacks` that mount the volume by right, and those that kept it earlier. */
+function currentUsers(tx: ReadTx, access: VolumeAccess, stacks: readonly string[]): string[] {
+  const origins = originsOf(tx, access.id);
+  const allowed = [ownerOfData(access, origins), ...sharedWith(access, origins)];
+  return [...tx.all('service')]
+    .filter((service) => {
+      const stack = owningStack('service', service) ?? '';
+      const loses = includesStack(stacks, stack) && includesStack(allowed, stack);
+      return loses || access.keptBy.includes(service.id);
+    })
+    .filter(({ spec }) => namedMounts(spec).some(({ key }) => mayOverlap(key, access.id)))
+    .map(({ id }) => id);
 }
 
 function withoutGrants(access: VolumeAccess, stacks: readonly string[]): VolumeAccess {

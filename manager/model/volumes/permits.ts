@@ -31,6 +31,8 @@ interface TaskMount extends NamedMount {
   readonly access: VolumeAccess;
   /** Set if a deployer with a list of stacks wrote the mount. */
   readonly confined: StackMount | undefined;
+  /** By expanded name. A permit reads all copies, and the scheduler asks for every node. */
+  readonly permits: Map<string, VolumePermit>;
 }
 
 /** Why a task may not mount its volumes on a node. */
@@ -68,7 +70,7 @@ function taskMounts(tx: ReadTx, task: Task): TaskMount[] {
         (isTemplate(key) ? templatesOver(tx, key).find(confinedIn) : undefined);
       if (!access) return [];
       const confined = isGranted(access, { stack, mount }) ? undefined : confinedIn(access);
-      return [{ key, mount, access, confined }];
+      return [{ key, mount, access, confined, permits: new Map() }];
     },
   );
 }
@@ -86,13 +88,20 @@ function permitOn(
     node,
   );
   if (!name) return undefined;
+  const permit = use.permits.get(name) ?? permitFor(tx, task, use, name);
+  use.permits.set(name, permit);
+  return permit;
+}
+
+function permitFor(tx: ReadTx, task: Task, use: TaskMount, name: string): VolumePermit {
   const access = accessOf(tx, name, new Map()) ?? use.access;
   const stack = use.confined?.stack ?? '';
   const shared = [...use.access.sharedWith, ...sharedWith(access, originsOf(tx, name))];
+  const isKept = [access, use.access].some(({ keptBy }) => keptBy.includes(task.serviceId));
   return VolumePermit.fromPartial({
     name,
     stack: access.stack,
-    confinedStack: includesStack(shared, stack) ? '' : stack,
+    confinedStack: isKept || includesStack(shared, stack) ? '' : stack,
     coversAllCopies: access.coversAllCopies,
   });
 }

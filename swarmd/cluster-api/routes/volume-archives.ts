@@ -14,6 +14,7 @@ import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
 import {
   claimName,
+  copyOwnership,
   copyState,
   holdVolume,
   ownerName,
@@ -98,7 +99,10 @@ class ArchiveCall {
     this.#signal = init.signal;
     this.stops = init.query.flag('stop');
     const force = `${init.query.flag('force')}`;
-    this.#params = { id: newId(systemRandom), volume: init.target.volume, force };
+    const { node, volume } = init.target;
+    const ownership = init.call.manager.readLocal((tx) => copyOwnership(tx, node.id, volume));
+    const owner = ownership && { owner: ownership.stack ?? '' };
+    this.#params = { id: newId(systemRandom), volume, force, ...owner };
   }
 
   static async of(

@@ -16,6 +16,7 @@ const SLEEPER = {
   stop_signal: 'SIGKILL',
   deploy: { update_config: { monitor: '1s' }, rollback_config: { monitor: '1s' } },
 };
+const PROXY = { proxy: { external: true } };
 const tokens = new Map<string, string>();
 let lab: Lab;
 let directory: string;
@@ -53,8 +54,8 @@ async function deploy(stack: string, app: object, rest: object = {}): Promise<st
 const shop = (volumes: string[], app: object = {}) =>
   deploy(
     'shop',
-    { volumes: volumes.map((name) => `${name}:/${name}`), ...app },
-    { volumes: Object.fromEntries(volumes.map((name) => [name, {}])) },
+    { volumes: volumes.map((name) => `${name}:/${name}`), networks: ['proxy'], ...app },
+    { networks: PROXY, volumes: Object.fromEntries(volumes.map((name) => [name, {}])) },
   );
 
 async function createVolume(name: string): Promise<void> {
@@ -80,7 +81,9 @@ before(async () => {
   await must('root', 'secret create shop_key key');
   await createVolume('shop_old');
   await converges(() => must('deployer', 'whoami'));
+  await must('root', 'network create -d overlay --label "swarm.shared-with=*" proxy');
   await must('deployer', await shop(['old']));
+  await must('root', await deploy('blog', { networks: ['proxy'] }, { networks: PROXY }));
 });
 after(async () => {
   await lab?.down();
@@ -105,6 +108,11 @@ test('the upgrade gives owners, keeps tasks, tokens and mounts, and lists its do
     assert.match(owners, row);
   await must('deployer', await shop(['old']));
   assert.deepEqual(await runningContainers(lab), containers);
+  for (const service of ['shop_app', 'blog_app']) {
+    const lookUp = (name: string) =>
+      inTasks(lab, service, `nslookup -type=a ${name}. | grep 'Address: 10'`);
+    await converges(async () => assert.deepEqual(await lookUp('app'), await lookUp(service)));
+  }
   await must('deployer', await shop(['old'], { environment: { VERSION: '2' } }));
   assert.deepEqual(await inTasks(lab, 'shop_app', 'cat /old/file'), ['manager: canary']);
 });
@@ -113,8 +121,9 @@ test("an admin's volume is refused until it is shared", { skip }, async () => {
   await createVolume('shop_backup');
   const command = await shop(['old', 'backup']);
   const remedy = 'owner share volume shop_backup shop';
-  for (const flag of ['--dry-run', ''])
-    await refused('deployer', `${command} ${flag}`, new RegExp(remedy));
+  // The node reports the volume asynchronously.
+  await converges(() => refused('deployer', `${command} --dry-run`, new RegExp(remedy)));
+  await refused('deployer', command, new RegExp(remedy));
   await must('root', remedy);
   await must('deployer', command);
   assert.deepEqual(await inTasks(lab, 'shop_app', 'cat /backup/file'), ['manager: canary']);
@@ -160,4 +169,14 @@ test('limits hold for scaling and for ports, until an admin removes them', { ski
   await refused('deployer', 'service update --publish-add 9010:80 shop_app', /9000-9009/);
   await must('root', 'stack limits rm shop');
   await must('operator', 'service scale shop_app=2');
+});
+
+test('a backup records the owner after a handover', { skip }, async () => {
+  await must('root', 'volume create --label com.docker.stack.namespace=shop shop_given');
+  await converges(() => must('root', 'owner set volume shop_given --stack blog'));
+  await must('root', 'volume backup shop_given -o given.tar');
+  await must('root', 'volume restore restored -i given.tar');
+  await converges(async () =>
+    assert.match(await must('root', 'owner ls'), /volume +restored +.*blog/),
+  );
 });

@@ -11,6 +11,7 @@ import {
 } from '../../../manager/model/volumes/ownership.ts';
 import type { WriteTx } from '../../../manager/store/types.ts';
 import { AccessKeeper } from '../../../manager/volumes/access-keeper.ts';
+import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeOrigin } from '../../../proto/gen/swarm/volumes.ts';
 import { runnerOf } from '../../support/run-controller.ts';
 import { type VolumeServiceInit, volumeService } from '../store/volume-service.ts';
@@ -144,4 +145,44 @@ test('the mounts of an earlier release get owners and grants, and no task restar
   await bench.settled(bench.control.removeService({ id: bench.service('shop_db').id }, DEPLOYER));
   await bench.deploy('', { volumes });
   assert.equal(bench.places(), 'shop_db.1@a');
+});
+
+for (const revocation of ['an unshare', 'a handover']) {
+  test(`after ${revocation}, a service still gets replacement tasks`, async (t) => {
+    const bench = await setUp(t);
+    const isShare = revocation === 'an unshare';
+    await bench.copy('b', 'data');
+    await bench.write((tx) =>
+      isShare ? shareVolume(tx, 'data', ['shop']) : setVolumeOwner(tx, 'data', 'shop'),
+    );
+    await bench.deploy('data', { replicas: 0 });
+    await bench.write((tx) =>
+      isShare ? unshareVolume(tx, 'data', ['shop']) : setVolumeOwner(tx, 'data', 'blog'),
+    );
+    await bench.update(inShop('data'));
+    assert.equal(bench.places(), 'shop_db.1@b');
+    await assert.rejects(bench.deploy('data', { name: 'shop_two' }), /belongs to/);
+  });
+}
+
+test('driver options count only while a mount or a copy has them', async (t) => {
+  const bench = await setUp(t);
+  await bench.create(inShop('shop_data', { replicas: 0, options: { type: 'tmpfs' } }));
+  await assert.rejects(bench.deploy('shop_data', { name: 'shop_two' }), /driver options/);
+  await bench.update(inShop('shop_data', { replicas: 0 }));
+  await bench.deploy('shop_data', { name: 'shop_two' });
+});
+
+test("a removed stack's unreported volume does not pass to the admins", async (t) => {
+  const bench = await setUp(t);
+  const owners = [{ service: 'shop_db', slot: 1 }];
+  const claim = VolumeClaim.fromPartial({
+    id: 'b/shop_data',
+    volume: 'shop_data',
+    nodeId: 'b',
+    owners,
+  });
+  await bench.write((tx) => tx.create('claim', claim));
+  await bench.deploy('shop_data');
+  assert.equal(bench.ownership('shop_data')?.stack, 'shop');
 });

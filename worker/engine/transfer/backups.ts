@@ -35,11 +35,12 @@ export class VolumeBackups {
   }
 
   /** With `isStopped`, fails if a container runs with the volume, and keeps others from starting. */
-  async backUp(volume: string, isStopped: boolean, io: OperationIo): Promise<void> {
+  async backUp(volume: string, isStopped: boolean, io: OperationIo, owner?: string): Promise<void> {
     const { labels: own, mountpoint: dir } = this.#volumes.inspectPlain(volume);
-    // The label gives a restored volume its owner.
-    const stack = this.#volumes.stampOf(volume)?.origin?.stack;
-    const labels = stack ? { ...own, [STACK_LABEL]: stack } : own;
+    // The label gives a restored volume its owner. Only the managers know of a handover.
+    const { [STACK_LABEL]: labelled, ...others } = own;
+    const stack = owner ?? (this.#volumes.stampOf(volume)?.origin?.stack || labelled);
+    const labels = stack ? { ...own, [STACK_LABEL]: stack } : others;
     const pack = () => runOperation('pack', { dir, labels }, io);
     await (isStopped ? this.#volumes.whileUnused(volume, pack) : pack());
   }
