@@ -3,11 +3,13 @@ import { SwarmError } from '../../../common/errors.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { nameOf } from '../../model/specs.ts';
 
-/** Throws SWM_FAILED_PRECONDITION if more than labels differ, since networks are immutable. Returns warnings. */
+/** Throws SWM_FAILED_PRECONDITION if the settings differ, since networks are immutable. Returns warnings. */
 export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): string[] {
   const name = nameOf(wanted);
   const before = new Map(Object.entries(settingsOf(stored)));
-  const changed = Object.entries(settingsOf(wanted))
+  // The cluster API makes every network attachable, also those of `docker stack deploy`.
+  const attachable = wanted.attachable || stored.attachable;
+  const changed = Object.entries(settingsOf({ ...wanted, attachable }))
     .filter(([field, value]) => !isDeepStrictEqual(value, before.get(field)))
     .map(([field]) => field);
   if (changed.length > 0) {
@@ -17,9 +19,16 @@ export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): strin
       { hint: 'Give the network a new name and deploy with --prune, or remove the stack first.' },
     );
   }
-  if (isDeepStrictEqual({ ...stored.annotations?.labels }, { ...wanted.annotations?.labels }))
-    return [];
-  return [`network ${name} keeps its labels: a network cannot be changed`];
+  const hasSameLabels = isDeepStrictEqual(
+    { ...stored.annotations?.labels },
+    { ...wanted.annotations?.labels },
+  );
+  return [
+    !hasSameLabels && 'keeps its labels',
+    attachable !== wanted.attachable && 'stays attachable',
+  ]
+    .filter(Boolean)
+    .map((kept) => `network ${name} ${kept}: a network cannot be changed`);
 }
 
 function settingsOf(spec: NetworkSpec): Record<string, unknown> {

@@ -291,3 +291,10 @@ test('the status tells that a one-shot service has completed, and that a cron jo
     ['1/1 completed', '0/0 scheduled'],
   );
 });
+
+test('a network that was created as attachable stays so, with a warning', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const networks = [{ annotations: { name: 'app_default' }, attachable: true }];
+  await bench.deploy([service('web')], { model: { networks } });
+  assert.match((await bench.submit([service('web')])).warnings.join(), /stays attachable/);
+});
