@@ -8,7 +8,7 @@ import type { SwarmNodeApi } from '../node-api.ts';
 import type { Annotation } from './annotations.ts';
 import { maskedCommand } from './exec-command.ts';
 
-const STORE_KINDS = ['config', 'network', 'node', 'secret', 'service'] as const;
+const STORE_KINDS = ['config', 'network', 'node', 'secret', 'service', 'user'] as const;
 const REFERENCE = /^[\w][\w./:-]*(@sha256:[0-9a-f]+)?$/;
 /** Query flags that change what a request does. */
 const FLAGS = {
@@ -125,7 +125,13 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
     case 'swarm.inspect':
       return [response.JoinTokens !== undefined && 'join tokens'];
     default:
-      return [labelled('role', at(body, 'Role')), labelled('to', at(body, 'To'))];
+      return [
+        labelled('role', at(body, 'Role')),
+        ...(action.startsWith('user.') ? [at(body, 'Stacks')].flat() : []).map((stack) =>
+          labelled('stack', stack),
+        ),
+        labelled('to', at(body, 'To')),
+      ];
   }
 }
 

@@ -28,7 +28,7 @@ export const ownerRoutes: RouteGroup = (app, components) => {
     const json = await readJson(request);
     const stack = json.string('Stack');
     if (json.boolean('Admins') === (stack !== '')) throw invalid('specify either Stack or Admins');
-    const target = targetOf(request, json, `to ${describeOwner(stack)}`);
+    const target = targetOf(request, json, `to ${describeOwner(stack)}`, stack);
     await controlFor(manager, request).setOwner({ ...target, stack });
     return reply.code(204).send();
   });
@@ -38,7 +38,7 @@ export const ownerRoutes: RouteGroup = (app, components) => {
       const manager = requireManager(node);
       const json = await readJson(request);
       const stacks = json.strings('Stacks');
-      const target = targetOf(request, json, `with ${stacks.join(', ')}`);
+      const target = targetOf(request, json, `with ${stacks.join(', ')}`, stacks[0]);
       await controlFor(manager, request)[operation]({ ...target, stacks });
       return reply.code(204).send();
     });
@@ -50,9 +50,10 @@ function targetOf(
   request: FastifyRequest,
   json: JsonReader,
   change: string,
+  stack: string | undefined,
 ): { kind: string; name: string } {
   const [kind, name] = [json.string('Kind'), json.string('Name')];
   if (name === '') throw invalid('a change of ownership requires a Kind and a Name');
-  annotate(request, { Object: name, Detail: `${kind} ${change}` });
+  annotate(request, { Object: name, Stack: stack || undefined, Detail: `${kind} ${change}` });
   return { kind, name };
 }
