@@ -99,7 +99,7 @@ function foreignSeries(kind: FileKind, version: Config): SwarmError {
   return new SwarmError(
     'SWM_CONFLICT',
     `${kind} ${base} already exists, as ${nameOf(version.spec)}, and belongs to ${owner}`,
-    { hint: `Use another name, or hand it over with "swarmctl owner set ${kind} ${base}".` },
+    { hint: 'Use another name, or hand it over with "swarmctl owner set".' },
   );
 }
 

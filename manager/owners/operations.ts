@@ -6,7 +6,7 @@ import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
 import { isOwnerKind, OWNER_KINDS, type OwnerKind } from '../../common/owners.ts';
 import type { Empty } from '../../proto/gen/swarm/control.ts';
-import type { Config, Network } from '../../proto/gen/swarm/objects.ts';
+import type { Config, Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Owner, SetOwnerRequest, ShareRequest } from '../../proto/gen/swarm/owners.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { validateStackName } from '../admission/names.ts';
@@ -44,6 +44,8 @@ const VERSIONS_PER_WRITE = 100;
 const BYTES_PER_WRITE = 1024 * 1024;
 
 interface Change {
+  /** Runs in the first transaction only. */
+  readonly check?: (tx: ReadTx) => void;
   readonly ofVolume: (tx: WriteTx) => void;
   /** Idempotent. */
   readonly ofObject: (owner: Owner, object: OwnedObject, tx: ReadTx) => Partial<Owner>;
@@ -86,22 +88,12 @@ export async function unshareObject(
   context: ControlContext,
   request: ShareRequest,
 ): Promise<Empty> {
-  const { kind, name, stacks } = request;
-  const refuseIfPublic = (shares: readonly string[] = []) => {
-    if (!shares.includes('*') || stacks.includes('*')) return;
-    throw invalid(
-      `${kind} ${name} is shared with all stacks`,
-      `Share it with the stacks that need it, and then unshare '*'.`,
-    );
-  };
+  const { name, stacks } = request;
   return apply(context, checkedShare(request), name, {
-    ofVolume(tx) {
-      refuseIfPublic(volumeOwnership(tx, name)?.sharedWith);
-      unshareVolume(tx, name, stacks);
-    },
+    check: (tx) => requireShared(tx, request),
+    ofVolume: (tx) => unshareVolume(tx, name, stacks),
     ofObject(owner, { spec }) {
       const labels = spec?.annotations?.labels;
-      refuseIfPublic(sharesOf(owner, labels));
       const revoked = [...owner.unsharedWith, ...stacks];
       return {
         sharedWith: owner.sharedWith.filter((stack) => !stacks.includes(stack)),
@@ -109,6 +101,33 @@ export async function unshareObject(
       };
     },
   });
+}
+
+/** A misspelled stack would otherwise keep its access unnoticed. */
+function requireShared(tx: ReadTx, { kind, name, stacks }: ShareRequest): void {
+  const shares = currentShares(tx, checkedKind(kind), name);
+  if (!shares) return;
+  if (shares.includes('*') && !stacks.includes('*')) {
+    throw invalid(
+      `${kind} ${name} is shared with all stacks`,
+      `Share it with the stacks that need it, and then unshare '*'.`,
+    );
+  }
+  const unknown = stacks.find((stack) => !shares.includes(stack));
+  if (unknown === undefined) return;
+  throw invalid(
+    `${kind} ${name} is not shared with ${unknown}`,
+    `It is shared with: ${[...new Set(shares)].join(', ') || 'no stack'}.`,
+  );
+}
+
+function currentShares(tx: ReadTx, kind: OwnerKind, name: string): string[] | undefined {
+  if (kind !== 'volume')
+    return targetsOf(tx, kind, name).flatMap(({ owner, spec }) =>
+      sharesOf(owner, spec?.annotations?.labels),
+    );
+  const volume = volumeOwnership(tx, name);
+  return volume && [...volume.sharedWith, ...volume.grantedTo];
 }
 
 /** A large series takes several transactions. A repeated request completes an interrupted one. */
@@ -127,7 +146,10 @@ async function apply(
     isDone = kind === 'volume' || writeOwners(tx, kind, name, change);
     return name;
   };
-  await writeOnce(context, write);
+  await writeOnce(context, (tx) => {
+    change.check?.(tx);
+    return write(tx);
+  });
   while (!isDone) await context.store.update(write);
   return {};
 }
@@ -148,7 +170,7 @@ function writeOwners(tx: WriteTx, kind: OwnedKind, name: string, { ofObject }: C
 }
 
 function targetsOf(tx: ReadTx, kind: OwnedKind, name: string): OwnedObject[] {
-  if (kind === 'service') return [resolveObject(tx, kind, name)];
+  if (kind === 'service') return withPreStartJobs(tx, resolveObject(tx, kind, name));
   if (kind === 'network') return [checkedNetwork(resolveObject(tx, kind, name))];
   const file = latestVersion(tx, kind, name);
   // Whatever their owners, which differ after an interrupted handover.
@@ -156,6 +178,15 @@ function targetsOf(tx: ReadTx, kind: OwnedKind, name: string): OwnedObject[] {
     ({ owner }) => owner && !owner.isDetached,
   );
   return [...new Set([...seriesOf(tx, kind, file), ...(attached.includes(file) ? attached : [])])];
+}
+
+/** The jobs have the service's secrets and volumes. */
+function withPreStartJobs(tx: ReadTx, service: Service): Service[] {
+  const name = nameOf(service.spec);
+  return [
+    service,
+    ...[...tx.all('service')].filter(({ stackStamp }) => stackStamp?.preStartOf === name),
+  ];
 }
 
 function checkedNetwork(network: Network): Network {

@@ -11,7 +11,7 @@ export function refuseViolations(caller: Caller, what: string, violations: Itera
   if (all.length === 0) return;
   const more = all.length > VIOLATIONS_SHOWN ? [`and ${all.length - VIOLATIONS_SHOWN} more`] : [];
   const reasons = [...all.slice(0, VIOLATIONS_SHOWN), ...more].join('; ');
-  throw denied(caller, `${what}: ${reasons}`, 'Only an admin may do that.');
+  throw denied(caller, `${what}: ${reasons}`, 'Change the request, or ask an admin.');
 }
 
 export function requireRight(
@@ -26,7 +26,7 @@ export function requireRight(
 /** The error for a caller who lacks `right`, or lacks it in the object's stack. */
 export function lacksRight(caller: Caller, right: Right, what: string): SwarmError {
   const hint = roleHas(caller.Role, right)
-    ? `The role applies only in these stacks: ${caller.Stacks?.join(', ') || 'none'}.`
+    ? `The role applies only to what these stacks own: ${caller.Stacks?.join(', ') || 'none'}.`
     : `That needs the role ${ROLES.find((role) => roleHas(role, right))}.`;
   return denied(caller, what, hint);
 }

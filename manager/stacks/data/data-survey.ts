@@ -7,6 +7,7 @@ import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { nameOf } from '../../model/specs.ts';
+import { accessOf } from '../../model/volumes/access.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import {
   dataMounts,
@@ -71,12 +72,14 @@ export function* mountedData({ services }: Survey): Steps<Map<string, string>> {
   return mounted;
 }
 
-/** The local volumes that the stack's services mount, as `NODE/NAME`. */
+/** The local volumes that the stack owns and mounts, as `NODE/NAME`. */
 export function* stackVolumes(tx: ReadTx, stack: string): Steps<string[]> {
   const mounted = yield* mountedData(yield* surveyData(tx, stack));
   const names: string[] = [];
   for (const name of mounted.keys()) {
-    if (!isBindName(name)) names.push(...localCopies(tx, name).map((one) => claimName(tx, one)));
+    const owner = accessOf(tx, name, new Map())?.stack ?? stack;
+    if (!isBindName(name) && owner === stack)
+      names.push(...localCopies(tx, name).map((one) => claimName(tx, one)));
     yield;
   }
   return names.sort();

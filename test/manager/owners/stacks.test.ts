@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TimeSlices } from '../../../common/async/time-slices.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { OWNED_KINDS } from '../../../manager/model/owners.ts';
 import { nameOf } from '../../../manager/model/specs.ts';
+import { stackVolumes } from '../../../manager/stacks/data/data-survey.ts';
 import { RequestOrigin } from '../../../proto/gen/swarm/origin.ts';
 import { StackBench } from '../stacks/bench.ts';
-import { deployOf, service } from '../stacks/models.ts';
+import { deployOf, mount, service } from '../stacks/models.ts';
 import { find, mounted, secretSpec } from './bench.ts';
 
 test('a stack owns what it creates, and removes only what it both lists and owns', async (t) => {
@@ -109,4 +111,31 @@ test('a series larger than one transaction is handed over whole', async (t) => {
     await control.createSecret({ spec: secretSpec(name, undefined, 'x'.repeat(450_000)) });
   await control.setOwner({ kind: 'secret', name: 'key', stack: 'app' });
   for (const name of names) assert.equal(find(bench, 'secret', name)?.owner?.stack, 'app', name);
+});
+
+test('a service is handed over with its pre-start jobs', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  await bench.deploy([service('web', { preStart: ['done'] })]);
+  await bench.plane.control.setOwner({ kind: 'service', name: 'app_web', stack: '' });
+  assert.equal(find(bench, 'service', 'app_web-pre-start-1')?.owner?.stack, '');
+});
+
+test('unsharing with a misspelled stack is refused', async (t) => {
+  const { control } = (await StackBench.start(t, 1)).plane;
+  await control.createSecret({ spec: secretSpec('key') });
+  const target = { kind: 'secret', name: 'key' };
+  await control.shareObject({ ...target, stacks: ['blog'] });
+  await assert.rejects(
+    control.unshareObject({ ...target, stacks: ['blgo'] }),
+    /not shared with blgo/,
+  );
+  await control.unshareObject({ ...target, stacks: ['blog'] });
+});
+
+test('a removal offers to delete only the volumes that the stack owns', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const { store, clock } = bench.plane;
+  await bench.deploy([service('db', { mounts: [mount('app_data'), mount('external')] })]);
+  const steps = store.view((tx) => stackVolumes(tx, 'app'));
+  assert.deepEqual(await new TimeSlices({ clock }, 'test').run(steps), ['n1/app_data']);
 });
