@@ -54,7 +54,7 @@ async function deploy(stack: string, app: object, rest: object = {}): Promise<st
 const shop = (volumes: string[], app: object = {}) =>
   deploy(
     'shop',
-    { volumes: volumes.map((name) => `${name}:/${name}`), networks: ['proxy'], ...app },
+    { volumes: volumes.map((name) => `${name}:/${name}`), networks: ['default', 'proxy'], ...app },
     { networks: PROXY, volumes: Object.fromEntries(volumes.map((name) => [name, {}])) },
   );
 
@@ -175,7 +175,7 @@ test('a backup records the owner after a handover', { skip }, async () => {
   await must('root', 'volume create --label com.docker.stack.namespace=shop shop_given');
   await converges(() => must('root', 'owner set volume shop_given --stack blog'));
   await must('root', 'volume backup shop_given -o given.tar');
-  await must('root', 'volume restore restored -i given.tar');
+  await must('root', 'volume restore manager/restored -i given.tar');
   await converges(async () =>
     assert.match(await must('root', 'owner ls'), /volume +restored +.*blog/),
   );
