@@ -1,4 +1,4 @@
-import { releaseOf } from '../../common/feature-level.ts';
+import { levelOf } from '../../common/feature-level.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -6,8 +6,10 @@ import type { ReadTx, WriteTx } from '../store/types.ts';
 
 /** The lowest level among the managers, which is at most that of this one. */
 export function clusterLevel(tx: ReadTx): number {
-  const releases = [...tx.all('node')].filter(mayLead).flatMap((node) => releaseOf(node) ?? []);
-  return Math.min(FEATURE_LEVEL, ...releases.map(({ level }) => level));
+  let level = FEATURE_LEVEL;
+  for (const node of tx.all('node'))
+    if (mayLead(node)) level = Math.min(level, levelOf(node.description) ?? level);
+  return level;
 }
 
 /** The level that every manager must have. It never falls. */

@@ -94,26 +94,25 @@ export type ControlApi = {
   ) => ReturnType<(typeof OPERATIONS)[M]['handler']>;
 };
 
-const NAMES = Object.keys(OPERATIONS) as OperationName[];
-
 export function isOperation(name: string): name is OperationName {
   return Object.hasOwn(OPERATIONS, name);
 }
 
-/** Builds every operation from one function. */
+/** Every operation from one function. Lazy, since each request builds several of these to call one operation. */
 export function controlVia(
   call: (name: OperationName, request: never, origin?: RequestOrigin) => Promise<unknown>,
 ): ControlApi {
-  const control: Record<string, unknown> = { ...OPERATIONS };
-  for (const name of NAMES)
-    control[name] = (request: never, origin?: RequestOrigin) => call(name, request, origin);
-  return control as ControlApi;
+  const get = (_: unknown, name: string) =>
+    isOperation(name)
+      ? (request: never, origin?: RequestOrigin) => call(name, request, origin)
+      : undefined;
+  return new Proxy<object>(OPERATIONS, { get, defineProperty: () => false }) as ControlApi;
 }
 
 /** The operations on the leader's store. Each rejects with SWM_NOT_LEADER elsewhere. */
-export function leaderControl(context: OperationContext): ControlApi {
+export function leaderControl(context: Omit<OperationContext, 'origin'>): ControlApi {
   return controlVia((name, request, origin) =>
-    runAuthorized({ ...context, origin }, name, request, OPERATIONS[name].handler),
+    runAuthorized({ origin, ...context }, name, request, OPERATIONS[name].handler),
   );
 }
 

@@ -179,7 +179,9 @@ export function warnOfIgnoredFields(reply: FastifyReply, route: string, body?: J
   const query = new Query(reply.request);
   const parameter = (name: string) => (query.has(name) ? [query.flag(name)] : []);
   const warnings = [
-    ...warningsOf(route, (field) => (field.startsWith('?') ? parameter(field.slice(1)) : [])),
+    ...(reply.request.url.includes('?')
+      ? warningsOf(route, (field) => (field.startsWith('?') ? parameter(field.slice(1)) : []))
+      : []),
     ...ignoredFieldWarnings(route, body),
   ];
   const headers = warnings.map((warning) => `299 - "${warning}"`);

@@ -66,7 +66,7 @@ export class AuditLog implements AuditRecorder, Startable {
   }
 
   stampChange(): ChangeStamp {
-    const time = this.#advance();
+    const time = this.#advance().toISOString();
     const sequence = this.#sequence;
     return {
       id: `${this.#idPrefix}-${sequence}`,
@@ -105,12 +105,12 @@ export class AuditLog implements AuditRecorder, Startable {
   }
 
   /** Takes the next sequence number, and returns the time. */
-  #advance(): string {
+  #advance(): Date {
     const now = Math.floor(this.#components.clock.now());
     // At least the time in microseconds: `since` can skip old segments by their names, and cursors
     // stay valid if the files are lost.
     this.#sequence = Math.max(this.#sequence + 1, now * 1_000);
-    return new Date(now).toISOString();
+    return new Date(now);
   }
 
   #append(category: Category, event: AuditEvent, stamp?: ChangeStamp): void {
@@ -118,7 +118,7 @@ export class AuditLog implements AuditRecorder, Startable {
     const now = this.#advance();
     const fields = bounded(event);
     this.#logs[category].append({
-      Time: stamp?.time ?? now,
+      Time: stamp?.time ?? now.toISOString(),
       Node: hostname(),
       Sequence: this.#sequence,
       ...(stamp && { ID: stamp.id }),

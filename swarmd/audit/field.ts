@@ -1,10 +1,13 @@
 import { abbreviate } from '../../common/abbreviate.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 
+const PRINTABLE_ASCII = /^[ -~]*$/;
+
 /** Truncates a long field, and escapes control characters, which a terminal or the journal would act on. */
 export function boundedField(text = ''): string {
   const { max } = AUDIT_LIMITS.field;
-  return text && abbreviate(escaped(abbreviate(text, max)), max);
+  if (text.length <= max && PRINTABLE_ASCII.test(text)) return text;
+  return abbreviate(escaped(abbreviate(text, max)), max);
 }
 
 function escaped(text: string): string {

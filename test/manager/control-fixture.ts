@@ -39,7 +39,7 @@ export async function controlBench(_t?: TestContext): Promise<Bench> {
     members: { members: () => members, confirmRemoval: async () => undefined },
     external: noExternalCa,
   };
-  const control = leaderControl(context);
+  const control = { ...leaderControl(context) };
   const root = await createRootCa(clock.now());
   const token = () => generateJoinToken(root.digest, random);
   await store.update((tx) => {

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Caller } from '../../../common/access.ts';
+import { RequestSlot } from '../http/request-slot.ts';
 
-const callers = new WeakMap<IncomingMessage, Caller>();
+const callers = new RequestSlot<IncomingMessage, Caller>();
 const proxied = new WeakMap<Duplex, IncomingMessage>();
 
 /** Every listener authenticates a request, and calls this before it routes it. */

@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import type { Right } from '../../../common/access.ts';
+import { RequestSlot } from '../http/request-slot.ts';
 import { ROUTE_TABLE, type RouteOptions } from './route-table.ts';
 
 /** What a request asks for, according to the route table. */
@@ -19,7 +20,7 @@ export interface Operation extends RouteOptions {
 type Params = Record<string, string | undefined>;
 
 /** The guard replaces the reference in `params`, so the first answer is kept. */
-const operations = new WeakMap<FastifyRequest, Operation>();
+const operations = new RequestSlot<FastifyRequest, Operation>();
 
 /** Works in any hook of both APIs. Undefined for a request that matches no declared route. */
 export function operationOf(request: FastifyRequest): Operation | undefined {

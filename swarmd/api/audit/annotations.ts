@@ -1,10 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import type { AuditEvent } from '../../../common/audit.ts';
+import { RequestSlot } from '../http/request-slot.ts';
 
 export type Annotation = Pick<AuditEvent, 'Object' | 'Stack' | 'Detail'>;
 
-const annotations = new WeakMap<IncomingMessage, Annotation>();
+const annotations = new RequestSlot<IncomingMessage, Annotation>();
 const skipped = new WeakSet<IncomingMessage>();
 
 /**

@@ -19,6 +19,7 @@ import { createdSubject, requestDetails, resolveSubject } from './subject.ts';
 /** How long to wait for a handler's outcome after its client has disconnected. */
 const HANDLER_TIMEOUT_MS = 30_000;
 const COMMITTED: Ending = { status: 200, body: {} };
+const NO_QUERY = new URLSearchParams();
 const CREATED_MAX = 1_000;
 /** Their responses are a container's output, which must not pass for an error. */
 const SESSIONS = ['container.attach', 'exec.start'];
@@ -106,7 +107,8 @@ export class AuditedRequest {
   #event(ending: Ending): AuditEvent {
     const { raw } = this.#request;
     const { action, ref } = this.#operation;
-    const query = new URLSearchParams(/\?.*/s.exec(this.#request.url)?.[0]);
+    const search = /\?.*/s.exec(this.#request.url)?.[0];
+    const query = search ? new URLSearchParams(search) : NO_QUERY;
     const exchange = { action, query, body: bufferedJson(this.#request), response: ending.body };
     const annotation = annotationOf(raw);
     const subject = { ...(ref ? this.#subject : createdSubject(exchange)), ...annotation };

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
 import type { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
+import { RequestSlot } from '../http/request-slot.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { isSkipped } from './annotations.ts';
 import { auditedOperation } from './audited-operation.ts';
@@ -15,7 +16,7 @@ export interface AuditHookComponents {
 }
 
 /** Shared by the apps, since the cluster API passes requests on to the node API. */
-const requests = new WeakMap<IncomingMessage, AuditedRequest>();
+const requests = new RequestSlot<IncomingMessage, AuditedRequest>();
 
 /** The record to commit with a change that the request makes. */
 export function changeRecordOf(request: IncomingMessage): ChangeRecord | undefined {

@@ -53,18 +53,22 @@ export function resolveSubject(node: SwarmNodeApi, action: string, ref: string):
 }
 
 /** The object of a request whose path names none. */
-export function createdSubject({ action, body, query, response }: Exchange): Annotation {
+export function createdSubject(exchange: Exchange): Annotation {
+  const { body } = exchange;
+  return {
+    Object: reference(at(body, 'Name')) ?? otherName(exchange),
+    Stack: reference(at(body, 'Labels', STACK_LABEL)),
+  };
+}
+
+function otherName({ action, body, query, response }: Exchange): string | undefined {
   const names = [
-    at(body, 'Name'),
     at(body, 'Volume'),
     ...['name', 'volume', 'container', 't', 'names'].map((key) => query.get(key)),
     imageIn(query),
     ...(action.endsWith('.create') ? [response.Name, response.ID, response.Id] : []),
   ];
-  return {
-    Object: names.map(reference).find(Boolean),
-    Stack: reference(at(body, 'Labels', STACK_LABEL)),
-  };
+  return names.map(reference).find(Boolean);
 }
 
 export function requestDetails(exchange: Exchange): string[] {

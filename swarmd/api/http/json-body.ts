@@ -7,6 +7,7 @@ import { findJsonFault } from '../../../common/docker/json-syntax.ts';
 import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
+import { RequestSlot } from './request-slot.ts';
 import { upgradeBody } from './upgrade.ts';
 
 const { bodyBytes } = REQUEST_LIMITS;
@@ -15,8 +16,8 @@ const BODY = 'request body';
 const LONG_TEXT = 64 * 1024;
 
 /** The guard may read a body before the handler does, or before a manager proxies it. */
-const bodies = new WeakMap<IncomingMessage, Buffer>();
-const readers = new WeakMap<IncomingMessage, JsonReader>();
+const bodies = new RequestSlot<IncomingMessage, Buffer>();
+const readers = new RequestSlot<IncomingMessage, JsonReader>();
 
 /** The body, if it is no longer in the request's stream. */
 export function bufferedBody(raw: IncomingMessage): Buffer | undefined {
