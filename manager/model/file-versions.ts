@@ -47,7 +47,7 @@ export function referencedVersion(
   );
 }
 
-/** Every object whose name and labels make it a version of `base`, whoever owns it; newest first. */
+/** Every object whose name and labels make it a version of `base`, of any owner; newest first. */
 export function labelledVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
   const files = [...tx.find(kind, { name: base }), ...tx.find(kind, { versionOf: base })];
   return versionsOf<Config>(base, files, namedFile);

@@ -61,7 +61,7 @@ export function sharedWith(access: VolumeAccess, origins: readonly VolumeOrigin[
   return [...new Set(sources.flatMap((source) => source.sharedWith))];
 }
 
-/** A stack that has only reserved the name does not own what somebody else created under it. */
+/** A stack that has only reserved the name does not own the copies created for another owner. */
 export function ownerOfData(
   { stack, coversAllCopies }: VolumeAccess,
   origins: readonly VolumeOrigin[],
