@@ -1,6 +1,7 @@
 // Who writes which `swarm.*` label. `npm run docs:api` turns the table into docs/reference/labels.md.
 import { SHARED_LABEL } from '../access.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
+import { ROUTES_LABEL } from '../routes/route.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
 import { VERSION_LABEL, VERSION_OF_LABEL } from './file-versions.ts';
 import { LISTEN_TIMEOUT_LABEL } from './listen-timeout.ts';
@@ -46,6 +47,7 @@ const ROWS: readonly Row[] = [
   [CRON_LABELS.timeout, 'deployer', ['service'], 'The timeout of a run'],
   [CRON_LABELS.history, 'deployer', ['service'], 'The number of runs to keep'],
   [CRON_LABELS.suspend, 'deployer', ['service'], 'Suspends the schedule'],
+  [ROUTES_LABEL, 'deployer', ['service'], 'The HTTP routes of a service'],
   [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
   [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],

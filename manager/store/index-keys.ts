@@ -34,7 +34,7 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
     case 'task':
       return [...keys, ...taskKeys(object as Task)];
     case 'service':
-      return [...keys, ...serviceKeys(object as Service)];
+      return [...keys, ...new Set(serviceKeys(object as Service))];
     case 'node':
       return [...keys, ...nodeKeys(object as Node)];
     case 'secret':
@@ -96,6 +96,8 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('publishedPort' in by) {
     return { key: portKey(by.publishedPort.protocol, by.publishedPort.port) };
   }
+  if ('routeHost' in by) return { key: `u${by.routeHost}` };
+  if ('hasRoutes' in by) return { key: '/' };
   if ('secretId' in by) return { key: `x${by.secretId}` };
   if ('configId' in by) return { key: `c${by.configId}` };
   if ('role' in by) return { key: `r${by.role}` };
@@ -185,6 +187,11 @@ function* serviceKeys(service: Service): Iterable<string> {
     if (addr) yield addressKey(networkId, addr);
   }
   yield* publishedPortKeys(service);
+  for (const { host, cert, basicAuth } of spec?.routing?.routes ?? []) {
+    yield* ['/', `u${host}`];
+    if (cert) yield `x${cert.id}`;
+    if (basicAuth) yield `x${basicAuth.id}`;
+  }
 }
 
 function publishedPortKeys({ spec, endpoint }: Service): Set<string> {

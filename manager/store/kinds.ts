@@ -13,6 +13,7 @@ import {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import { HostCertificate, RouteConfig } from '../../proto/gen/swarm/routes.ts';
 import { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { StoreObject } from '../../proto/gen/swarm/store.ts';
@@ -40,6 +41,8 @@ const messages = {
   stack: Stack,
   stackPart: StackPart,
   stackLimits: StackLimits,
+  routeConfig: RouteConfig,
+  certificate: HostCertificate,
 } satisfies Record<Kind, unknown>;
 
 /** Every kind, in the order in which a snapshot holds them. */

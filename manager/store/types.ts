@@ -14,6 +14,7 @@ import type {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import type { HostCertificate, RouteConfig } from '../../proto/gen/swarm/routes.ts';
 import type { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
 import type { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
@@ -41,6 +42,8 @@ export interface ObjectTypes {
   stack: Stack;
   stackPart: StackPart;
   stackLimits: StackLimits;
+  routeConfig: RouteConfig;
+  certificate: HostCertificate;
 }
 
 export type Kind = keyof ObjectTypes;
@@ -66,6 +69,8 @@ export type Selector =
   | { readonly networkId: string } // tasks and services that reference it, nodes attached to it
   | { readonly address: { readonly networkId: string; readonly ip: string } }
   | { readonly publishedPort: { readonly protocol: number; readonly port: number } } // services
+  | { readonly routeHost: string } // services
+  | { readonly hasRoutes: true } // services
   | { readonly secretId: string } // tasks and services
   | { readonly configId: string } // tasks and services
   | { readonly role: NodeRole }; // nodes, observed role

@@ -11,7 +11,7 @@ PYTHON=/usr/lib/python3/dist-packages
 # Each is a program or a path, and the package that has it.
 LAB=(containerd:containerd runc:runc nft:nftables ip:iproute2 conntrack:conntrack iptables:iptables
   /bin/busybox:busybox-static docker-registry:docker-registry curl:curl nsenter:util-linux ps:procps
-  buildah:buildah tini-static:tini)
+  buildah:buildah tini-static:tini haproxy:haproxy)
 CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
 BENCH=(/usr/bin/time:time iperf3:iperf3 chromium:chromium)
 TESTS=(git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
@@ -83,7 +83,7 @@ if [ ${#packages[@]} -gt 0 ]; then
     { tail -n 30 "$scratch/log" >&2; exit 1; }
   # Nor at the next boot: labs run their own.
   for package in "${packages[@]}"; do
-    [[ $package = containerd || $package = docker-registry ]] || continue
+    [[ $package = containerd || $package = docker-registry || $package = haproxy ]] || continue
     rm -f /etc/systemd/system/*.wants/"$package.service"
     [ ! -f "/etc/init.d/$package" ] || update-rc.d "$package" disable
   done

@@ -105,13 +105,14 @@ const task = fields<TaskSpec>({
 });
 
 const service = fields<ServiceSpec>({
+  routing: harmless,
   annotations: harmless,
   task,
   mode: harmless,
   update: harmless,
   rollback: harmless,
   networks: each(attachmentFields),
-  endpoint: fields<EndpointSpec>({ mode: harmless, ports: each(port) }),
+  endpoint: fields<EndpointSpec>({ routed: harmless, mode: harmless, ports: each(port) }),
 });
 
 const file = fields<SecretSpec>({

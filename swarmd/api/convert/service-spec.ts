@@ -50,6 +50,8 @@ export function serviceSpecFromApi(json: JsonReader): Complete<ServiceSpec> {
   const rollback = json.object('RollbackConfig');
   const endpoint = json.object('EndpointSpec');
   return {
+    // Admission derives the routes from their label.
+    routing: undefined,
     annotations: annotationsFromApi(json),
     task: task ? taskSpecFromApi(task) : NO_TASK,
     mode: modeFromApi(json.object('Mode')),
@@ -78,6 +80,7 @@ export function endpointSpecToApi(endpoint: EndpointSpec): Api.EndpointSpec {
 
 function endpointSpecFromApi(json: JsonReader): Complete<EndpointSpec> {
   return {
+    routed: undefined,
     mode: resolutionModes.fromField(json, 'Mode', ResolutionMode.VIP),
     ports: json.objects('Ports').map(portFromApi),
   };

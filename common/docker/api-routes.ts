@@ -1,0 +1,93 @@
+// The API of routes and certificates. Times are RFC 3339.
+import type { TlsMode } from '../routes/route.ts';
+
+/** An element of `GET /routes`, which takes the filters `host`, `service` and `stack`. */
+export interface ApiRoute {
+  readonly Name: string;
+  readonly Host: string;
+  readonly Path: string;
+  readonly Port: number;
+  readonly URL: string;
+  readonly TLS: TlsMode;
+  /** The route with its options, as `--route` takes it. */
+  readonly Spec: string;
+  readonly ServiceID: string;
+  readonly ServiceName: string;
+  readonly Stack: string;
+  readonly ReadyTasks: number;
+  /** `pending` is expected to pass by itself. */
+  readonly State: 'serving' | 'pending' | 'failing';
+  /** Why it is not serving, and the remedy. */
+  readonly Message: string;
+  /** Only with `?nodes=1`, which queries the entry nodes. `State` then reflects their answers. */
+  readonly Nodes?: readonly ApiRouteNode[];
+}
+
+export interface ApiRouteNode {
+  readonly NodeID: string;
+  readonly NodeName: string;
+  /** Why the node does not serve the route; empty if it does. */
+  readonly Error: string;
+  readonly Backends: number;
+  readonly Requests: number;
+  /** By status class: `2xx`. */
+  readonly Responses: Readonly<Record<string, number>>;
+  readonly LatencyMs: number;
+}
+
+/** A line of `GET /routes/logs?route=HOST[/PATH]&tail=N&follow=1`, which is NDJSON. */
+export interface ApiAccessLogEntry {
+  readonly Time: string;
+  readonly Node: string;
+  /** Empty if no route matched. */
+  readonly Route: string;
+  readonly Client: string;
+  readonly Method: string;
+  readonly Host: string;
+  /** Without the query, which may hold credentials. */
+  readonly Path: string;
+  readonly Status: number;
+  readonly Bytes: number;
+  readonly DurationMs: number;
+  /** Empty if the proxy answered. */
+  readonly TaskID: string;
+}
+
+/** `GET /routes/config`. `POST` takes any subset, and keeps the other fields. */
+export interface ApiRouteConfig {
+  readonly Constraints: readonly string[];
+  readonly HTTPPort: number;
+  readonly HTTPSPort: number;
+  readonly TrustedProxies: readonly string[];
+  readonly ProxyProtocol: boolean;
+  readonly ACMEDirectory: string;
+  readonly ACMETermsAgreed: boolean;
+  readonly ACMEEmail: string;
+  /** PEM. */
+  readonly ACMECA: string;
+  readonly ACMEProfile: string;
+  readonly ACMEEABKeyID: string;
+  /** Never returned. */
+  readonly ACMEEABHMACKey?: string;
+}
+
+/** An element of `GET /certificates`. `POST /certificates/{host}/renew` starts a renewal. */
+export interface ApiCertificate {
+  readonly Host: string;
+  readonly TLS: TlsMode;
+  /** An ACME directory, `internal`, or the name of a secret. */
+  readonly Source: string;
+  /** `failing` may still have a valid certificate, whose renewal fails. */
+  readonly State: 'valid' | 'pending' | 'failing' | 'expiring' | 'expired';
+  readonly Message: string;
+  readonly Serial?: string;
+  readonly NotBefore?: string;
+  readonly NotAfter?: string;
+  /** The next renewal or retry. */
+  readonly RenewAt?: string;
+}
+
+/** `GET /certificates/root`: the root of the internal CA. */
+export interface ApiCertificateRoot {
+  readonly PEM: string;
+}

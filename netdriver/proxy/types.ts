@@ -1,0 +1,68 @@
+import type { ApiAccessLogEntry } from '../../common/docker/api-routes.ts';
+import type { EntrySettings, VirtualHost } from '../../proto/gen/swarm/routes.ts';
+
+/** What the managers assign to an entry node. An unchanged host keeps its object identity. */
+export interface RouteTable {
+  readonly settings: EntrySettings;
+  readonly hosts: ReadonlyMap<string, VirtualHost>;
+}
+
+/** A routed task, as seen from `ingress_sbox`. */
+export interface RoutedTask {
+  readonly taskId: string;
+  /** Its IPv4 address on the ingress network. */
+  readonly address: string;
+  /** From a routed port to the port to dial, which differs if the task publishes that number. */
+  readonly ports: ReadonlyMap<number, number>;
+  /** False while it starts or drains: it gets no new requests. */
+  readonly isReady: boolean;
+}
+
+/** The data plane, as the proxy sees it. */
+export interface RoutedTasks {
+  /** The path of `ingress_sbox`, while it is wired. */
+  namespace(): string | undefined;
+  /** False after a daemon restart until gossip has synced: `of` may still lack running tasks. */
+  isComplete(): boolean;
+  of(serviceId: string): readonly RoutedTask[];
+  /** Without `serviceIds`, anything may have changed. Returns the unsubscribe function. */
+  onChange(listener: (serviceIds?: ReadonlySet<string>) => void): () => void;
+}
+
+/** One route on this node. Counters survive reloads. */
+export interface RouteStats {
+  /** See `routeName`. */
+  readonly route: string;
+  readonly serviceId: string;
+  readonly serviceName: string;
+  /** Why the route is not served; empty if it is. */
+  readonly error: string;
+  /** In lower-case hexadecimal; empty without a certificate. */
+  readonly certificateSerial: string;
+  readonly backends: number;
+  readonly requests: number;
+  /** By status class: `2xx`. */
+  readonly responses: Readonly<Record<string, number>>;
+  /** The mean response time of recent requests. */
+  readonly latencyMs: number;
+}
+
+export type AccessLogEntry = Omit<ApiAccessLogEntry, 'Node'>;
+
+export interface AccessLogQuery {
+  /** Route names; undefined for all requests, also those that matched no route. */
+  readonly routes?: readonly string[] | undefined;
+  readonly tail: number;
+  readonly follow: boolean;
+}
+
+/** The node's HTTP proxy. Until the first `setRoutes`, one from a previous run keeps its routes. */
+export interface EntryProxy {
+  /** Undefined stops the proxy. */
+  setRoutes(table: RouteTable | undefined): void;
+  /** Why the node does not serve its routes, with the remedy. */
+  error(): string | undefined;
+  /** The routes that HAProxy has loaded or refused. */
+  stats(): Promise<readonly RouteStats[]>;
+  logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry>;
+}
