@@ -18,6 +18,7 @@ import { FirewallWatch } from './drift/firewall-watch.ts';
 import { RouteReport } from './drift/route-report.ts';
 import type { GossipApi } from './gossip/types.ts';
 import { IngressGate } from './ingress/ingress-gate.ts';
+import { IngressRoutedTasks } from './ingress/routed-tasks.ts';
 import { hostHasIpv6 } from './kernel/ipv6.ts';
 import type { Kernel } from './kernel/types.ts';
 import { AttachmentsFile } from './overlay/attachments-file.ts';
@@ -83,6 +84,7 @@ export interface Parts {
   readonly bridges: Bridges;
   readonly ports: PortPublisher;
   readonly gate: IngressGate;
+  readonly routedTasks: IngressRoutedTasks;
   readonly esp: Esp;
   readonly wireguard: Wireguard;
   readonly overlays: Overlays;
@@ -142,6 +144,7 @@ export function compose(
     gate,
     engine: (options) => new BalancerEngine({ kernel }, { ...options, byIpvs }),
   });
+  const routedTasks = new IngressRoutedTasks({ kernel, overlays, records });
   const names = new NameDirectory({
     standby: components.standby,
     records,
@@ -173,6 +176,7 @@ export function compose(
     bridges,
     ports,
     gate,
+    routedTasks,
     esp,
     wireguard,
     overlays,

@@ -17,6 +17,7 @@ import { hostWarnings } from './host-warnings.ts';
 import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
+import { requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
@@ -317,6 +318,11 @@ export class NetDriver implements NetDriverApi {
 
   async disableService(containerId: string): Promise<void> {
     await this.#parts.announcer.disableService(this.#require(containerId));
+  }
+
+  async drainRequests(containerId: string, timeoutMs: number): Promise<void> {
+    const sandbox = this.#sandboxes.get(containerId);
+    if (sandbox) await requestsFinished(this.#components, sandbox, timeoutMs);
   }
 
   createLocalNetwork(

@@ -1,7 +1,7 @@
 import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
-import type { GossipPort } from '../proto/gen/swarm/gossip.ts';
+import type { GossipPort, RoutedPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnostics/types.ts';
@@ -69,6 +69,8 @@ export interface EndpointService {
   readonly aliases: readonly string[];
   /** On the ingress network only. */
   readonly ingressPorts: readonly GossipPort[];
+  /** Likewise; absent without routes. */
+  readonly routedPorts?: readonly RoutedPort[];
 }
 
 export interface EndpointConfig extends DeviceSettings {
@@ -314,6 +316,8 @@ export interface NetDriverApi {
    * the stop signal may be sent. A service's last known backend first waits up to 2 s for another.
    */
   disableService(containerId: string): Promise<void>;
+  /** Follows `disableService`. Resolves when no proxy is connected to a routed port, or after `timeoutMs`. */
+  drainRequests(containerId: string, timeoutMs: number): Promise<void>;
 
   createLocalNetwork(spec: {
     name: string;

@@ -2,10 +2,11 @@ import { forbidden, SwarmError } from '../../common/errors.ts';
 import type { PortRange } from '../../common/net/port-ranges.ts';
 import { protocolName } from '../../common/net/published-ports.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import type { PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
+import { type PortConfig, PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
 import { portKey } from '../model/networks.ts';
 import { owningStack } from '../model/owners.ts';
 import { reservedPorts } from '../model/reserved-ports.ts';
+import { entryListenersOf } from '../model/routes/config.ts';
 import { assignedPorts, describeRanges, rangesOf } from '../model/stack-limits/port-ranges.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -19,12 +20,15 @@ export function dynamicPorts(tx: ReadTx, service: Service, own: ReadonlySet<stri
   const stack = owningStack('service', service);
   const ranges = rangesOf(tx, stack);
   const listenerOn = reservedPorts(tx);
+  // Also without routes: the first one would find its port taken.
+  const { httpPort, httpsPort } = entryListenersOf(tx);
   const searches = new Map<Protocol, Iterator<number>>();
   return (wanted) => {
     const { protocol } = wanted;
     const search = searches.get(protocol) ?? (ranges ? descending(ranges) : unassigned(tx));
     searches.set(protocol, search);
     for (let next = search.next(); !next.done; next = search.next()) {
+      if (protocol === Protocol.TCP && [httpPort, httpsPort].includes(next.value)) continue;
       const port = { ...wanted, publishedPort: next.value };
       if (own.has(portKey(port)) || listenerOn(port)) continue;
       const users = tx.find('service', { publishedPort: { protocol, port: next.value } });

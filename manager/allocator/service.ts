@@ -1,5 +1,6 @@
 import { VIP_OPTION } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Network, Service, VirtualIP } from '../../proto/gen/swarm/objects.ts';
 import {
   type NetworkAttachmentConfig,
@@ -21,6 +22,8 @@ import { allocatePorts, hasIngressPorts } from './ports.ts';
  * port", ...), SWM_NOT_FOUND for an unknown network and SWM_RESOURCE_EXHAUSTED.
  */
 export function allocateService(tx: WriteTx, service: Service): Service {
+  // Proxies connect to the tasks' own addresses, so routes need the network but no VIP.
+  if (isRouted(service.spec?.endpoint)) requireIngress(tx);
   const ports = allocatePorts(tx, service);
   const networks = virtualIpNetworks(tx, service);
   const held = service.endpoint?.virtualIps ?? [];
@@ -87,6 +90,9 @@ export function requireIngress(tx: ReadTx): Network {
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',
     'service needs ingress network, but no ingress network is present',
+    {
+      hint: 'Published ports and routes use it: run "swarmctl network create --driver overlay --ingress ingress".',
+    },
   );
 }
 

@@ -1,4 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
+import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Network, NetworkAttachment, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../proto/gen/swarm/specs.ts';
 import { findNetwork, isOverlay, requireNetwork } from '../model/networks.ts';
@@ -11,7 +12,7 @@ import { isServiceAllocated, requireAllocated, requireIngress } from './service.
 
 /**
  * What a task needs of the cluster before it may be scheduled: one attachment per network, the
- * ingress first when its service publishes ports, and the endpoint of its service as it is now.
+ * ingress first when its service publishes ports or has routes, and the endpoint of its service as it is now.
  * Returns the task to write in the same transaction. Throws a SwarmError that says what is missing.
  */
 export function allocateTask(tx: WriteTx, task: Task): Task {
@@ -88,7 +89,7 @@ export function wantedNetworks(
   service: Service | undefined,
 ): Map<Network, NetworkAttachmentConfig> {
   const wanted = new Map<Network, NetworkAttachmentConfig>();
-  if (hasIngressPorts(service?.endpoint?.ports ?? [])) {
+  if (hasIngressPorts(service?.endpoint?.ports ?? []) || isRouted(service?.endpoint?.spec)) {
     const ingress = requireIngress(tx);
     wanted.set(ingress, configFor(ingress.id));
   }

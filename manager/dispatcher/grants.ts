@@ -4,6 +4,7 @@ import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { includesUnready } from '../../common/docker/unready-tasks.ts';
 import { ordinalOf } from '../../common/net/dual-stack.ts';
 import { bindTargetsOf, isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
+import { dialPortsOf } from '../../common/net/routed-ports.ts';
 import type { AssignmentChange } from '../../proto/gen/swarm/dispatcher.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type { EndpointGrant, ServiceGrant } from '../../proto/gen/swarm/gossip.ts';
@@ -149,6 +150,7 @@ export function serviceGrant(
     aliases,
     restrictions: restrictionsOf(task, service, network?.id ?? '', aliases),
     includeUnready: runtime?.$case === 'container' && includesUnready(runtime.container.labels),
+    routedPorts: network?.spec?.ingress ? dialPortsOf(task.endpoint) : [],
     ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
     ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
     ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),

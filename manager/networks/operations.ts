@@ -2,7 +2,7 @@ import { invalid, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { isIngressPort } from '../../common/net/published-ports.ts';
+import { usesIngress } from '../../common/net/routed-ports.ts';
 import type {
   CreateNetworkRequest,
   Empty,
@@ -95,10 +95,13 @@ export async function removeNetwork(
 
 function refuseIngressInUse(tx: ReadTx): void {
   for (const service of tx.all('service')) {
-    if (!service.spec?.endpoint?.ports.some(isIngressPort)) continue;
+    if (!usesIngress(service.spec?.endpoint)) continue;
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
       `ingress network cannot be removed because service ${service.id} depends on it`,
+      {
+        hint: `Remove the published ports and routes of ${service.spec?.annotations?.name} first.`,
+      },
     );
   }
 }

@@ -11,6 +11,7 @@ import { platformFilter } from './filters/platform.ts';
 import { pluginFilter } from './filters/plugin.ts';
 import { readyFilter } from './filters/ready.ts';
 import { resourceFilter } from './filters/resource.ts';
+import { routesFilter } from './filters/routes.ts';
 import { volumeFilter } from './filters/volume.ts';
 import { volumeClaimFilter } from './filters/volume-claim.ts';
 import { volumeOwnerFilter } from './filters/volume-owner.ts';
@@ -27,6 +28,7 @@ const FILTERS: readonly Filter[] = [
   encryptionFilter,
   constraintFilter,
   platformFilter,
+  routesFilter,
   hostPortFilter,
   maxReplicasFilter,
   volumeFilter,

@@ -53,6 +53,9 @@ export const endpointShape = is.object<EndpointConfig>({
       virtualIp: is.string,
       aliases: strings,
       ingressPorts: is.listOf(is.opaque()),
+      routedPorts: is.optional(
+        is.listOf(is.object({ targetPort: is.number, dialPort: is.number })),
+      ),
     }),
   ),
   grant: is.optional(is.string),

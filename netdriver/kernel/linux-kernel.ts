@@ -18,7 +18,12 @@ import { PacketWatches } from './nftables/packet-watch.ts';
 import type { RuleText } from './nftables/rule-text.ts';
 import type { TableState } from './nftables/table-state.ts';
 import { ProgramRunner } from './process/programs.ts';
-import { acceptedConnections, connectionsTo, listeners } from './sockets/listeners.ts';
+import {
+  acceptedConnections,
+  connectedPeers,
+  connectionsTo,
+  listeners,
+} from './sockets/listeners.ts';
 import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
 import { openSocket, reservePort } from './sockets/sockets.ts';
@@ -206,6 +211,11 @@ export class LinuxKernel implements Kernel {
   acceptedConnections(netns: Netns): number {
     if (!this.#namespaces.exists(netns)) return 0;
     return this.#namespaces.inside(netns, acceptedConnections);
+  }
+
+  connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[] {
+    if (!this.#namespaces.exists(netns)) return [];
+    return this.#namespaces.inside(netns, () => connectedPeers(address, ports));
   }
 
   nft(netns: Netns, script: RuleText): Promise<void> {

@@ -1,5 +1,6 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 import { undoing } from '../../common/async/undo.ts';
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
@@ -60,6 +61,7 @@ export class Overlays {
   readonly #refreshers = new Map<string, Coalescer>();
   readonly #droppedFrames: DroppedFrames;
   readonly #balancers: Balancers;
+  readonly #ingressChanged = new Listeners();
   #attachments = new Map<string, OverlayAttachment>();
   #identity: SwarmIdentity | undefined;
   /** As the managers named it. */
@@ -85,6 +87,11 @@ export class Overlays {
 
   get ingress(): Overlay | undefined {
     return this.list().find(({ network }) => network.ingress);
+  }
+
+  /** Calls `listener` when the ingress network, its load balancer or its reachable endpoints may have changed. */
+  onIngressChange(listener: () => void): void {
+    this.#ingressChanged.add(listener);
   }
 
   hasEncrypted(encryption: Encryption): boolean {
@@ -272,6 +279,7 @@ export class Overlays {
     const repairs = await this.#balancers.repair(overlay);
     if (repairs || !balancer) return repairs ?? [];
     await this.#balancers.remove(overlay);
+    if (network.ingress) this.#ingressChanged.emit();
     await this.#syncAttachment(network.id);
     const { netns } = balancer.sandbox;
     return [
@@ -286,6 +294,7 @@ export class Overlays {
       return;
     }
     await overlay.syncPeers();
+    if (overlay.network.ingress) this.#ingressChanged.emit();
     await overlay.syncBalancer();
   }
 
@@ -387,6 +396,7 @@ export class Overlays {
       // One network that this node cannot have is no reason to be without the others.
       await applying.catch((error) => failures.push(error));
     }
+    this.#ingressChanged.emit();
     if (failures.length > 0) throw failures[0];
   }
 

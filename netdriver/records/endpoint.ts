@@ -3,7 +3,12 @@ import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
-import type { EndpointGrant, EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
+import type {
+  EndpointGrant,
+  EndpointRecord,
+  GossipPort,
+  RoutedPort,
+} from '../../proto/gen/swarm/gossip.ts';
 import { isIp } from '../base/ipv4.ts';
 
 /** An endpoint of an overlay: what a manager assigned, and what its node says of its container. */
@@ -22,6 +27,8 @@ export interface Endpoint {
   /** The aliases and hostname that a deployer added, in lower case. */
   readonly restrictions?: NameRestrictions;
   readonly ingressPorts: readonly GossipPort[];
+  /** Absent without routes. */
+  readonly routedPorts?: readonly RoutedPort[];
 
   readonly containerId: string;
   /** Of a task as the manager named it. */
@@ -78,6 +85,9 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
   require(isIp(address), 'address', address);
   require(virtualIp === '' || isIp(virtualIp), 'VIP', virtualIp);
   for (const port of ingressPorts) require(isPort(port), 'port', port.publishedPort);
+  const routedPorts = service?.routedPorts ?? [];
+  for (const { dialPort } of routedPorts)
+    require(dialPort > 0 && dialPort <= PORT_MAX, 'routed port', dialPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
   // The container's short ID is an alias too.
   require(aliases.length <=
@@ -93,6 +103,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     serviceAliases: service?.aliases ?? [],
     ...(service?.restrictions && { restrictions: withHostname(service.restrictions, hostname) }),
     ingressPorts,
+    ...(routedPorts.length > 0 && { routedPorts }),
     containerId,
     name: service?.taskName ?? name,
     aliases,

@@ -1,12 +1,18 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
+import { ipOf } from '../base/ipv4.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
+import { subnetIndexOf } from '../overlay/plan.ts';
+import type { Sandbox } from './sandbox.ts';
 
 /** Without a new connection for so long, nobody leads any here. */
 const QUIET_MS = 200;
 /** Connections may also be the container's own, or come from where no balancer decides. */
 const DRAIN_TIMEOUT_MS = 3_000;
 const BACKEND_POLL_MS = 50;
+/** Each poll walks the host's TCP table, so the interval doubles up to the maximum. */
+const REQUEST_POLL_MIN_MS = 50;
+const REQUEST_POLL_MAX_MS = 500;
 
 export interface DrainComponents {
   readonly kernel: Pick<Kernel, 'acceptedConnections'>;
@@ -51,5 +57,25 @@ export async function drained(
     const now = kernel.acceptedConnections(netns);
     if (now === before) return;
     before = now;
+  }
+}
+
+/**
+ * Resolves when no proxy has a connection to a routed port, or after `timeoutMs`. Proxies close their idle
+ * connections to a draining task, so those that remain carry requests.
+ */
+export async function requestsFinished(
+  { clock, kernel }: { readonly clock: Clock; readonly kernel: Pick<Kernel, 'connectedPeers'> },
+  { ingress, netns }: Pick<Sandbox, 'ingress' | 'netns'>,
+  timeoutMs: number,
+): Promise<void> {
+  const ports = ingress?.config.service?.routedPorts?.map(({ targetPort }) => targetPort);
+  if (!ingress || !ports) return;
+  const isProxy = (peer: string) =>
+    peer !== ipOf(ingress.address) && subnetIndexOf(ingress.config.network, peer) >= 0;
+  const deadline = clock.monotonic() + timeoutMs;
+  for (let pollMs = REQUEST_POLL_MIN_MS; clock.monotonic() < deadline; pollMs *= 2) {
+    if (!kernel.connectedPeers(netns, ipOf(ingress.address), ports).some(isProxy)) return;
+    await sleep(clock, Math.min(pollMs, REQUEST_POLL_MAX_MS, deadline - clock.monotonic()));
   }
 }

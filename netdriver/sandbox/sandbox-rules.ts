@@ -1,4 +1,4 @@
-import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
+import type { GossipPort, RoutedPort } from '../../proto/gen/swarm/gossip.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
 import {
@@ -6,6 +6,7 @@ import {
   device,
   FAMILIES,
   type Family,
+  joined,
   port,
   type RuleText,
   rule,
@@ -35,6 +36,14 @@ interface IngressRulesInput {
   /** The container's routes besides `subnet` and the default one. */
   readonly routes?: readonly SourceRoute[];
   readonly ports: readonly GossipPort[];
+  readonly routed?: RoutedInput;
+}
+
+/** Proxies connect over IPv4 only. */
+interface RoutedInput {
+  readonly ports: readonly RoutedPort[];
+  /** All subnets of the ingress network. */
+  readonly subnets: readonly string[];
 }
 
 /** The tables of a container as it is wired; none when it needs no rules. */
@@ -60,13 +69,17 @@ function ingressInput(sandbox: Sandbox, family: Family): IngressRulesInput | und
   if (!first) return undefined;
   const uplink = all.find(({ ifname }) => ifname === egress?.ifname);
   const others = all.filter((one) => one !== own && one !== uplink);
+  const { network, service } = ingress.config;
+  const subnets = network.subnets.map((one) => one.subnet);
   return {
     ifname: ingress.ifname,
     ip: first.source,
     subnet: first.subnet,
     outside: ipOf(uplink?.cidr ?? ''),
     routes: [...added, ...others.flatMap(({ routes }) => routes)],
-    ports: ingress.config.service?.ingressPorts ?? [],
+    ports: service?.ingressPorts ?? [],
+    ...(family === 'ip' &&
+      service?.routedPorts && { routed: { ports: service.routedPorts, subnets } }),
   };
 }
 
@@ -97,7 +110,7 @@ function resolverChains(ports: { udpPort: number; tcpPort: number }): Record<str
 }
 
 /**
- * Published ports lead to target ports, and nothing else passes the ingress interface. A connection
+ * Published and routed ports lead to target ports, and nothing else passes the ingress interface. A connection
  * is marked with the last four bytes of the hardware address that it came from, which are the IPv4
  * address of the ingress endpoint of the node that the client asked; answers carry the mark to the
  * routing table of that endpoint (see `clientRouteOps`). So the client's address needs no hiding.
@@ -113,12 +126,14 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   const ip = address(ingress.ip);
   const ports = publishedRanges(ingress.ports);
   const datagrams = ingress.outside ? ingressDatagrams(ingress, family) : undefined;
+  const routed = ingress.routed && routedRules(rule`${input} ip daddr ${ip}`, ingress.routed);
   const transports = rule`meta l4proto { tcp, udp, sctp }`;
   return {
     ingress_redirect: {
       hook: rule`type nat hook prerouting priority dstnat; policy accept;`,
       rules: [
         ...(datagrams?.redirect ?? []),
+        ...(routed?.redirect ?? []),
         ...ports.map(
           ({ transport, published, target }) =>
             rule`${input} ${header} daddr ${ip} ${transport} dport ${published} redirect${target && rule` to ${target}`}`,
@@ -145,6 +160,7 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
           ({ transport, published }) =>
             rule`${input} meta l4proto ${transport} ct original proto-dst ${published} accept`,
         ),
+        ...(routed?.accept ?? []),
         rule`${input} ${transports} drop`,
       ],
     },
@@ -152,6 +168,26 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
       hook: rule`type filter hook output priority filter; policy accept;`,
       rules: [rule`${output} ct state new ${transports} drop`],
     },
+  };
+}
+
+/** The source match keeps clients of the mesh out. The bridge keeps other tasks out: see `portSecurityRules`. */
+function routedRules(
+  toTask: RuleText,
+  { ports, subnets }: RoutedInput,
+): Record<'redirect' | 'accept', RuleText[]> {
+  const fromProxy = rule`${toTask} ip saddr { ${joined(subnets.map(FAMILIES.ip.subnet), ', ')} }`;
+  return {
+    redirect: ports
+      .filter(({ dialPort, targetPort }) => dialPort !== targetPort)
+      .map(
+        ({ dialPort, targetPort }) =>
+          rule`${toTask} tcp dport ${port(dialPort)} redirect to :${port(targetPort)}`,
+      ),
+    accept: ports.map(
+      ({ dialPort }) =>
+        rule`${fromProxy} meta l4proto tcp ct original proto-dst ${port(dialPort)} accept`,
+    ),
   };
 }
 

@@ -8,6 +8,8 @@ const WAITING = { tcp: '0A', udp: '07' } as const;
 
 /** A row whose peer has a port. */
 const CONNECTION_ROW = /^ *\d+: \S+ \w+:(?!0000)\w{4} /m;
+/** ESTABLISHED, SYN_RECV, or FIN_WAIT1, in which the end of a response may still be unsent. */
+const OPEN_IPV4_ROW = /: (?:0{16}FFFF0000)?(\w{8}):(\w{4}) (?:\w{24})?(\w{8}):\w{4} 0[134] /g;
 const PAGE_BYTES = 4_096;
 
 /** The prefix of an IPv4-mapped IPv6 address, in 4-byte words. */
@@ -57,6 +59,26 @@ export function connectionsTo(address: string, port: number): number {
       return sum; // There is no IPv6.
     }
   }, 0);
+}
+
+/** The IPv4 peers of the open connections to local ports of `address`, in the current namespace. */
+export function connectedPeers(address: string, ports: readonly number[]): string[] {
+  return ['tcp', 'tcp6'].flatMap((table) => {
+    try {
+      return parsePeers(readFileSync(`/proc/thread-self/net/${table}`, 'utf8'), address, ports);
+    } catch {
+      return []; // There is no IPv6.
+    }
+  });
+}
+
+function parsePeers(text: string, address: string, ports: readonly number[]): string[] {
+  const own = ipBytes(address).swap32().toString('hex').toUpperCase();
+  const peers = new Set<string>();
+  for (const [, local, port = '', peer = ''] of text.matchAll(OPEN_IPV4_ROW)) {
+    if (local === own && ports.includes(Number.parseInt(port, 16))) peers.add(peer);
+  }
+  return [...peers].map((peer) => ipText(Buffer.from(peer, 'hex').swap32()));
 }
 
 /** The number of TCP connections accepted so far in the current namespace. */

@@ -313,6 +313,10 @@ export class FakeKernel implements Kernel {
     return [];
   }
 
+  connectedPeers(): string[] {
+    return [];
+  }
+
   connectionsTo(): number {
     return 0;
   }

@@ -87,6 +87,8 @@ export class FakeNetDriver implements Partial<NetDriverApi> {
     this.#setEnabled(containerId, true);
   }
 
+  async drainRequests(_containerId: string, _timeoutMs: number): Promise<void> {}
+
   async disableService(containerId: string): Promise<void> {
     this.calls.push(`disable ${containerId}`);
     this.#setEnabled(containerId, false);

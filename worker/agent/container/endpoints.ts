@@ -1,5 +1,6 @@
 import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
+import { dialPortsOf } from '../../../common/net/routed-ports.ts';
 import { driverOf, type EndpointConfig, networkConfigOf } from '../../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../../proto/gen/swarm/objects.ts';
 
@@ -50,6 +51,7 @@ export function attachmentEndpoint(
 function endpointService(task: Task, attachment: NetworkAttachment): EndpointConfig['service'] {
   const networkId = attachment.network?.id;
   const virtualIp = task.endpoint?.virtualIps.find((vip) => vip.networkId === networkId)?.addr;
+  const routedPorts = attachment.network?.spec?.ingress ? dialPortsOf(task.endpoint) : [];
   return {
     id: task.serviceId,
     name: task.serviceAnnotations?.name ?? '',
@@ -58,5 +60,6 @@ function endpointService(task: Task, attachment: NetworkAttachment): EndpointCon
     ingressPorts: attachment.network?.spec?.ingress
       ? (task.endpoint?.ports ?? []).filter(isIngressPort).map(toGossipPort)
       : [],
+    ...(routedPorts.length > 0 && { routedPorts }),
   };
 }

@@ -9,7 +9,7 @@ export interface ExpectedServer {
   readonly timeoutMs: number;
 }
 
-/** A published port is an explicit statement that the service listens there. */
+/** A published or routed port is an explicit statement that the service listens there. */
 const PUBLISHED_TIMEOUT_MS = 10_000;
 /** An exposed port is only a hint: the container may run something else. */
 const EXPOSED_TIMEOUT_MS = 2_000;
@@ -24,7 +24,9 @@ export function expectedServer(
     .flatMap(({ ingressPorts }) => ingressPorts)
     .filter(({ protocol }) => protocol === Protocol.TCP)
     .map(({ targetPort }) => targetPort);
-  if (published.length > 0) return { ports: published, timeoutMs: PUBLISHED_TIMEOUT_MS };
+  const routed = services.flatMap(({ routedPorts = [] }) => routedPorts);
+  const ports = [...published, ...routed.map(({ targetPort }) => targetPort)];
+  if (ports.length > 0) return { ports, timeoutMs: PUBLISHED_TIMEOUT_MS };
   const exposed = Object.keys(record.config.ExposedPorts ?? {})
     .filter((spec) => spec.endsWith('/tcp'))
     .map((spec) => Number.parseInt(spec, 10));

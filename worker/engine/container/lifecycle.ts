@@ -291,8 +291,10 @@ export class Lifecycle {
     if (!run || !entry.active) return false;
     if (servesTraffic(entry)) await this.#drain(entry);
     await this.#parts.pauses.thaw(entry);
-    await this.#signal(entry, number);
     const grace = gracePeriodMs(entry, timeout);
+    // Many servers exit at once on the signal. They still get the whole grace period after it.
+    if (servesTraffic(entry)) await this.#drainRequests(entry, grace);
+    await this.#signal(entry, number);
     if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
     // The container had just exited by itself.
     if (entry.cancelRestart()) await this.#markExited(entry);
@@ -325,6 +327,13 @@ export class Lifecycle {
       // A requested stop proceeds even if draining fails.
       logger.warn({ err: error, id: entry.id }, 'failed to remove container from load balancing');
     }
+  }
+
+  #drainRequests({ id }: ContainerEntry, timeoutMs: number): Promise<void> {
+    const { logger, netdriver } = this.#parts;
+    return netdriver.drainRequests(id, timeoutMs).catch((err: unknown) => {
+      logger.warn({ err, id }, 'failed to wait for the requests of a stopping task');
+    });
   }
 
   async #killAndWait(entry: ContainerEntry): Promise<void> {
