@@ -10,6 +10,7 @@ import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unre
 import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
+import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
@@ -84,6 +85,11 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
   feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
   feature(3, 'nodes', 'service', 'an uploaded image', hasUploadedImage),
+  feature(ROUTES_FEATURE_LEVEL, 'nodes', 'service', 'a route', ({ spec }) =>
+    Boolean(spec?.routing),
+  ),
+  feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
+  feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {

@@ -5,6 +5,7 @@ import type { ContainerSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts'
 import type { ReadTx } from '../store/types.ts';
 import { type SharedKind, stacksUsing } from './owners.ts';
 import { type Resolved, resolveOwned } from './resolve-owned.ts';
+import { routeSecretsOf } from './routes/hosts.ts';
 import { containerOf, nameOf, networksOf } from './specs.ts';
 
 interface Workload {
@@ -42,6 +43,7 @@ function* referencesOf(
     tx.find(kind, { name })[0]?.id ?? name,
   ];
   for (const { target } of networksOf(spec)) yield ['network', target];
+  for (const { name } of routeSecretsOf(spec)) yield exact('secret', name);
   for (const { secrets, configs } of [containerOf(spec) ?? [], preStart].flat()) {
     for (const { secretName } of secrets) yield exact('secret', secretName);
     for (const { configName } of configs) yield exact('config', configName);

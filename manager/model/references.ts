@@ -1,5 +1,6 @@
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
+import { routeSecretsOf } from './routes/hosts.ts';
 import { containerOf, networksOf } from './specs.ts';
 
 /**
@@ -11,7 +12,9 @@ export function removedReferences(tx: ReadTx, spec: ServiceSpec): string[] {
   const secrets = container?.secrets.filter(({ secretId }) => !tx.get('secret', secretId)) ?? [];
   const configs = container?.configs.filter(({ configId }) => !tx.get('config', configId)) ?? [];
   const targets = networksOf(spec).map(({ target }) => target);
+  const ofRoutes = routeSecretsOf(spec).filter(({ id }) => !tx.get('secret', id));
   return [
+    ...new Set(ofRoutes.map(({ name }) => `secret ${name}`)),
     ...secrets.map(({ secretName }) => `secret ${secretName}`),
     ...configs.map(({ configName }) => `config ${configName}`),
     ...targets.filter((id) => !tx.get('network', id)).map((id) => `network ${id}`),

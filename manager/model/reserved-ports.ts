@@ -20,11 +20,11 @@ const NAME_MAX = 32;
 /** Names the listener whose traffic a port would take, as in `the dashboard listener of node a`. */
 export type ReservedPorts = (port: PortConfig) => string | undefined;
 
-export function reservedPorts(tx: ReadTx): ReservedPorts {
+export function reservedPorts(tx: ReadTx, nodes: Iterable<Node> = tx.all('node')): ReservedPorts {
   const byNumber = new Map<number, { listener: NodeListener; nodeId?: string }[]>();
   for (const listener of dataPathListeners(tx)) append(byNumber, listener.port, { listener });
   // A node that is down needs its ports when it returns.
-  for (const node of tx.all('node')) {
+  for (const node of nodes) {
     for (const listener of listenersOf(node))
       append(byNumber, listener.port, { listener, nodeId: node.id });
   }

@@ -16,6 +16,7 @@ import {
   type StackService,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { routeSecretsOf } from '../model/routes/hosts.ts';
 import { containerOf, nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -167,14 +168,15 @@ export function networksOf({ spec }: StackService): string[] {
   return [...(spec?.task?.networks ?? []), ...(spec?.networks ?? [])].map(({ target }) => target);
 }
 
-/** The `fileKey` of each secret and config of a service and its pre-start steps. */
+/** The `fileKey` of each secret and config of a service, its routes and its pre-start steps. */
 export function filesOf({ spec, preStart }: StackService): string[] {
-  return [containerOf(spec) ?? [], preStart]
+  const mounted = [containerOf(spec) ?? [], preStart]
     .flat()
     .flatMap(({ secrets, configs }) => [
       ...secrets.map(({ secretName }) => fileKey('secret', secretName)),
       ...configs.map(({ configName }) => fileKey('config', configName)),
     ]);
+  return [...mounted, ...routeSecretsOf(spec).map(({ name }) => fileKey('secret', name))];
 }
 
 function isSuccessful({ state }: StackRevision): boolean {

@@ -3,6 +3,7 @@
 
 import { STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
+import { mapRouteSecrets } from '../../common/routes/secrets.ts';
 import {
   type ContainerSpec,
   Placement,
@@ -11,6 +12,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
+import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
 import { containerOf, registryOf, withContainer } from '../model/specs.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
@@ -122,5 +124,9 @@ function withReferences(
   const container = containerOf(spec);
   const files =
     container && mapFiles(container, (kind, name) => ({ id: fileId(kind, name), name }));
-  return withContainer({ ...spec, task, networks: map(spec.networks) }, files ?? {});
+  const routes = routesOf(spec).map((route) =>
+    mapRouteSecrets(route, ({ name }) => ({ name, id: fileId('secret', name) })),
+  );
+  const routing = spec.routing && { routes };
+  return withContainer({ ...spec, task, routing, networks: map(spec.networks) }, files ?? {});
 }

@@ -14,6 +14,7 @@ import { nameOf } from '../../model/specs.ts';
 import { outOfSequence } from '../../store/errors.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../../store/types.ts';
 import { required } from '../required.ts';
+import { withClientRoutes, withRouting } from '../routes/derive.ts';
 import { refuseStale } from '../write.ts';
 import { judge, judgeRollback, type Subject } from './judge.ts';
 import { lacksRight, refuseViolations, requireRight } from './refusals.ts';
@@ -49,7 +50,9 @@ export function authorizeTarget<K extends OwnedKind>(
 export function authorizeCreate({ tx, caller }: Actor, subject: Subject): void {
   const what = `create ${subject.kind} ${nameOf(subject.spec)}`;
   if (!roleHas(caller.Role, 'deploy')) throw lacksRight(caller, 'deploy', what);
-  refuseViolations(caller, what, judge(scopeOf(tx, caller), subject));
+  const derived =
+    subject.kind === 'service' ? { ...subject, spec: withClientRoutes(tx, subject.spec) } : subject;
+  refuseViolations(caller, what, judge(scopeOf(tx, caller), derived));
 }
 
 export function authorizeServiceUpdate(actor: Actor, request: UpdateServiceRequest): void {
@@ -75,8 +78,9 @@ export function authorizeServiceUpdate(actor: Actor, request: UpdateServiceReque
   // Scaling that lost a race with an update gets the error on which clients retry.
   if (!mayDeploy || onlyScalesOrRestarts(previousSpec, spec)) refuseStale(service, version);
   if (!mayDeploy) throw lacksRight(caller, 'deploy', `change service ${name}`);
+  const subject = subjectOf(withClientRoutes(tx, spec, stored));
   // The stored spec's privileges do not count: they would pass to code that the caller chose.
-  refuseViolations(caller, `update service ${name}`, judge(scopeOf(tx, caller), subjectOf(spec)));
+  refuseViolations(caller, `update service ${name}`, judge(scopeOf(tx, caller), subject));
 }
 
 export function authorizeFileUpdate(
@@ -106,5 +110,6 @@ export function withOperatedFields(stored: ServiceSpec, sent: ServiceSpec): Serv
 }
 
 function onlyScalesOrRestarts(stored: ServiceSpec, sent: ServiceSpec): boolean {
-  return isSameMessage(ServiceSpec, withOperatedFields(stored, sent), sent);
+  const operated = withOperatedFields(stored, sent);
+  return isSameMessage(ServiceSpec, withRouting(operated, []), withRouting(sent, []));
 }

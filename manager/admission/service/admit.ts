@@ -8,6 +8,7 @@ import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { admitFeatures } from '../feature-gate.ts';
+import { withClientRoutes } from '../routes/derive.ts';
 import { refuseNew, type Violations } from '../violations.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
@@ -49,6 +50,8 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite): Serv
   // Defaults: what a client cannot express stays as it is stored.
   if (write.source === 'client') {
     spec = withSettledPorts(withoutInheritedOptions(spec, base.spec), base.spec);
+    // A stack's plan has derived its routes, and a previous spec has its own.
+    spec = withClientRoutes(tx, spec, base.spec);
   }
 
   // The spec and its references. That of a rollback was valid once, so only the limits apply to it.

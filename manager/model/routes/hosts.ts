@@ -1,4 +1,5 @@
 import { defaultTlsMode, type Route, type TlsMode } from '../../../common/routes/route.ts';
+import { routeSecrets } from '../../../common/routes/secrets.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -17,6 +18,10 @@ export interface HostTls {
 
 export function routesOf(spec: ServiceSpec | undefined): readonly Route[] {
   return spec?.routing?.routes ?? [];
+}
+
+export function routeSecretsOf(spec: ServiceSpec | undefined): RouteSecret[] {
+  return routesOf(spec).flatMap(routeSecrets);
 }
 
 export function routedHosts(tx: ReadTx): Set<string> {

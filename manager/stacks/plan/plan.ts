@@ -31,6 +31,7 @@ import {
   serviceKey,
   serviceOf,
 } from '../revisions.ts';
+import { withPlannedRoutes } from '../routes.ts';
 import { byName, findByName, mapFiles, withResolvedImage } from '../specs.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';
@@ -62,7 +63,7 @@ export function* planDeploy(
   const { tx, stack } = context;
   const all = model as StackModel;
   const { services, networks, secrets, configs } =
-    only.length > 0 ? selectServices(all, only) : all;
+    only.length > 0 ? yield* selectServices(context, all, only) : all;
   const versions = new FileVersions(tx, stack);
   for (const [kind, specs] of [
     ['secret', secrets],
@@ -166,11 +167,20 @@ export function* isCoveredBy(
 }
 
 /** The named services, with the networks, secrets and configs that they use. */
-function selectServices(model: StackModel, only: readonly string[]): StackModel {
+function* selectServices(
+  { tx }: PlanContext,
+  model: StackModel,
+  only: readonly string[],
+): Steps<StackModel> {
   const keys = new Set(only);
   const services = model.services.filter(({ key }) => keys.has(key));
   const networks = new Set(services.flatMap(networksOf));
-  const files = new Set(services.flatMap(filesOf));
+  const files = new Set<string>();
+  for (const service of services) {
+    const spec = withPlannedRoutes(tx, service.spec as ServiceSpec);
+    for (const key of filesOf({ ...service, spec })) files.add(key);
+    yield;
+  }
   const isUsed = (kind: FileKind) => (spec: Parameters<typeof nameOf>[0]) =>
     files.has(fileKey(kind, nameOf(spec)));
   return {
@@ -181,7 +191,7 @@ function selectServices(model: StackModel, only: readonly string[]): StackModel 
   };
 }
 
-/** The service with the versions of its secrets and configs, and its resolved image. */
+/** The service with its routes, the versions of its secrets and configs, and its resolved image. */
 function resolveService(
   { tx }: PlanContext,
   versions: FileVersions,
@@ -189,7 +199,8 @@ function resolveService(
 ): StackService {
   const versioned = (container: ContainerSpec) =>
     mapFiles(container, (kind, name) => ({ id: '', name: versions.resolve(kind, name) }));
-  const named = byName(tx, service.spec as ServiceSpec);
+  const routed = withPlannedRoutes(tx, service.spec as ServiceSpec, versions);
+  const named = byName(tx, routed);
   const container = containerOf(named);
   const current = findByName(tx, 'service', nameOf(named))?.spec;
   const spec = withResolvedImage(

@@ -26,6 +26,7 @@ import { FILE_KINDS } from '../files.ts';
 import { ownMembers } from '../ownership.ts';
 import type { StackPlan } from '../plan/plan.ts';
 import { contentOf, findStack, rollbackTarget, serviceOf } from '../revisions.ts';
+import { withPlannedRoutes } from '../routes.ts';
 import { findByName } from '../specs.ts';
 import { withStackLabel } from '../validate.ts';
 import { revisionUseViolations } from './file-removals.ts';
@@ -92,7 +93,7 @@ export function* authorizePlan({ tx, caller }: Actor, stack: string, plan: Stack
 function* subjectsOf(tx: ReadTx, { name, model }: DeployStackRequest): Iterable<Subject> {
   const { services = [], networks = [], secrets = [], configs = [] } = model ?? {};
   for (const { spec: sent, preStart } of services) {
-    const spec = withStackLabel(sent as ServiceSpec, name);
+    const spec = withPlannedRoutes(tx, withStackLabel(sent as ServiceSpec, name));
     yield { kind: 'service', spec, preStart, stored: storedSpec(tx, name, spec) };
   }
   for (const spec of networks) yield { kind: 'network', spec: withStackLabel(spec, name) };

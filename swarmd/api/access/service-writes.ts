@@ -61,7 +61,11 @@ export function intendedSpec(
     mayDeploy &&
     leaks.length === 0 &&
     requireManager(node).readLocal((tx) =>
-      judge(scopeOf(tx, caller), { kind: 'service', spec, stored }),
+      judge(scopeOf(tx, caller), {
+        kind: 'service',
+        spec: { ...spec, routing: stored.routing },
+        stored,
+      }),
     ).length === 0;
   return isDeployable ? spec : withOperatedFields(stored, spec);
 }
