@@ -9,6 +9,9 @@ export const ROUTES_FEATURE_LEVEL = 3;
 export const TLS_MODES = ['acme', 'internal', 'secret', 'off'] as const;
 export type TlsMode = (typeof TLS_MODES)[number];
 
+/** Keeps a heartbeat under its size limit. */
+export const PROXY_ERROR_LENGTH_MAX = 500;
+
 export const ACME_CHALLENGE_PATH = '/.well-known/acme-challenge/';
 
 /** Unique in a swarm: `shop.example.com`, or `shop.example.com/api`. */

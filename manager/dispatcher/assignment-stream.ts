@@ -8,6 +8,8 @@ import type { Store } from '../store/types.ts';
 import { AssignmentSet, stampChanges } from './assignment-set.ts';
 import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
 import type { Grants } from './grants.ts';
+import type { RouteTable } from './routes/route-table.ts';
+import { SentRoutes } from './routes/sent-routes.ts';
 import type { SendPacer } from './send-pacer.ts';
 import type { Session } from './session.ts';
 import { SentStackNames, type StackNamesCache } from './stack-names.ts';
@@ -18,12 +20,13 @@ export interface AssignmentStreamComponents {
   readonly grants: Grants;
   readonly pacer: SendPacer;
   readonly stackNames: StackNamesCache;
+  readonly routeTable: RouteTable;
 }
 
 /** All assignments of the session's node, then their changes. Ends the session's previous stream. */
 export async function* assignmentStream(
-  { clock, grants, pacer, stackNames, store }: AssignmentStreamComponents,
-  { session, grantKey }: { readonly session: Session } & Pick<AssignmentsRequest, 'grantKey'>,
+  { clock, grants, pacer, routeTable, stackNames, store }: AssignmentStreamComponents,
+  { session, grantKey, routesDigest }: { readonly session: Session } & AssignmentsRequest,
   signal: AbortSignal,
 ): AsyncGenerator<AssignmentsMessage> {
   const { nodeId, dirtyTasks: dirty } = session;
@@ -35,6 +38,7 @@ export async function* assignmentStream(
     if (stack === undefined || stacks.has(stack)) session.assignmentsChanged.fire();
   });
   ended.addEventListener('abort', unsubscribe, { once: true });
+  const sentRoutes = new SentRoutes(routeTable, nodeId, routesDigest);
   let sequence = 0;
   await pacer.admit();
   let changes = store.view((tx) => {
@@ -47,10 +51,13 @@ export async function* assignmentStream(
   });
   let type = AssignmentsMessage_Type.COMPLETE;
   for (;;) {
-    if (type === AssignmentsMessage_Type.COMPLETE || changes.length > 0) {
+    const routes = store.view((tx) => sentRoutes.next(tx));
+    // More pages may follow, or a table that changed while these were sent.
+    if (routes?.more || routes?.settings) session.assignmentsChanged.fire();
+    if (type === AssignmentsMessage_Type.COMPLETE || changes.length > 0 || routes) {
       const appliesTo = sequence === 0 ? '' : `${sequence}`;
       const granted = await grants.forTasks(changes, grantKey);
-      yield { type, appliesTo, resultsIn: `${++sequence}`, changes: granted };
+      yield { type, appliesTo, resultsIn: `${++sequence}`, changes: granted, routes };
       type = AssignmentsMessage_Type.INCREMENTAL;
       session.assignmentsSent.fire();
     }

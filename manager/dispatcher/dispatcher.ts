@@ -42,6 +42,7 @@ import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
 import { NEXT_ATTEMPT_MS, RegistrationQueue } from './registration-queue.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
+import { RouteTable } from './routes/route-table.ts';
 import { SendPacer } from './send-pacer.ts';
 import { Session } from './session.ts';
 import {
@@ -103,6 +104,7 @@ export class Dispatcher implements Startable {
   readonly #orphans: OrphanTimers;
   readonly #grants: Grants;
   readonly #stackNames = new StackNamesCache();
+  readonly #routeTable: RouteTable;
   readonly #broadcasts: BroadcastTimer;
   readonly #pacer: SendPacer;
   readonly #down: DownWriter;
@@ -117,6 +119,7 @@ export class Dispatcher implements Startable {
     this.#down = new DownWriter({ ...components, hasSession: (id) => this.#sessions.has(id) });
     this.#orphans = new OrphanTimers(components);
     this.#grants = new Grants(components);
+    this.#routeTable = new RouteTable(components);
     this.#broadcasts = new BroadcastTimer(components.clock, () => this.#broadcast());
     this.#queue = new RegistrationQueue(components.clock);
     this.#pacer = new SendPacer(components);
@@ -137,7 +140,11 @@ export class Dispatcher implements Startable {
     this.#unsubscribe = [
       store.subscribe((commit) => this.#onCommit(commit)),
       membership.onMembers(() => this.#refreshLater()),
+      this.#routeTable.onChange(() => {
+        for (const session of this.#sessions.values()) session.assignmentsChanged.fire();
+      }),
     ];
+    this.#routeTable.load();
     this.#running = true;
     this.#startedAt = this.#components.clock.monotonic();
     this.#listenToGossip();
@@ -233,12 +240,17 @@ export class Dispatcher implements Startable {
   /** All assignments of the caller's node, then their changes. */
   async *assignments(
     caller: Caller,
-    { sessionId, grantKey }: AssignmentsRequest,
+    request: AssignmentsRequest,
     signal: AbortSignal,
   ): AsyncGenerator<AssignmentsMessage> {
-    const session = this.#require(caller, sessionId);
-    const shared = { grants: this.#grants, pacer: this.#pacer, stackNames: this.#stackNames };
-    yield* assignmentStream({ ...this.#components, ...shared }, { session, grantKey }, signal);
+    const session = this.#require(caller, request.sessionId);
+    const shared = {
+      routeTable: this.#routeTable,
+      grants: this.#grants,
+      pacer: this.#pacer,
+      stackNames: this.#stackNames,
+    };
+    yield* assignmentStream({ ...this.#components, ...shared }, { session, ...request }, signal);
   }
 
   neededImages(keys: readonly string[], isLocalOnly: boolean): string[] {
@@ -393,6 +405,7 @@ export class Dispatcher implements Startable {
 
   #onCommit(commit: Commit): void {
     if (commit.restored) this.#refreshLater();
+    this.#routeTable.note(commit.changes);
     for (const change of commit.changes) this.#onChange(change);
   }
 
@@ -402,7 +415,10 @@ export class Dispatcher implements Startable {
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));
     if (change.kind !== 'node') return;
-    this.#sessions.get(change.object.id)?.contentChanged.fire();
+    const session = this.#sessions.get(change.object.id);
+    session?.contentChanged.fire();
+    // Its labels and role decide whether it is an entry node.
+    if (this.#routeTable.snapshot?.hosts.size) session?.assignmentsChanged.fire();
     this.#onNode(change);
   }
 

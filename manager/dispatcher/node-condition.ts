@@ -1,4 +1,6 @@
+import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock } from '../../common/async/clock.ts';
+import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
@@ -10,7 +12,7 @@ import { withUnreachablePeers } from './overlay-condition.ts';
 import type { Session } from './session.ts';
 
 /** Between two writes for one session: a node may beat as often as it likes. */
-const MIN_INTERVAL_MS = { disk: 10_000, peers: 4_000, conntrack: 4_000 };
+const MIN_INTERVAL_MS = { disk: 10_000, peers: 4_000, conntrack: 4_000, proxy: 4_000 };
 
 interface ShutdownStatus {
   readonly state: NodeState;
@@ -33,7 +35,7 @@ interface Components {
 export function noteCondition(
   components: Components,
   session: Session,
-  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers }: Condition,
+  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers, proxyError }: Condition,
 ): void {
   writeThrottled(components, session, 'disk', (tx, node) =>
     withDiskUsage(tx, node, diskUsedPercent),
@@ -41,6 +43,7 @@ export function noteCondition(
   writeThrottled(components, session, 'peers', (tx, node) =>
     withUnreachablePeers(tx, node, unreachablePeers?.ids),
   );
+  writeThrottled(components, session, 'proxy', (_, node) => withProxyError(node, proxyError));
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
   else
@@ -66,6 +69,11 @@ function noteShutdown({ clock, store }: Components, nodeId: string, next: Shutdo
 function withConntrack(node: Node, isFull: boolean): Node | undefined {
   if (node.status?.state !== NodeState.READY || isConntrackFull(node) === isFull) return undefined;
   return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
+}
+
+function withProxyError(node: Node, reported: string | undefined): Node | undefined {
+  const proxyError = reported ? abbreviate(reported, PROXY_ERROR_LENGTH_MAX) : undefined;
+  return proxyError === node.proxyError ? undefined : { ...node, proxyError };
 }
 
 function writeThrottled(

@@ -1,7 +1,7 @@
 import type { ApiAccessLogEntry } from '../../common/docker/api-routes.ts';
 import type { EntrySettings, VirtualHost } from '../../proto/gen/swarm/routes.ts';
 
-/** What the managers assign to an entry node. An unchanged host keeps its object identity. */
+/** What the managers assign to an entry node. An unchanged host usually keeps its identity. */
 export interface RouteTable {
   readonly settings: EntrySettings;
   readonly hosts: ReadonlyMap<string, VirtualHost>;

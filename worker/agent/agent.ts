@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { abbreviate } from '../../common/abbreviate.ts';
 import { unlessAborted } from '../../common/async/abort.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
@@ -6,7 +7,8 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { NetDriverApi } from '../../netdriver/index.ts';
+import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
+import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
 import { HostShutdown, type SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
@@ -31,6 +33,7 @@ import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
 import { Reporter } from './reporter.ts';
+import { AssignedRoutes } from './routes.ts';
 import { runSession, type SessionHandlers } from './session.ts';
 import { AssignedStackNames } from './stack-names.ts';
 import type { TaskDb } from './task-db.ts';
@@ -50,7 +53,7 @@ export interface AgentComponents {
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'
-  >;
+  > & { readonly proxy?: Pick<EntryProxy, 'setRoutes' | 'error'> };
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -117,6 +120,9 @@ export class Agent implements AgentApi {
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #shutdown = HostShutdown.NONE;
   readonly #stackNames = new AssignedStackNames();
+  readonly #routes = new AssignedRoutes((table) =>
+    this.#components.netdriver.proxy?.setRoutes(table),
+  );
   readonly #grantRenewal: GrantRenewal;
   #loop: Promise<void> = Promise.resolve();
 
@@ -318,6 +324,7 @@ export class Agent implements AgentApi {
       onAssignments: async (message) => {
         const stacks = this.#stackNames.take(message);
         if (stacks) this.#components.netdriver.setStackNames(stacks);
+        this.#routes.take(message);
         await this.#volumeReporter.apply(message);
         await this.#worker.apply(message);
         this.attacher.onAssignments();
@@ -347,7 +354,7 @@ export class Agent implements AgentApi {
       peerListDigest: this.#peers.digest,
       volumesDigest: this.#volumeReporter.digest(),
     };
-    const init = { request, grantKey };
+    const init = { request, grantKey, routesDigest: this.#routes.digest };
     try {
       const registrationTimeout = this.#registrationTimeout;
       return await runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
@@ -406,11 +413,13 @@ export class Agent implements AgentApi {
   #condition(): ReturnType<SessionHandlers['condition']> {
     const diskUsedPercent = this.#init.diskUsedPercent?.();
     const ids = this.#init.unreachablePeers?.() ?? [];
+    const proxyError = this.#components.netdriver.proxy?.error();
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,
       ...(diskUsedPercent !== undefined && { diskUsedPercent }),
       ...(ids.length > 0 && { unreachablePeers: { ids } }),
+      ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),
     };
   }
 

@@ -53,13 +53,13 @@ export async function runSession(
     readonly registrationTimeout: RegistrationTimeout;
     readonly handlers: SessionHandlers;
   },
-  init: { request: SessionRequest; grantKey: string },
+  { request, ...held }: { request: SessionRequest } & Omit<AssignmentsRequest, 'sessionId'>,
   signal: AbortSignal,
 ): Promise<never> {
   const { connection, clock, registrationTimeout, handlers } = components;
   const over = new AbortController();
   const ended = AbortSignal.any([signal, over.signal]);
-  const messages = connection.session(init.request, ended)[Symbol.asyncIterator]();
+  const messages = connection.session(request, ended)[Symbol.asyncIterator]();
   let parts: Promise<never>[] = [];
   try {
     const first = await registrationTimeout.wait(clock, (ms) =>
@@ -74,7 +74,7 @@ export async function runSession(
     parts = [
       follow(messages, handlers.onMessage),
       heartbeats({ connection, clock, handlers }, sessionId, ended),
-      assignments(connection, { sessionId, grantKey: init.grantKey }, handlers, ended),
+      assignments(connection, { sessionId, ...held }, handlers, ended),
       handlers.reportStatuses(send, ended),
       ...handlers.beside.map((part) => part(connection, ended)),
     ];

@@ -1,0 +1,64 @@
+import { levelOf } from '../../../common/feature-level.ts';
+import { ROUTES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
+import { RouteTableUpdate, type VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import { isEntryNode } from '../../model/routes/config.ts';
+import type { ReadTx } from '../../store/types.ts';
+import type { RouteSnapshot, RouteTable } from './route-table.ts';
+
+/** Bounds a message's encoding time, and keeps it under the limit of a forwarding manager. */
+const PAGE_BYTES = 128 * 1024;
+const EMPTY = RouteTableUpdate.fromPartial({});
+
+/** The route table that one node has, and the pages that it still needs. */
+export class SentRoutes {
+  readonly #table: RouteTable;
+  readonly #nodeId: string;
+  /** Empty for no table. Undefined after a daemon restart, whose proxy may have any. */
+  #digest: string | undefined;
+  #sent: RouteSnapshot | undefined;
+  #pages: RouteTableUpdate[] = [];
+
+  constructor(table: RouteTable, nodeId: string, digest: string | undefined) {
+    this.#table = table;
+    this.#nodeId = nodeId;
+    this.#digest = digest;
+  }
+
+  /** The next page; undefined if the node is up to date. */
+  next(tx: ReadTx): RouteTableUpdate | undefined {
+    if (this.#pages.length === 0) this.#pages = this.#plan(tx);
+    return this.#pages.shift();
+  }
+
+  #plan(tx: ReadTx): RouteTableUpdate[] {
+    const { snapshot } = this.#table;
+    const node = tx.get('node', this.#nodeId);
+    if (!snapshot || !node || (levelOf(node.description) ?? 0) < ROUTES_FEATURE_LEVEL) return [];
+    const wanted = snapshot.hosts.size > 0 && isEntryNode(tx, node) ? snapshot : undefined;
+    const [sent, digest] = [this.#sent, this.#digest];
+    this.#sent = wanted;
+    this.#digest = wanted?.digest ?? '';
+    if (digest === this.#digest) return [];
+    return wanted ? pagesOf(wanted, sent) : [{ ...EMPTY, reset: true }];
+  }
+}
+
+function pagesOf(
+  { hosts, settings, digest }: RouteSnapshot,
+  sent: RouteSnapshot | undefined,
+): RouteTableUpdate[] {
+  const full: RouteTableUpdate[] = [];
+  let page: VirtualHost[] = [];
+  let size = 0;
+  for (const [host, { message, hash, bytes }] of hosts) {
+    if (sent?.hosts.get(host)?.hash === hash) continue;
+    if (size > 0 && size + bytes > PAGE_BYTES) {
+      full.push({ ...EMPTY, hosts: page, more: true });
+      [page, size] = [[], 0];
+    }
+    page.push(message);
+    size += bytes;
+  }
+  const removed = [...(sent?.hosts.keys() ?? [])].filter((host) => !hosts.has(host));
+  return [...full, { ...EMPTY, hosts: page, removed, reset: !sent, settings, digest }];
+}

@@ -1,0 +1,59 @@
+import { isDeepStrictEqual } from 'node:util';
+import { readKeyPair } from '../../../common/routes/pem.ts';
+import type { Secret } from '../../../proto/gen/swarm/objects.ts';
+import type { KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import {
+  type HostTls,
+  hostTlsOf,
+  routesOf,
+  routesOfHost,
+  type ServiceRoute,
+  tlsModeOf,
+} from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+/** What entry nodes need to serve `host`; undefined if it has no route. */
+export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined {
+  const routes = routesOfHost(tx, host);
+  if (routes.length === 0) return undefined;
+  const tls = hostTlsOf(routes);
+  return {
+    host,
+    certificate: keyPairOf(tx, host, tls),
+    answersChallenges: tls.mode === 'acme',
+    routes: routes.map(({ route, service }) => ({
+      route: { ...route, tls: tlsModeOf(route, tls) },
+      serviceId: service.id,
+      serviceName: nameOf(service.spec),
+      previousPort: previousPortOf({ route, service }),
+      htpasswd: textOf(route.basicAuth && tx.get('secret', route.basicAuth.id)),
+    })),
+  };
+}
+
+function keyPairOf(tx: ReadTx, host: string, { mode, cert }: HostTls): KeyPair | undefined {
+  if (mode === 'off') return undefined;
+  if (!cert) return tx.get('certificate', host)?.issued?.pair;
+  try {
+    return readKeyPair(textOf(tx.get('secret', cert.id)));
+  } catch {
+    // The certificate's status reports the cause.
+    return undefined;
+  }
+}
+
+function previousPortOf({ route, service }: ServiceRoute): number {
+  const previous = routesOf(service.previousSpec).find(
+    ({ host, path }) => host === route.host && path === route.path,
+  );
+  if (!previous || previous.port === route.port) return 0;
+  // The old port must not be served with fewer restrictions than it had.
+  const keepsAuth = !previous.basicAuth || previous.basicAuth.name === route.basicAuth?.name;
+  const keepsRanges = previous.allow.length === 0 || isDeepStrictEqual(previous.allow, route.allow);
+  return keepsAuth && keepsRanges ? previous.port : 0;
+}
+
+function textOf(secret: Secret | undefined): string {
+  return Buffer.from(secret?.spec?.data ?? []).toString('utf8');
+}
