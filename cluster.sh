@@ -278,7 +278,8 @@ start_daemon() {
     "${SWARM_LAB_DAEMON:-$home/bin/swarmd}" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
     </dev/null >>"$home/swarmd.log" 2>&1
-  wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name"
+  (wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name") ||
+    { tail -n 5 "$home/swarmd.log" >&2; exit 1; }
 }
 
 api_answers() { curl -fs --max-time 2 --unix-socket "$DIR/hosts/$1/run/swarm/swarmd.sock" http://d/_ping; }
