@@ -53,7 +53,7 @@ export async function* assignmentStream(
   for (;;) {
     const routes = store.view((tx) => sentRoutes.next(tx));
     // More pages may follow, or a table that changed while these were sent.
-    if (routes?.more || routes?.settings) session.assignmentsChanged.fire();
+    if (routes) session.assignmentsChanged.fire();
     if (type === AssignmentsMessage_Type.COMPLETE || changes.length > 0 || routes) {
       const appliesTo = sequence === 0 ? '' : `${sequence}`;
       const granted = await grants.forTasks(changes, grantKey);

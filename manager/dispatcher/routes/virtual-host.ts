@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
-import type { KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import {
-  type HostTls,
   hostTlsOf,
   routesOf,
   routesOfHost,
@@ -20,7 +19,7 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
   const tls = hostTlsOf(routes);
   return {
     host,
-    certificate: keyPairOf(tx, host, tls),
+    certificate: tls.mode === 'off' ? undefined : keyPairOf(tx, host, routes),
     answersChallenges: tls.mode === 'acme',
     routes: routes.map(({ route, service }) => ({
       route: { ...route, tls: tlsModeOf(route, tls) },
@@ -32,9 +31,19 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
   };
 }
 
-function keyPairOf(tx: ReadTx, host: string, { mode, cert }: HostTls): KeyPair | undefined {
-  if (mode === 'off') return undefined;
-  if (!cert) return tx.get('certificate', host)?.issued?.pair;
+function keyPairOf(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): KeyPair | undefined {
+  const { cert } = hostTlsOf(routes);
+  if (cert) return keyPairIn(tx, cert);
+  const issued = tx.get('certificate', host)?.issued?.pair;
+  if (issued) return issued;
+  // A host that leaves tls=secret keeps that certificate until its first one is issued.
+  const previous = routes
+    .flatMap(({ service }) => routesOf(service.previousSpec))
+    .find((route) => route.host === host && route.cert)?.cert;
+  return previous && keyPairIn(tx, previous);
+}
+
+function keyPairIn(tx: ReadTx, cert: RouteSecret): KeyPair | undefined {
   try {
     return readKeyPair(textOf(tx.get('secret', cert.id)));
   } catch {

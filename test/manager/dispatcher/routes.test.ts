@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { beforeEach, test } from 'node:test';
+import { parseRoutes } from '../../../common/routes/parse.ts';
+import { ROUTE_CONFIG_ID } from '../../../manager/model/routes/config.ts';
+import type { RouteTable } from '../../../netdriver/index.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import { HostCertificate, RouteConfig } from '../../../proto/gen/swarm/routes.ts';
+import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
+import { NodeDescription } from '../../../proto/gen/swarm/types.ts';
+import { AssignedRoutes } from '../../../worker/agent/routes.ts';
+import { settle } from '../../support/virtual-clock.ts';
+import { type Harness, harness, Reader } from './harness.ts';
+import { node } from './objects.ts';
+
+const caller = { nodeId: 'n1', addr: '' };
+let world: Harness;
+let tables: (RouteTable | undefined)[];
+let agent: AssignedRoutes;
+
+beforeEach(async () => {
+  world = await harness([node('n1')]);
+  await world.dispatcher.start();
+  tables = [];
+  agent = new AssignedRoutes((table) => tables.push(table));
+});
+
+/** Opens a session. `deliver` passes the new messages to the agent, and returns their updates. */
+async function connect(featureLevel = 3) {
+  const engine = { engineVersion: '0.3.0' };
+  const request = {
+    description: NodeDescription.fromPartial({ featureLevel, engine }),
+    sessionId: '',
+  };
+  const session = new Reader((signal) => world.dispatcher.session(caller, request, signal));
+  await settle();
+  const { sessionId } = session.last;
+  const held = { sessionId, grantKey: '', routesDigest: agent.digest };
+  const stream = new Reader((signal) => world.dispatcher.assignments(caller, held, signal));
+  const deliver = async (count = Infinity) => {
+    for (let i = 0; i < 10; i++) await world.clock.advance(20);
+    const messages = stream.messages.splice(0, count);
+    for (const message of messages) agent.take(message);
+    return messages.flatMap(({ routes }) => routes ?? []);
+  };
+  return { sessionId, deliver };
+}
+
+function route(id: string, label: string) {
+  return world.store.update((tx) => {
+    const old = tx.get('service', id);
+    const spec = { annotations: { name: id }, routing: { routes: parseRoutes(label) } };
+    const service = Service.fromPartial({ ...old, id, spec, previousSpec: old?.spec });
+    if (old) tx.update('service', service);
+    else tx.create('service', service);
+  });
+}
+
+function certify(id: string, chainPem: string) {
+  const certificate = HostCertificate.fromPartial({ id, issued: { pair: { chainPem } } });
+  return world.store.update((tx) => tx.create('certificate', certificate));
+}
+
+const hosts = () => [...(tables.at(-1)?.hosts.keys() ?? [])].sort();
+
+test('a node gets only the hosts that changed, and no table after the last route', async () => {
+  const { deliver } = await connect();
+  await deliver();
+  assert.deepEqual(tables, [undefined], 'the proxy of a previous run is stopped');
+  await route('web', 'a.test:80 b.test:80');
+  await deliver();
+  await certify('b.test', 'chain');
+  const sent = (await deliver()).flatMap((update) => update.hosts);
+  assert.deepEqual(
+    sent.map(({ host, certificate }) => [host, certificate?.chainPem]),
+    [['b.test', 'chain']],
+  );
+  assert.deepEqual(hosts(), ['a.test', 'b.test']);
+  await route('web', 'b.test:80');
+  await deliver();
+  assert.deepEqual(hosts(), ['b.test']);
+  await route('web', '');
+  await deliver();
+  assert.equal(tables.at(-1), undefined);
+});
+
+test('a large table takes effect whole, and a new session does not repeat it', async () => {
+  for (const name of 'abc') await certify(`${name}.test`, 'x'.repeat(100_000));
+  await route('web', 'a.test:80 b.test:80 c.test:80');
+  await settle();
+  assert.equal((await (await connect()).deliver(2)).length, 2);
+  assert.equal(tables.length, 0);
+  await route('web', 'b.test:80 c.test:80');
+  await (await connect()).deliver();
+  assert.deepEqual(hosts(), ['b.test', 'c.test']);
+  assert.deepEqual(await (await connect()).deliver(), []);
+});
+
+test('only nodes that match the constraints get keys', async () => {
+  await route('web', 'a.test:80');
+  const { deliver } = await connect();
+  await deliver();
+  const spec = { constraints: ['node.labels.edge==true'] };
+  await world.store.update((tx) =>
+    tx.create('routeConfig', RouteConfig.fromPartial({ id: ROUTE_CONFIG_ID, spec })),
+  );
+  await deliver();
+  assert.equal(tables.at(-1), undefined);
+  const labelled = {
+    ...world.node('n1'),
+    spec: NodeSpec.fromPartial({ annotations: { labels: { edge: 'true' } } }),
+  };
+  await world.store.update((tx) => tx.update('node', labelled));
+  await deliver();
+  assert.deepEqual(hosts(), ['a.test']);
+});
+
+test('a node of an older release gets no table', async () => {
+  await route('web', 'a.test:80');
+  assert.deepEqual(await (await connect(2)).deliver(), []);
+});
+
+test('old tasks serve on the previous port, unless its restrictions were lifted', async () => {
+  const { deliver } = await connect();
+  await route('web', 'a.test:80 a.test/admin:81,allow=10.0.0.0/8');
+  await route('web', 'a.test:90 a.test/admin:90');
+  await deliver();
+  assert.deepEqual(
+    tables
+      .at(-1)
+      ?.hosts.get('a.test')
+      ?.routes.map(({ previousPort }) => previousPort),
+    [80, 0],
+  );
+});
+
+test("a proxy's error is stored until a heartbeat lacks it", async () => {
+  const { sessionId } = await connect();
+  world.dispatcher.heartbeat(caller, sessionId, { proxyError: 'port 80 is in use' });
+  await world.clock.advance(5_000);
+  assert.equal(world.node('n1').proxyError, 'port 80 is in use');
+  world.dispatcher.heartbeat(caller, sessionId);
+  await settle();
+  assert.equal(world.node('n1').proxyError, undefined);
+});
