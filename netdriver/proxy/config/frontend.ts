@@ -1,0 +1,60 @@
+import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
+import { EntryListeners, type EntrySettings } from '../../../proto/gen/swarm/routes.ts';
+import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
+import { forwardingRules } from './forwarding.ts';
+import { matchingRules } from './matching.ts';
+import { FILES, respond, section, when, word } from './syntax.ts';
+import type { ProxyEnvironment } from './types.ts';
+import { isPort } from './validate.ts';
+import { supports } from './version.ts';
+
+export function frontendSection(
+  settings: EntrySettings,
+  clientTimeoutMs: number,
+  environment: ProxyEnvironment,
+): string {
+  const { directory, version, httpBind, httpsBind } = environment;
+  const listeners = settings.listeners ?? EntryListeners.create();
+  return section('frontend entry', [
+    `bind ${word(httpBind)}`,
+    `bind ${word(httpsBind)} ssl crt-list ${directory}/${FILES.certificates} alpn h2,http/1.1`,
+    'log global',
+    `log-format '${LOG_FORMAT}'`,
+    'option dontlognull',
+    'option http-ignore-probes',
+    // After a reload, closing an idle connection would race with the client's next request.
+    'option idle-close-on-response',
+    `timeout client ${clientTimeoutMs}`,
+    ...when(supports(version, 'handshakeTimeout'), 'timeout client-hs 30s'),
+    ...forwardingRules(listeners),
+    `http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.) if { req.fhdr(host) -m reg '^[A-Za-z0-9_.-]{1,254}(:[0-9]{0,5})?$' }`,
+    'http-request set-var(txn.path) path',
+    LOG_RULE,
+    `${respond(400)} unless { path -m beg / }`,
+    ...challengeRules(settings.acmeThumbprint, directory),
+    ...httpsPortRules(listeners),
+    ...matchingRules(directory),
+    'use_backend %[var(txn.backend)]',
+    'default_backend not_found',
+  ]);
+}
+
+/** Stateless HTTP-01: the answer is the token and the account's thumbprint. */
+function challengeRules(thumbprint: string, directory: string): string[] {
+  const isChallenge = `{ path_beg ${ACME_CHALLENGE_PATH} } { path_reg '^${ACME_CHALLENGE_PATH}[A-Za-z0-9_-]{1,256}$' }`;
+  const isManaged = `{ var(txn.host) -m str -f ${directory}/${FILES.challenges} }`;
+  return when(
+    /^[\w-]{1,128}$/.test(thumbprint),
+    `http-request return status 200 content-type text/plain lf-string %[path,field(4,/)].${thumbprint} if ${isChallenge} ${isManaged}`,
+  );
+}
+
+/** Sets `req.https_port` for redirects. A load balancer that is reached on port 80 also has 443. */
+function httpsPortRules({ httpPort, httpsPort }: EntryListeners): string[] {
+  const exception =
+    httpPort === 80 ? '' : ' unless trusted !has_port || { fc_rcvd_proxy } !has_port';
+  return when(
+    isPort(httpsPort) && httpsPort !== 443,
+    `http-request set-var(req.https_port) str(:${httpsPort})${exception}`,
+  );
+}

@@ -1,0 +1,114 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import { errorMessage } from '../../../common/errors.ts';
+import { routeName } from '../../../common/routes/route.ts';
+import type { HostRoute, KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import { backendSection } from './backend.ts';
+import { pathKey, pathsKey } from './matching.ts';
+import { digest, respond, section, when } from './syntax.ts';
+import type { Backend, CertificateFile, CompiledHost, HaproxyVersion } from './types.ts';
+import { invalidOption, isHost } from './validate.ts';
+
+const cache = new WeakMap<VirtualHost, { version: HaproxyVersion; compiled: CompiledHost }>();
+
+/**
+ * Never throws. Checking a certificate takes milliseconds, so the result is cached by identity:
+ * compile many new hosts in slices before `renderConfig`.
+ */
+export function compileHost(host: VirtualHost, version: HaproxyVersion): CompiledHost {
+  const cached = cache.get(host);
+  if (cached?.version.major === version.major && cached.version.minor === version.minor)
+    return cached.compiled;
+  const compiled = {
+    host: host.host,
+    ...compileRoutes(host, version),
+    ...compileCertificate(host),
+  };
+  cache.set(host, { version, compiled });
+  return compiled;
+}
+
+function compileRoutes(
+  { host, routes, answersChallenges }: VirtualHost,
+  version: HaproxyVersion,
+): Pick<CompiledHost, 'backends' | 'lines'> {
+  const byName = new Map<string, Backend>();
+  const byKey = new Map<string, Backend>();
+  // An invalid route keeps its path, so that its requests do not fall through to a shorter prefix.
+  // It comes last, because it must not take the path of a valid one.
+  const all = routes.map((route) => compileRoute(host, route, version));
+  for (const backend of all.sort((a, b) => Number(a.error !== '') - Number(b.error !== ''))) {
+    if (byName.has(backend.name)) continue;
+    const key = pathKey(host, backend.source.route?.path ?? '/');
+    const rival = byKey.get(key);
+    if (!rival) byKey.set(key, backend);
+    byName.set(
+      backend.name,
+      rival ? refused(backend, backend.error || `its path is that of ${rival.route}`) : backend,
+    );
+  }
+  const backends = [...byName.values()];
+  if (!isHost(host)) return { backends, lines: { hosts: [], paths: [], challenges: [] } };
+  const only = byKey.size === 1 ? byKey.get(pathKey(host, '/')) : undefined;
+  const longestFirst = [...byKey].sort(([a], [b]) => b.length - a.length);
+  const lines = {
+    hosts: [`${host} ${only?.name ?? pathsKey(host)}`],
+    paths: only ? [] : longestFirst.map(([key, { name }]) => `${key} ${name}`),
+    challenges: when(answersChallenges, host),
+  };
+  return { backends, lines };
+}
+
+function compileRoute(host: string, source: HostRoute, version: HaproxyVersion): Backend {
+  const { route, htpasswd } = source;
+  const path = route?.path ?? '/';
+  const name = `route_${digest(JSON.stringify([host, path]))}`;
+  const identity = { name, route: routeName({ host, path }), source };
+  const option = route ? invalidOption(route, host) : 'host';
+  if (!route || option)
+    return refused(identity, `its option "${option}" is invalid; correct the route`);
+  try {
+    return { ...identity, error: '', section: backendSection(name, route, htpasswd, version) };
+  } catch (error) {
+    return refused(identity, `its basic-auth secret is invalid: ${errorMessage(error)}`);
+  }
+}
+
+function refused(backend: Omit<Backend, 'error' | 'section'>, error: string): Backend {
+  return { ...backend, error, section: section(`backend ${backend.name}`, [respond(503)]) };
+}
+
+function compileCertificate({
+  host,
+  certificate,
+}: VirtualHost): Pick<CompiledHost, 'certificate' | 'certificateError'> {
+  try {
+    const isUsed = certificate && isHost(host);
+    return {
+      certificate: isUsed ? certificateFile(host, certificate) : undefined,
+      certificateError: '',
+    };
+  } catch (error) {
+    return {
+      certificate: undefined,
+      certificateError: `its certificate is invalid: ${errorMessage(error)}`,
+    };
+  }
+}
+
+/** Encodes the pair anew, since an empty line would end the payload of a runtime command. */
+function certificateFile(host: string, { chainPem, keyPem }: KeyPair): CertificateFile {
+  const blocks = chainPem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const chain = blocks.map((block) => new X509Certificate(block));
+  const key = createPrivateKey(keyPem);
+  if (!chain[0]?.checkPrivateKey(key)) throw new Error('no certificate matches the key');
+  const cert = chain.join('');
+  // The distributions' OpenSSL refuses short keys and SHA-1, and HAProxy would then not start.
+  createSecureContext({ cert, ca: [], ciphers: 'DEFAULT:@SECLEVEL=2' });
+  return {
+    host,
+    file: `${digest(host)}.pem`,
+    pem: `${cert}${key.export({ type: 'pkcs8', format: 'pem' })}`,
+    serial: chain[0].serialNumber.toLowerCase(),
+  };
+}

@@ -1,0 +1,135 @@
+import type { RoutedTasks, RouteTable } from '../types.ts';
+import { timeoutOf } from './backend.ts';
+import { CREDENTIAL_CACHE } from './basic-auth.ts';
+import { crtListLine } from './commands.ts';
+import { frontendSection } from './frontend.ts';
+import { compileHost } from './host.ts';
+import { MAX_BODY_FILTER } from './max-body.ts';
+import { serverArguments, serversOf } from './servers.ts';
+import { CONFIG_FILE, digest, FILES, indented, respond, section, when } from './syntax.ts';
+import type { Backend, CompiledHost, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
+import { supports } from './version.ts';
+
+const CLIENT_TIMEOUT_MS = 300_000;
+
+const DEFAULTS = section('defaults', [
+  'mode http',
+  'balance roundrobin',
+  'http-reuse always',
+  'retries 4',
+  'retry-on conn-failure empty-response',
+  'option redispatch 1',
+  'timeout connect 1s',
+  'timeout check 1s',
+  'timeout server 1m',
+  'timeout http-request 30s',
+  // Longer than cloud load balancers and most clients keep an idle connection.
+  'timeout http-keep-alive 2m',
+  // The timeouts of routes are long, so TCP keepalive finds the peers that have vanished.
+  'option tcpka',
+  'clitcpka-idle 60s',
+  'clitcpka-intvl 15s',
+  'clitcpka-cnt 4',
+  'srvtcpka-idle 10s',
+  'srvtcpka-intvl 5s',
+  'srvtcpka-cnt 3',
+]);
+
+/** Throws only if the environment is invalid. */
+export function renderConfig(
+  table: RouteTable,
+  tasks: Pick<RoutedTasks, 'of'>,
+  environment: ProxyEnvironment,
+): ProxyConfig {
+  if (!/^[\w./@+=~-]+$/.test(environment.directory)) {
+    throw new Error(
+      `HAProxy cannot use ${environment.directory}: choose a directory without spaces or punctuation`,
+    );
+  }
+  const hosts = [...table.hosts.values()]
+    .map((host) => compileHost(host, environment.version))
+    .sort((a, b) => (a.host < b.host ? -1 : 1));
+  const backends = hosts.flatMap((host) => host.backends);
+  const shared = sharedSections(table, backends, environment);
+  const lookups = (['hosts', 'paths', 'challenges'] as const).map(
+    (kind) => [FILES[kind], fileOf(hosts.flatMap((host) => host.lines[kind]))] as const,
+  );
+  const servers = new Map<string, readonly Server[]>();
+  const sections = backends.map((backend) => {
+    const ready = serversOf(backend, tasks.of(backend.source.serviceId));
+    servers.set(backend.name, ready);
+    const lines = ready.map(
+      (server) => `server ${server.name} ${serverArguments(backend, server, true)}`,
+    );
+    return backend.section + indented(lines);
+  });
+  const files = new Map([
+    ...certificateFiles(hosts, environment),
+    ...lookups,
+    [FILES.maxBody, MAX_BODY_FILTER],
+    [CONFIG_FILE, shared + sections.join('')],
+  ]);
+  const structure = backends.map((backend) => `${backend.section}${backend.source.route?.h2c}`);
+  return {
+    files,
+    hosts,
+    servers,
+    reloadKey: digest([shared, ...lookups.flat(), ...structure].join('\n')),
+  };
+}
+
+function sharedSections(
+  { settings }: RouteTable,
+  backends: readonly Backend[],
+  environment: ProxyEnvironment,
+): string {
+  const routes = backends.flatMap(({ error, source }) => (error ? [] : (source.route ?? [])));
+  const usesLua =
+    supports(environment.version, 'luaFilters') && routes.some((route) => route.maxBodyBytes > 0);
+  // A gRPC stream keeps its request open, and the client timeout cannot be set per backend.
+  const clientTimeoutMs = Math.max(
+    CLIENT_TIMEOUT_MS,
+    ...routes.filter((route) => route.h2c).map(timeoutOf),
+  );
+  return [
+    section('global', [
+      ...environment.globals,
+      `maxconn ${environment.maxConnections}`,
+      // For normalize-uri.
+      'expose-experimental-directives',
+      'ssl-default-bind-options ssl-min-ver TLSv1.2',
+      'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
+      'ssl-load-extra-files none',
+      'tune.ssl.default-dh-param 2048',
+      'tune.ssl.cachesize 2000',
+      // The cache of pattern matches costs more memory and CPU than the patterns here do.
+      'tune.pattern.cache-size 0',
+      ...when(usesLua, `lua-load-per-thread ${environment.directory}/${FILES.maxBody}`),
+    ]),
+    DEFAULTS,
+    frontendSection(settings, clientTimeoutMs, environment),
+    section('backend not_found', [respond(404)]),
+    CREDENTIAL_CACHE,
+  ].join('');
+}
+
+function certificateFiles(
+  hosts: readonly CompiledHost[],
+  { directory, fallbackCertificate }: ProxyEnvironment,
+): [string, string][] {
+  const certificates = hosts.flatMap((host) => host.certificate ?? []);
+  const list = [
+    // HAProxy presents the first certificate when no filter matches.
+    `${directory}/${FILES.fallbackCertificate} fallback.invalid`,
+    ...certificates.map((certificate) => crtListLine(certificate, directory)),
+  ];
+  return [
+    [FILES.fallbackCertificate, fileOf([fallbackCertificate.chainPem, fallbackCertificate.keyPem])],
+    ...certificates.map(({ file, pem }): [string, string] => [file, pem]),
+    [FILES.certificates, fileOf(list)],
+  ];
+}
+
+function fileOf(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
+}

@@ -1,0 +1,43 @@
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { type Route, TLS_MODES } from '../../../common/routes/route.ts';
+import { parseRange } from './syntax.ts';
+
+// Admission has checked all of this. It is checked again because HAProxy refuses a whole
+// configuration for one bad value.
+
+export function isPort(port: number): boolean {
+  return port > 0 && isUpTo(port, 65_535);
+}
+
+export function isHost(host: string): boolean {
+  return host.length <= ROUTE_LIMITS.host.max && /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/.test(host);
+}
+
+function isPath(path: string): boolean {
+  if (path.length > ROUTE_LIMITS.path.max || /%(00|2F|3B|5C)|\/(\.|%2E){1,2}(\/|$)/.test(path))
+    return false;
+  return path === '/' || /^(\/([\w.~@:+=!$&'()*-]|%[0-9A-F]{2})+)+$/.test(path);
+}
+
+function isUpTo(value: number, max: number): boolean {
+  return Number.isInteger(value) && value >= 0 && value <= max;
+}
+
+/** The key of the first invalid option of a route of `host`. */
+export function invalidOption(route: Route, host: string): string | undefined {
+  const { timeout, body, cookie, ranges, hsts } = ROUTE_LIMITS;
+  const validity = {
+    host: route.host === host && isHost(host),
+    path: isPath(route.path),
+    port: route.redirect !== '' || isPort(route.port),
+    tls: TLS_MODES.some((mode) => mode === route.tls),
+    redirect: route.redirect === '' || (isHost(route.redirect) && !route.redirect.startsWith('*')),
+    timeout: isUpTo(route.timeoutMs, timeout.max * 1000),
+    'idle-timeout': isUpTo(route.idleTimeoutMs, timeout.max * 1000),
+    'max-body': isUpTo(route.maxBodyBytes, body.max),
+    sticky: route.stickyCookie.length <= cookie.max && /^[\w.-]*$/.test(route.stickyCookie),
+    allow: route.allow.length <= ranges.max && route.allow.every(parseRange),
+    hsts: isUpTo(route.hstsSeconds, hsts.max),
+  };
+  return Object.entries(validity).find(([, isValid]) => !isValid)?.[0];
+}
