@@ -9,6 +9,8 @@ export const STACK_LABEL = 'com.docker.stack.namespace';
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 /** On the job of a pre-start step; its value is the name of the step's service. */
 export const PRE_START_LABEL = 'swarm.stack.pre-start';
+/** A plan has a field per route, `Route[HOST/PATH]`, instead of their label. */
+export const ROUTE_FIELD = 'Route';
 
 /**
  * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets

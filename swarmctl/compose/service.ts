@@ -1,4 +1,6 @@
 /** A service of the resolved Compose model. */
+
+import type { WrittenRoute } from './routes.ts';
 import type { Bytes, Extensible, Mapping, Nanoseconds, Variables } from './values.ts';
 
 /** `extends`, `env_file` and `label_file` are already applied to the other keys. */
@@ -100,6 +102,7 @@ export interface Service extends Extensible {
   volumes?: Mount[];
   volumes_from?: string[];
   working_dir?: string;
+  'x-routes'?: WrittenRoute[];
 }
 
 export interface Build extends Extensible {

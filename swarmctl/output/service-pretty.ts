@@ -6,9 +6,10 @@ import type {
 } from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
 import { type Context, print } from '../context.ts';
+import { routesOf } from '../service/routes.ts';
 
 /** `service inspect --pretty`. */
-export function printService(context: Context, service: ServiceObject): void {
+export async function printService(context: Context, service: ServiceObject): Promise<void> {
   const { Spec: spec } = service;
   const container = spec.TaskTemplate.ContainerSpec;
   const placement = spec.TaskTemplate.Placement;
@@ -42,6 +43,7 @@ export function printService(context: Context, service: ServiceObject): void {
     ...networkLines(service),
     `Endpoint Mode:\t${spec.EndpointSpec?.Mode ?? 'vip'}`,
     ...portLines(service),
+    ...listLines('Routes:', [...(await routesOf(spec)).values()]),
   ];
   print(context, lines.join('\n'));
 }

@@ -1,10 +1,18 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { StackApplyOptions, StackObject, StackPlan } from '../../common/docker/api-stack.ts';
+import type { ApiRoute } from '../../common/docker/api-routes.ts';
+import {
+  ROUTE_FIELD,
+  type StackApplyOptions,
+  type StackChange,
+  type StackObject,
+  type StackPlan,
+} from '../../common/docker/api-stack.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
 import { revisionsOf } from './api.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
@@ -63,9 +71,21 @@ export async function followPlan(
   const stack = await waitUntilDeployed(context, name, Revision, flags);
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
-  say(
-    `Stack ${name} is ${faulty.length > 0 ? 'deployed with warnings' : 'healthy'} at revision ${Revision}.`,
-  );
+  const areRoutesServing = await waitForRoutes(context, {
+    kind: 'stack',
+    id: name,
+    quiet: flags.quiet,
+    isChanged: (route) => Changes.some((change) => changesRoute(change, route)),
+    isScaledToZero: ({ ServiceID }) =>
+      stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
+  });
+  const outcome = faulty.length === 0 && areRoutesServing ? 'healthy' : 'deployed with warnings';
+  say(`Stack ${name} is ${outcome} at revision ${Revision}.`);
+}
+
+function changesRoute({ Action, Fields = [], Kind, Name }: StackChange, route: ApiRoute): boolean {
+  if (Kind !== 'service' || Name !== route.ServiceName) return false;
+  return Action === 'create' || Fields.some(({ Path }) => Path === `${ROUTE_FIELD}[${route.Name}]`);
 }
 
 /** Resolves with the stack, unless a later revision has replaced this one. */

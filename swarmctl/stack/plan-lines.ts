@@ -1,4 +1,9 @@
-import type { FieldChange, StackChange, StackData } from '../../common/docker/api-stack.ts';
+import {
+  type FieldChange,
+  ROUTE_FIELD,
+  type StackChange,
+  type StackData,
+} from '../../common/docker/api-stack.ts';
 import { describeStackData } from '../../common/docker/stack-data-text.ts';
 import { escapeLine } from '../output/text-output.ts';
 
@@ -12,18 +17,22 @@ const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
 const RESTARTS = ' (restarts tasks)';
 const DIGEST_TAIL = /(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g;
 
-/** One line per object and per changed field. The fields of new objects appear only with `verbose`. */
+/** One line per object and per changed field. Without `verbose`, new objects show only their routes. */
 export function planLines(changes: readonly StackChange[], { verbose = false } = {}): string[] {
   return changes
     .flatMap(({ Action, Fields = [], Kind, Name, Restarts }) => [
       `  ${SIGNS[Action]} ${Action} ${Kind} ${Name}${Restarts ? RESTARTS : ''}`,
-      ...(verbose || Action !== 'create' ? Fields.map(fieldLine) : []),
+      ...(verbose || Action !== 'create' ? Fields : Fields.filter(isRoute)).map(fieldLine),
     ])
     .map(escapeLine);
 }
 
 export function dataLines(data: readonly StackData[]): string[] {
   return data.map((row) => escapeLine(`  ${describeStackData(row)}`));
+}
+
+function isRoute({ Path }: FieldChange): boolean {
+  return Path.startsWith(`${ROUTE_FIELD}[`);
 }
 
 function fieldLine({ From, Path, Restarts, To }: FieldChange): string {

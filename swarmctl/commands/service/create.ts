@@ -29,6 +29,7 @@ import {
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
+import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
@@ -54,6 +55,7 @@ interface CreateFlags extends CommonFlags {
   network: NetworkFlag[];
   placementPref: { Spread: { SpreadDescriptor: string } }[];
   publish: EndpointPort[];
+  route: string[];
   secret: FileFlag[];
   sysctl: string[];
   ulimit: Ulimit[];
@@ -129,6 +131,12 @@ export function register(service: Command, context: Context): void {
       [],
     )
     .option(
+      '--route <route>',
+      'serve a container port over HTTPS by host name: HOST[/PATH]:PORT[,OPTION=VALUE…], or host=…,port=…',
+      collect,
+      [],
+    )
+    .option(
       '--secret <secret>',
       'mount a secret: NAME, or source=…,target=…',
       collectParsed(parseFile),
@@ -157,7 +165,8 @@ async function create(
     throw new CliError('--mode cron requires --schedule, e.g. --schedule "30 2 * * *"');
   }
   const bare = await bareSpec(context, image, args, flags);
-  const wanted = applyOptionFlags(applyCommonFlags(bare, flags), flags);
+  const routed = await applyRouteFlags(context, bare, flags.route);
+  const wanted = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
     body: spec,
@@ -165,7 +174,9 @@ async function create(
   });
   printWarnings(context, answer);
   print(context, ID);
-  if (!flags.detach) await waitUntilConverged(context, ID, flags);
+  if (flags.detach) return;
+  await waitUntilConverged(context, ID, flags);
+  await waitForServiceRoutes(context, ID, { spec }, flags);
 }
 
 async function bareSpec(

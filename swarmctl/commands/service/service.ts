@@ -13,6 +13,7 @@ import { bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
+import { hasRoutes, routesOf } from '../../service/routes.ts';
 import { printServiceWarnings, printWarnings, type Warned } from '../../service/warnings.ts';
 
 const COLUMNS: readonly Column<ServiceObject>[] = [
@@ -82,8 +83,19 @@ export async function listServices(
   const query = { ...filtersQuery(flags.filter), ...(flags.quiet ? {} : { status: true }) };
   const services = await context.api.get<ServiceObject[]>('/services', query);
   services.sort((a, b) => naturalCompare(a.Spec.Name, b.Spec.Name));
-  printList(context, services, COLUMNS, flags, ({ ID }) => shortId(ID));
+  const columns = [...COLUMNS, await routesColumn(services)];
+  printList(context, services, columns, flags, ({ ID }) => shortId(ID));
   if (!flags.quiet) printServiceWarnings(context, services);
+}
+
+/** Without routes, the table has Docker's columns. */
+async function routesColumn(services: readonly ServiceObject[]): Promise<Column<ServiceObject>> {
+  const names = new Map<string, string>();
+  for (const { ID, Spec } of services) {
+    if (hasRoutes(Spec)) names.set(ID, [...(await routesOf(Spec)).keys()].join(', '));
+  }
+  const value = ({ ID }: ServiceObject) => names.get(ID) ?? '';
+  return { key: 'Routes', header: 'ROUTES', value, hidden: names.size === 0 };
 }
 
 async function ps(
@@ -126,7 +138,7 @@ async function inspect(
       insertDefaults: true,
     });
   if (flags.pretty) {
-    for (const name of names) printService(context, await fetch(name));
+    for (const name of names) await printService(context, await fetch(name));
     return;
   }
   await inspectAll(

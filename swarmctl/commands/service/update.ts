@@ -46,6 +46,7 @@ import { missingRemovals } from '../../service/missing-removals.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
+import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
@@ -65,6 +66,8 @@ interface UpdateFlags extends CommonFlags {
   placementPrefRm: Preference[];
   publishAdd: EndpointPort[];
   publishRm: PortRemoval[];
+  routeAdd: string[];
+  routeRm: string[];
   secretAdd: FileFlag[];
   ulimitAdd: Ulimit[];
   /** capAdd, capDrop, constraintAdd, constraintRm, envAdd, envRm, … as they are given. */
@@ -133,6 +136,13 @@ export function register(service: Command, context: Context): void {
       collectParsed(parsePortRemoval),
       [],
     )
+    .option(
+      '--route-add <route>',
+      'add a route, or replace the one with the same host and path; same syntax as "service create --route"',
+      collect,
+      [],
+    )
+    .option('--route-rm <host[/path]>', 'remove a route', collect, [])
     .option('--secret-add <secret>', 'add a secret', collectParsed(parseFile), [])
     .option('--secret-rm <name>', 'remove a secret', collect, [])
     .option('--ulimit-add <name=soft[:hard]>', 'add a ulimit', collectParsed(parseUlimit), [])
@@ -164,7 +174,8 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   };
   printWarnings(context, { Warnings: missingRemovals(service.Spec, flags) });
   const listed = await applyLists(context, service.Spec, flags);
-  const changed = applyOptionFlags(applyCommonFlags(listed, flags), flags);
+  const routed = await applyRouteFlags(context, listed, flags.routeAdd, flags.routeRm);
+  const changed = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
     query: { version: service.Version.Index, registryAuthFrom: 'spec' },
@@ -173,7 +184,9 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   });
   printWarnings(context, answer);
   print(context, name);
-  if (!flags.detach) await waitUntilConverged(context, service.ID, flags, service);
+  if (flags.detach) return;
+  await waitUntilConverged(context, service.ID, flags, service);
+  await waitForServiceRoutes(context, service.ID, { spec: changed, before: service.Spec }, flags);
 }
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
@@ -184,7 +197,10 @@ async function rollback(context: Context, name: string, flags: CommonFlags): Pro
   });
   printWarnings(context, answer);
   print(context, name);
-  if (!flags.detach) await waitUntilConverged(context, service.ID, flags);
+  if (flags.detach) return;
+  await waitUntilConverged(context, service.ID, flags);
+  const specs = { spec: service.PreviousSpec, before: service.Spec };
+  await waitForServiceRoutes(context, service.ID, specs, flags);
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };

@@ -5,6 +5,7 @@ import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../.
 import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
+import { hasRoutes, requireRouteSupport } from '../../service/routes.ts';
 import { findStack, stackPath, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
@@ -67,7 +68,9 @@ async function deploy(
     findStack(context, name),
     stackServices(context, name),
   ]);
-  const send = (prepared: PreparedStack, options = applyOptions(flags)) => {
+  const send = async (prepared: PreparedStack, options = applyOptions(flags)) => {
+    if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
+      await requireRouteSupport(context);
     const body: StackDeployRequest = {
       ...prepared,
       ...options,

@@ -2,6 +2,7 @@
 import { ComposeError } from '../compose-error.ts';
 import type { ModelPath, Project, Service } from '../project.ts';
 import { referencesOf } from './normalize.ts';
+import { checkRoutes } from './routes.ts';
 import { suggestion } from './tree.ts';
 
 /** `path` is within the service. */
@@ -13,6 +14,7 @@ export function checkConsistency(
   disabled: Readonly<Record<string, Service>>,
   locate: (path: ModelPath) => string,
 ): void {
+  checkRoutes(project, locate);
   for (const [name, service] of Object.entries(project.services)) {
     const fail: Fail = (path, problem) => {
       throw new ComposeError(locate(['services', name, ...path]), `service "${name}" ${problem}`);

@@ -1,5 +1,6 @@
 /** Defaults that depend on the whole project. They change the model in place. */
 import type { Project, Resource, Service } from '../project.ts';
+import { ROUTES_KEY, routeOf } from '../routes.ts';
 
 export const RESOURCE_KINDS = ['networks', 'volumes', 'secrets', 'configs'] as const;
 export type ResourceKind = (typeof RESOURCE_KINDS)[number] | 'models';
@@ -77,5 +78,16 @@ export function referencesOf(service: Service): Reference[] {
     ...listed('configs', service.configs?.map(sourceOf)),
     ...listed('secrets', service.secrets?.map(sourceOf)),
     ...listed('secrets', service.build?.secrets?.map(sourceOf), 'build'),
+    ...routeSecretsOf(service),
   ];
+}
+
+function routeSecretsOf(service: Service): Reference[] {
+  return (service[ROUTES_KEY] ?? [])
+    .map(routeOf)
+    .flatMap(({ cert, basicAuth }, index) =>
+      Object.entries({ cert, basic_auth: basicAuth }).flatMap(([option, secret]): Reference[] =>
+        secret ? [{ kind: 'secrets', key: secret.name, path: [ROUTES_KEY, index, option] }] : [],
+      ),
+    );
 }

@@ -1,5 +1,6 @@
 /** The Compose specification: every key, its short forms, and how it merges and prints. */
 import type { ModelPath } from '../project.ts';
+import { ROUTES_KEY } from '../routes.ts';
 import {
   command,
   explicit,
@@ -13,6 +14,7 @@ import {
   strings,
   textSet,
 } from './collections.ts';
+import { routes } from './routes.ts';
 import {
   absolutePath,
   boolean,
@@ -226,6 +228,7 @@ export const SERVICE = object({
   volumes: parts.mounts,
   volumes_from: stringSet,
   working_dir: string,
+  [ROUTES_KEY]: routes,
 });
 
 function resources(fields: ObjectSchema['fields'], complete: Schema['complete']): Schema {

@@ -4,6 +4,7 @@ import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { parseCronLabels } from '../../../common/cron/settings.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import type { Extensible, Mapping } from '../../compose/project.ts';
+import { ROUTES_KEY } from '../../compose/routes.ts';
 import type { Report } from './report.ts';
 
 export const EXTENSION = 'x-swarm';
@@ -40,10 +41,16 @@ export function checkExtensionKey(place: string, key: string, report: Report): v
   const option = closestWord(key.replace(/^x-(swarm.)?/, ''), options);
   if (key === EXTENSION) {
     if (options.length === 0) report.refuse('belongs on a service, a port or a top-level volume');
+  } else if (key === ROUTES_KEY) {
+    if (place !== 'services.*') report.refuse('belongs directly under a service');
+  } else if (/^x-(swarm.)?routes?$/i.test(key)) {
+    report.refuse(`unknown key; did you mean ${ROUTES_KEY}?`);
   } else if (key.startsWith(EXTENSION) || closestWord(key, [EXTENSION])) {
     report.refuse(`unknown key; did you mean ${EXTENSION}${option ? `: { ${option}: … }` : ''}?`);
   } else if (option) {
     report.warn(`ignored; did you mean ${EXTENSION}: { ${option}: … }?`);
+  } else if (closestWord(key, [ROUTES_KEY])) {
+    report.warn(`ignored; did you mean ${ROUTES_KEY}?`);
   }
 }
 
@@ -81,7 +88,9 @@ function knownEntries(value: unknown, known: readonly string[], report: Report):
   }
   const entries = Object.entries(value).filter(([key]) => {
     if (known.includes(key)) return true;
-    const closest = closestWord(key, known);
+    const closest = /^(x-)?routes?$/.test(key)
+      ? `${ROUTES_KEY}, directly under the service`
+      : closestWord(key, known);
     const hint = closest ? `did you mean ${closest}?` : `expected ${known.join(', ')}`;
     return report.at(key).refuse(`unknown option; ${hint}`);
   });

@@ -8,6 +8,7 @@ import { addDeclaredFiles } from './files.ts';
 import { Mounts } from './mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
+import { checkTopLevelRoutes } from './routes.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
 import { convertService } from './service.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
@@ -30,6 +31,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     deferred: new Set(),
   };
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
+  checkTopLevelRoutes(stack);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');
   const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>

@@ -19,6 +19,7 @@ import type { Networks } from './networks.ts';
 import { convertMode, convertPlacement, convertRestart, convertUpdates } from './orchestration.ts';
 import { convertEndpoint } from './ports.ts';
 import { convertResources } from './resources.ts';
+import { routeLabels } from './routes.ts';
 import { type ServiceScope, stackLabels } from './scope.ts';
 import { nonEmpty, sortedBy } from './values.ts';
 
@@ -46,6 +47,7 @@ export function convertService(
   const Labels = stackLabels(stack, {
     ...service.deploy?.labels,
     ...serviceLabels,
+    ...routeLabels(scope),
     [STACK_IMAGE_LABEL]: image,
   });
   const isAwaited = awaited.has(key);

@@ -1,7 +1,11 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
+import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
+import { ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
+import { routeTexts } from '../../../common/routes/label.ts';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
@@ -26,7 +30,9 @@ export function stackChangeToApi({
     Name: name,
     Action: action as Api.StackChange['Action'],
     ...(restarts ? { Restarts: true } : {}),
-    ...(after ? { Fields: fieldChanges(before, after, restarts) } : {}),
+    ...(after
+      ? { Fields: [...fieldChanges(before, after, restarts), ...routeChanges(before, after)] }
+      : {}),
   };
 }
 
@@ -63,12 +69,27 @@ function fieldChanges(
   restarts: boolean,
 ): Api.FieldChange[] {
   const fields = diffSpecs(before ? serviceSpecToApi(before) : {}, serviceSpecToApi(after));
-  return fields.map(({ path, from, to }) => ({
-    Path: path,
-    ...(from !== undefined ? { From: display(path, from) } : {}),
-    ...(to !== undefined ? { To: display(path, to) } : {}),
-    ...(restarts && OF_TASKS.test(path) ? { Restarts: true } : {}),
-  }));
+  return fields
+    .filter(({ path }) => path !== `Labels.${ROUTES_LABEL}`)
+    .map(({ path, from, to }) => ({
+      Path: path,
+      ...(from !== undefined ? { From: display(path, from) } : {}),
+      ...(to !== undefined ? { To: display(path, to) } : {}),
+      ...(restarts && OF_TASKS.test(path) ? { Restarts: true } : {}),
+    }));
+}
+
+function routeChanges(
+  before: ServiceSpec | undefined,
+  after: ServiceSpec | undefined,
+): Api.FieldChange[] {
+  const from = routeTexts(before?.annotations?.labels);
+  const to = routeTexts(after?.annotations?.labels);
+  return [...new Set([...from.keys(), ...to.keys()])]
+    .filter((name) => from.get(name) !== to.get(name))
+    .map((name) =>
+      compact({ Path: `${ROUTE_FIELD}[${name}]`, From: from.get(name), To: to.get(name) }),
+    );
 }
 
 function display(path: string, value: unknown): string {

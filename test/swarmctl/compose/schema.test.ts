@@ -22,7 +22,7 @@ function ourKeys(schema: Schema, path: string): string[] {
   if (schema.kind === 'map') return ourKeys(schema.entry, `${path}.*`);
   if (schema.kind === 'scalar') return schema.orMapping ? ourKeys(schema.orMapping, path) : [];
   return Object.entries(schema.fields)
-    .filter(([, field]) => !field.isInternal)
+    .filter(([key, field]) => !field.isInternal && !key.startsWith('x-'))
     .flatMap(([key, field]) => [`${path}.${key}`, ...ourKeys(field, `${path}.${key}`)]);
 }
 

@@ -1,0 +1,58 @@
+// The route steps of service commands. Each loads its code only for a service with routes.
+import type { ServiceSpec, SystemInfo } from '../../common/docker/api-types.ts';
+import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
+import { CliError } from '../cli-error.ts';
+import type { Context } from '../context.ts';
+
+export function hasRoutes(spec: Pick<ServiceSpec, 'Labels'> | undefined): boolean {
+  return Boolean(spec?.Labels?.[ROUTES_LABEL]);
+}
+
+/** The routes as `--route` takes them, by name. */
+export async function routesOf(spec: ServiceSpec | undefined): Promise<Map<string, string>> {
+  if (!hasRoutes(spec)) return new Map();
+  const { routeTexts } = await import('../../common/routes/label.ts');
+  return routeTexts(spec?.Labels);
+}
+
+export async function applyRouteFlags(
+  context: Context,
+  spec: ServiceSpec,
+  add: readonly string[],
+  remove: readonly string[] = [],
+): Promise<ServiceSpec> {
+  if (add.length === 0 && remove.length === 0) return spec;
+  const { changeRoutes } = await import('./route-changes.ts');
+  const { [ROUTES_LABEL]: before = '', ...others } = spec.Labels ?? {};
+  const label = changeRoutes(before, add, remove);
+  if (add.length > 0) await requireRouteSupport(context);
+  return { ...spec, Labels: label ? { ...others, [ROUTES_LABEL]: label } : others };
+}
+
+/** An older daemon would store the label and serve nothing. */
+export async function requireRouteSupport({ api }: Context): Promise<void> {
+  const { Swarm } = await api.get<SystemInfo>('/info');
+  if ((Swarm?.NodeFeatureLevel ?? 0) >= ROUTES_FEATURE_LEVEL) return;
+  throw new CliError(
+    `the daemon at ${api.host} does not support routes: upgrade the swarm to swarm-ts 0.3.0 or later`,
+  );
+}
+
+/** Throws if a route that `spec` adds to `before`, or changes, is failing. */
+export async function waitForServiceRoutes(
+  context: Context,
+  serviceId: string,
+  { spec, before }: { readonly spec: ServiceSpec | undefined; readonly before?: ServiceSpec },
+  { quiet }: { readonly quiet?: boolean },
+): Promise<void> {
+  if (!hasRoutes(spec)) return;
+  const { waitForRoutes } = await import('./route-wait.ts');
+  const [old, wanted] = await Promise.all([routesOf(before), routesOf(spec)]);
+  await waitForRoutes(context, {
+    kind: 'service',
+    id: serviceId,
+    quiet,
+    isChanged: ({ Name }) => old.get(Name) !== wanted.get(Name),
+    isScaledToZero: () => spec?.Mode?.Replicated?.Replicas === 0,
+  });
+}
