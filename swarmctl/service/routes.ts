@@ -1,5 +1,5 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
-import type { ServiceSpec, SystemInfo } from '../../common/docker/api-types.ts';
+import type { ServiceSpec, Info } from '../../common/docker/api-types.ts';
 import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
@@ -31,7 +31,7 @@ export async function applyRouteFlags(
 
 /** An older daemon would store the label and serve nothing. */
 export async function requireRouteSupport({ api }: Context): Promise<void> {
-  const { Swarm } = await api.get<SystemInfo>('/info');
+  const { Swarm } = await api.get<Info>('/info');
   if ((Swarm?.NodeFeatureLevel ?? 0) >= ROUTES_FEATURE_LEVEL) return;
   throw new CliError(
     `the daemon at ${api.host} does not support routes: upgrade the swarm to swarm-ts 0.3.0 or later`,
