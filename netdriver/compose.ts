@@ -141,6 +141,7 @@ export function compose(
     esp,
     wireguard,
     records,
+    firewall,
     gate,
     engine: (options) => new BalancerEngine({ kernel }, { ...options, byIpvs }),
   });

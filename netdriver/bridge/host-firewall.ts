@@ -18,7 +18,13 @@ import {
 } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { foreignBridges } from './forward-policy.ts';
-import { bridgesOf, type HostBridge, type HostPort, hostRuleset } from './host-rules.ts';
+import {
+  bridgesOf,
+  type HostBridge,
+  type HostPort,
+  hostRuleset,
+  type Tunnel,
+} from './host-rules.ts';
 import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from './port-blocks.ts';
 import { MAPS, portsPart } from './port-rules.ts';
@@ -61,6 +67,7 @@ export class HostFirewall {
   readonly #routing = new KeyedLock();
   #isStopped = false;
   #ingressAddresses: readonly string[] = [];
+  #ingressTunnel: Tunnel | undefined;
   /** By container. */
   readonly #replyOnly = new Map<string, readonly string[]>();
 
@@ -114,6 +121,13 @@ export class HostFirewall {
   setIngressAddresses(addresses: readonly string[]): Promise<void> {
     this.#ingressAddresses = addresses;
     return this.#write();
+  }
+
+  /** Drops the packets that containers send into this tunnel. */
+  async setIngressTunnel(tunnel: Tunnel | undefined): Promise<void> {
+    if (isDeepStrictEqual(this.#ingressTunnel, tunnel)) return;
+    this.#ingressTunnel = tunnel;
+    await this.#write();
   }
 
   /** Drops the connections that a container opens from these addresses; none lifts that. */
@@ -260,7 +274,11 @@ export class HostFirewall {
       const filled = MAPS.map(({ name }) => name).filter((name) => this.#filled[family].has(name));
       const state = { bridges: this.bridges, filledMaps: new Set(filled), filtersBridges, policy };
       const replyOnly = [...this.#replyOnly.values()].flat();
-      return hostRuleset({ ...state, replyOnly, ingressAddresses: this.#ingressAddresses }, family);
+      const ingress = {
+        ingressAddresses: this.#ingressAddresses,
+        ingressTunnel: this.#ingressTunnel,
+      };
+      return hostRuleset({ ...state, ...ingress, replyOnly }, family);
     };
     const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
     await this.#tables.set(...needed.map(rulesetOf));

@@ -27,6 +27,12 @@ export interface HostBridge {
   readonly snatAddress?: Readonly<Record<Family, string | undefined>>;
 }
 
+/** The VXLAN packets of one network. */
+export interface Tunnel {
+  readonly port: number;
+  readonly vni: number;
+}
+
 /** All that this node's own namespace needs of nftables. */
 export interface HostState {
   readonly bridges: readonly HostBridge[];
@@ -37,6 +43,7 @@ export interface HostState {
   readonly policy?: ForwardPolicy;
   /** The ingress sandbox's own addresses. It would drop a client that has one, so those are masqueraded. */
   readonly ingressAddresses?: readonly string[];
+  readonly ingressTunnel?: Tunnel | undefined;
   /** The gateway bridge addresses of containers that may only reply. */
   readonly replyOnly?: readonly string[];
 }
@@ -86,9 +93,28 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
       },
       ...(refusesLoopback ? { loopback: loopbackRefusal(published.matches) } : {}),
       ...(denials.length > 0 ? { replies_only: { hook: denialHook, rules: denials } } : {}),
+      ...(state.ingressTunnel && tunnelGuards(state.ingressTunnel)),
       return_path: returnPathChain(bridges, family),
       forward: forwardChain(bridges, family, state.policy),
       postrouting: postroutingChain(bridges, family, ofFamily(state.ingressAddresses)),
+    },
+  };
+}
+
+/**
+ * A container's own VXLAN packets would enter the ingress network past its bridge's rules, and masquerading
+ * would take them through the nodes' firewalls. A swarm that is nested on one of our bridges keeps working.
+ */
+function tunnelGuards({ port, vni }: Tunnel): Record<string, NftChain> {
+  const forged = rule`udp dport ${port} @th,96,24 ${vni} iifname @bridges`;
+  return {
+    tunnel_input: {
+      hook: rule`type filter hook input priority filter; policy accept;`,
+      rules: [rule`${forged} drop`],
+    },
+    tunnel_forward: {
+      hook: rule`type filter hook forward priority filter; policy accept;`,
+      rules: [rule`${forged} oifname != @bridges drop`],
     },
   };
 }

@@ -13,6 +13,7 @@ import { Coalescer } from '../base/coalescer.ts';
 import { hasIpv6, meshNetwork } from '../base/dual-stack.ts';
 import { ipOf, isIp } from '../base/ipv4.ts';
 import { overlayNetns, WIREGUARD_NETNS } from '../base/names.ts';
+import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
@@ -41,6 +42,7 @@ interface Components {
   readonly gossip: GossipApi;
   readonly records: Records;
   readonly engine: BalancerEngineFactory;
+  readonly firewall: Pick<HostFirewall, 'setIngressTunnel'>;
   readonly gate: IngressGate;
   readonly relay: PortRelay;
   readonly esp: Esp;
@@ -85,8 +87,9 @@ export class Overlays {
     return [...this.#present.values()];
   }
 
+  /** A removed ingress network stays beside its successor until its last task has stopped. */
   get ingress(): Overlay | undefined {
-    return this.list().find(({ network }) => network.ingress);
+    return this.list().findLast(({ network }) => network.ingress);
   }
 
   /** Calls `listener` when the ingress network, its load balancer or its reachable endpoints may have changed. */
@@ -142,6 +145,7 @@ export class Overlays {
     if (!this.#identity || port === 0 || port === this.dataPathPort) return false;
     this.#port = port;
     this.#joinEncryption(this.#identity);
+    await this.#guardIngress();
     const move = async (id: string) => {
       await this.#lock.run(id, () => this.#present.get(id)?.devices.removeVxlans());
       await this.repair(id);
@@ -229,6 +233,7 @@ export class Overlays {
       this.#enlarge(overlay, network);
       await this.#balancers.adopt(overlay, attachment);
     }
+    await this.#guardIngress();
   }
 
   /** After rows of a network changed. Failures are logged: the next change tries again. */
@@ -397,7 +402,15 @@ export class Overlays {
       await applying.catch((error) => failures.push(error));
     }
     this.#ingressChanged.emit();
+    await this.#guardIngress();
     if (failures.length > 0) throw failures[0];
+  }
+
+  #guardIngress(): Promise<void> {
+    const network = this.ingress?.network;
+    const vni = network?.subnets[0]?.vni;
+    const tunnel = vni ? { port: vxlanPort(network, this.dataPathPort), vni } : undefined;
+    return this.#components.firewall.setIngressTunnel(tunnel);
   }
 
   /** Makes the balancer of a present network the one that the attachments ask for. */

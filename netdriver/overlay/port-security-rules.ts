@@ -32,6 +32,7 @@ export function portSecurityRules(
   network: NetworkConfig,
   endpoints: Iterable<LocalEndpoint>,
   ports: ReadonlyMap<string, LocalEndpoint>,
+  exempt: Iterable<string> = [],
 ): Ruleset {
   const chains = new Map<string, NftChain>([
     ...segmentsOf(network).map(
@@ -75,8 +76,26 @@ export function portSecurityRules(
           rule`iifname "vxlan*" ${NEIGHBOUR_DISCOVERY} drop`,
         ],
       },
+      ...(network.ingress && { isolation: isolationChain([deviceNames(0).vxlan, ...exempt]) }),
       ...Object.fromEntries(chains),
     },
+  };
+}
+
+/**
+ * Only load balancers and proxies open TCP connections on the ingress network. A task can bypass the rules of its
+ * own namespace, but not these. They name the trusted ports, so they cover a new task from its first frame.
+ */
+function isolationChain(trusted: readonly string[]): NftChain {
+  return {
+    hook: rule`type filter hook prerouting priority -190; policy accept;`,
+    rules: [
+      ...trusted.map((port) => rule`iifname ${device(port)} accept`),
+      rule`tcp flags & (syn | ack) == syn drop`,
+      // VLAN tags and tiny fragments (RFC 1858) would hide the flags.
+      rule`ether type != { ip, ip6, arp } drop`,
+      rule`ip protocol tcp ip frag-off & 0x1fff == 1 drop`,
+    ],
   };
 }
 

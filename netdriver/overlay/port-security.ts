@@ -35,6 +35,8 @@ export class PortSecurity {
   readonly #endpoints = new Map<string, LocalEndpoint>();
   /** By its name, whom a port is held to. */
   readonly #ports = new Map<string, LocalEndpoint>();
+  /** The ports of endpoints that may use any address. On the ingress network, that is the load balancer. */
+  readonly #exempt = new Set<string>();
   /** Names of ports that `release` took down. They stay while connections of their container are closing. */
   readonly #released = new Set<string>();
   readonly #writing: Coalescer;
@@ -66,7 +68,9 @@ export class PortSecurity {
     const port = this.#portOf(endpoint);
     if (port === undefined) return;
     this.#released.delete(port);
-    if (endpoint.speaksForOthers) this.#ports.delete(port);
+    this.#ports.delete(port);
+    this.#exempt.delete(port);
+    if (endpoint.speaksForOthers) this.#exempt.add(port);
     else this.#ports.set(port, endpoint);
   }
 
@@ -107,7 +111,9 @@ export class PortSecurity {
 
   #write(): Promise<void> {
     const { network } = this.#init;
-    return this.#rules.set(portSecurityRules(network, this.#endpoints.values(), this.#ports));
+    return this.#rules.set(
+      portSecurityRules(network, this.#endpoints.values(), this.#ports, this.#exempt),
+    );
   }
 
   #senders(): Sender[] {

@@ -23,10 +23,12 @@ export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): E
 
 /** The same endpoint as the overlay has it. */
 export function overlayEndpoint(
-  { netns, config: { configuresNetwork: speaksForOthers = false, containerName } }: Sandbox,
+  { netns, config: { configuresNetwork = false, containerName } }: Sandbox,
   { config, address, mac, ifname }: SandboxEndpoint,
 ): LocalEndpoint {
   const { endpointId: id, grant = '' } = config;
+  // All stacks share the ingress network, where another task's address would divert its requests.
+  const speaksForOthers = configuresNetwork && !config.network.ingress;
   return { id, address, mac, grant, netns, ifname, containerName, speaksForOthers };
 }
 
