@@ -77,6 +77,7 @@ export {
 } from './model/specs.ts';
 export { taskName } from './model/task-name.ts';
 export { isRunnable, isRunning } from './model/tasks.ts';
+export { defaultOrderOf } from './model/update-order.ts';
 export { claimId, ownerName } from './model/volumes/claims.ts';
 export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';

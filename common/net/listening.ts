@@ -1,30 +1,52 @@
 // The ports that agents watch, and the meaning of their reports. A port is written `80/tcp`.
+
 import type { EndpointSpec } from '../../proto/gen/swarm/specs.ts';
 import {
   type ListenStatus,
-  type PortConfig,
+  PortConfig,
   PortConfig_Protocol as Protocol,
 } from '../../proto/gen/swarm/types.ts';
 import { FINDING_LIMITS } from '../limits/findings.ts';
+import { isRouted, routedPortsOf } from './routed-ports.ts';
 
 /** All tasks of a service share their spec, which can have thousands of ports. */
 const watched = new WeakMap<EndpointSpec, readonly PortConfig[]>();
+
+const routedPorts = new WeakSet<PortConfig>();
 
 export function targetOf({ targetPort, protocol }: PortConfig): string {
   return `${targetPort}/${Protocol[protocol]?.toLowerCase()}`;
 }
 
-/** The published TCP and UDP ports, without ranges: servers open those on demand (RTP, passive FTP). */
+/**
+ * The routed ports, and the published TCP and UDP ports without ranges: servers open those on demand (RTP,
+ * passive FTP).
+ */
 export function watchedPorts(spec: EndpointSpec | undefined): readonly PortConfig[] {
-  if (!spec?.ports.length) return [];
+  if (!spec || (spec.ports.length === 0 && !isRouted(spec))) return [];
   const known = watched.get(spec);
   if (known) return known;
   const targets = new Set(spec.ports.map(targetOf));
-  const ports = spec.ports
-    .filter((port) => port.protocol !== Protocol.SCTP && !isInRange(port, targets))
-    .slice(0, FINDING_LIMITS.watchedPorts.max);
+  const published = spec.ports.filter(
+    (port) => port.protocol !== Protocol.SCTP && !isInRange(port, targets),
+  );
+  const ports = [...routedPortsOf(spec).map(routedPort), ...published].slice(
+    0,
+    FINDING_LIMITS.watchedPorts.max,
+  );
   watched.set(spec, ports);
   return ports;
+}
+
+/** Whether one of `watchedPorts` stands for a route. It has no published number. */
+export function isRoutedPort(port: PortConfig): boolean {
+  return routedPorts.has(port);
+}
+
+function routedPort(targetPort: number): PortConfig {
+  const port = PortConfig.fromPartial({ protocol: Protocol.TCP, targetPort });
+  routedPorts.add(port);
+  return port;
 }
 
 function isInRange(port: PortConfig, targets: ReadonlySet<string>): boolean {

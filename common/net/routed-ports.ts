@@ -1,5 +1,5 @@
 import type { RoutedPort } from '../../proto/gen/swarm/gossip.ts';
-import type { Endpoint } from '../../proto/gen/swarm/objects.ts';
+import type { Endpoint, Task } from '../../proto/gen/swarm/objects.ts';
 import type { EndpointSpec } from '../../proto/gen/swarm/specs.ts';
 import { isIngressPort } from './published-ports.ts';
 
@@ -12,6 +12,11 @@ export function routedPortsOf(spec: EndpointSpec | undefined): readonly number[]
 
 export function isRouted(spec: EndpointSpec | undefined): boolean {
   return routedPortsOf(spec).length > 0;
+}
+
+/** How many stop grace periods a stop may take: a routed task gets one for its requests before the signal. */
+export function gracePeriodsOf({ endpoint }: Pick<Task, 'endpoint'>): number {
+  return isRouted(endpoint?.spec) ? 2 : 1;
 }
 
 /** Whether tasks are attached to the ingress network. */

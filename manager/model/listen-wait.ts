@@ -1,11 +1,13 @@
 // The ports on which a new task must listen before it counts as running.
+
 import {
   LISTEN_TIMEOUT_LABEL,
   LISTEN_TIMEOUT_MAX_MS,
   parseListenTimeout,
 } from '../../common/docker/listen-timeout.ts';
 import { isListenTimeout } from '../../common/docker/task-errors.ts';
-import { openedPorts, targetOf, watchedPorts } from '../../common/net/listening.ts';
+import { isRoutedPort, openedPorts, targetOf, watchedPorts } from '../../common/net/listening.ts';
+import { routedPortsOf } from '../../common/net/routed-ports.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ListenStatus } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from './dirty.ts';
@@ -78,14 +80,19 @@ function hasListened(task: Task): boolean {
   return openedPorts(listenStatusOf(task)).length > 0;
 }
 
-/** Follows `targets` of an old task by their published ports too, so that a wrong new target counts. */
+/** Follows `targets` of an old task by their published ports and routes too, so that a wrong new target counts. */
 function currentTargets({ spec }: Service, old: Task, targets: readonly string[]): string[] {
   const served = watchedPorts(old.endpoint?.spec).filter(
     (port) => port.publishedPort !== 0 && targets.includes(targetOf(port)),
   );
+  const [before, after] = [routedPortsOf(old.endpoint?.spec), routedPortsOf(spec?.endpoint)];
+  const isRerouted = before.some(
+    (port) => targets.includes(`${port}/tcp`) && !after.includes(port),
+  );
   const ports = watchedPorts(spec?.endpoint).filter(
     (port) =>
       targets.includes(targetOf(port)) ||
+      (isRerouted && isRoutedPort(port) && !before.includes(port.targetPort)) ||
       served.some(
         (was) => was.publishedPort === port.publishedPort && was.protocol === port.protocol,
       ),

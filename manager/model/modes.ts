@@ -19,7 +19,7 @@ export function targetStateOf(service: Service): TaskState {
   return isJob(service) ? TaskState.COMPLETE : TaskState.RUNNING;
 }
 
-export function hasHostPorts({ spec }: Service): boolean {
+export function hasHostPorts({ spec }: Pick<Service, 'spec'>): boolean {
   return (
     spec?.endpoint?.ports.some((port) => !isIngressPort(port) && port.publishedPort !== 0) ?? false
   );

@@ -58,7 +58,7 @@ export function describeNetwork(network: Network): string {
   return `${networkName(network)} (${network.id})`;
 }
 
-/** The one network that carries published ports. */
+/** The one network that carries published ports and routes. */
 export function findIngress(tx: ReadTx): Network | undefined {
   for (const network of tx.all('network')) if (isIngress(network)) return network;
   return undefined;

@@ -4,6 +4,7 @@ import {
   UpdateConfig,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
+import { defaultOrderOf } from './update-order.ts';
 
 /** A service's disruption budget is its update config. Updates, drains and rebalances share it. */
 
@@ -14,7 +15,8 @@ export const PROGRESS_DEADLINE_MS = 10 * 60_000;
 
 export function configOf(service: Service): UpdateConfig {
   const rollingBack = service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
-  return (rollingBack ? service.spec?.rollback : service.spec?.update) ?? DEFAULT_CONFIG;
+  const config = rollingBack ? service.spec?.rollback : service.spec?.update;
+  return config ?? { ...DEFAULT_CONFIG, order: defaultOrderOf(service.spec) };
 }
 
 export function monitorMs(service: Service): number {

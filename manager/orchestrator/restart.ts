@@ -7,6 +7,7 @@ import { isDown, isInvalid } from '../model/nodes.ts';
 import { mayRestart, restartOf } from '../model/restart-policy.ts';
 import { hasEnded, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
+import { defaultOrderOf } from '../model/update-order.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import { withKeptSpec } from './kept-spec.ts';
 import type { Placement, Plan } from './plan.ts';
@@ -72,7 +73,8 @@ function restartTask(
 
 /** A drained node gives its tasks time to be replaced first, if updates of the service do so too. */
 function startsFirst(plan: Plan, task: Task): boolean {
-  if (plan.service.spec?.update?.order !== Order.START_FIRST) return false;
+  const { spec } = plan.service;
+  if ((spec?.update?.order ?? defaultOrderOf(spec)) !== Order.START_FIRST) return false;
   if (mustStopFirst(plan.service)) return false;
   return stateOf(task) === TaskState.RUNNING && !isDown(plan.nodeOf(task));
 }

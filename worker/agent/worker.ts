@@ -4,6 +4,7 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { gracePeriodsOf } from '../../common/net/routed-ports.ts';
 import { isSameReport } from '../../common/task-status.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
@@ -74,7 +75,8 @@ export class Worker {
     const stops = [...this.#managers.values()].flatMap((manager) => {
       const runtime = manager.task.spec?.runtime;
       if (runtime?.$case !== 'container') return [];
-      const timeoutMs = stopTimeoutOf(runtime.container) * 1000 + SHUTDOWN_MARGIN_MS;
+      const timeoutMs =
+        gracePeriodsOf(manager.task) * stopTimeoutOf(runtime.container) * 1000 + SHUTDOWN_MARGIN_MS;
       return [endsWithin(clock, timeoutMs, manager.shutDown())];
     });
     await Promise.all(stops);

@@ -1,6 +1,6 @@
 import { compact } from '../../../common/compact.ts';
 import { msToDuration } from '../../../common/docker/duration.ts';
-import { containerIn, isJob } from '../../../manager/index.ts';
+import { containerIn, defaultOrderOf, isJob } from '../../../manager/index.ts';
 import {
   RestartPolicy_RestartCondition as Condition,
   EndpointSpec_ResolutionMode as ResolutionMode,
@@ -9,7 +9,6 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_FailureAction as FailureAction,
-  UpdateConfig_UpdateOrder as Order,
   type UpdateConfig,
 } from '../../../proto/gen/swarm/types.ts';
 
@@ -17,23 +16,23 @@ const STOP_GRACE_MS = 10_000;
 const RESTART_DELAY_MS = 5_000;
 const MONITOR_MS = 5_000;
 
-const updateDefaults: UpdateConfig = {
+const updateDefaults: Omit<UpdateConfig, 'order'> = {
   parallelism: 1,
   failureAction: FailureAction.PAUSE,
   monitor: msToDuration(MONITOR_MS),
   maxFailureRatio: 0,
-  order: Order.STOP_FIRST,
 };
 
 /** The spec with everything the user left unset spelled out, as `insertDefaults=true` shows it. */
 export function withDefaults(spec: ServiceSpec): ServiceSpec {
   const forJob = isJob({ spec });
+  const defaults = { ...updateDefaults, order: defaultOrderOf(spec) };
   return {
     ...spec,
     task: spec.task && taskDefaults(spec.task, forJob),
     // A job is neither updated in steps nor rolled back.
-    update: forJob ? spec.update : { ...updateDefaults, ...compact(spec.update ?? {}) },
-    rollback: forJob ? spec.rollback : { ...updateDefaults, ...compact(spec.rollback ?? {}) },
+    update: forJob ? spec.update : { ...defaults, ...compact(spec.update ?? {}) },
+    rollback: forJob ? spec.rollback : { ...defaults, ...compact(spec.rollback ?? {}) },
     endpoint: spec.endpoint ?? { mode: ResolutionMode.VIP, ports: [] },
   };
 }

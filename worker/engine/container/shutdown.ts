@@ -6,7 +6,7 @@ import type { ContainerEntry } from './container.ts';
 import type { ExitHandler } from './exit-handler.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import type { ContainerRecord } from './record.ts';
-import { gracePeriodMs } from './stop-settings.ts';
+import { longestStopMs } from './stop-settings.ts';
 import type { ContainerTable } from './table.ts';
 
 /** What a stop may take beyond its grace period. A start that hangs must not hold up the host. */
@@ -28,7 +28,7 @@ export async function stopForShutdown(
   exits.defersRestarts = true;
   const late = () => new Error('timed out');
   const stop = (entry: ContainerEntry) =>
-    within(clock, { ms: gracePeriodMs(entry) + SHUTDOWN_MARGIN_MS, late }, async () => {
+    within(clock, { ms: longestStopMs(entry) + SHUTDOWN_MARGIN_MS, late }, async () => {
       await lifecycle.stopForShutdown(entry);
       // The exit of a --rm container has queued its removal.
       await entry.lock.run(async () => {});

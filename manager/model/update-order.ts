@@ -1,0 +1,25 @@
+import { isRouted } from '../../common/net/routed-ports.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
+import { hasHostPorts } from './modes.ts';
+import { containerOf } from './specs.ts';
+
+/**
+ * The order of an update or rollback that has no settings. A routed service starts first, so that even a single
+ * replica fails no request. An explicit stop-first update says that tasks must not overlap in a rollback either.
+ */
+export function defaultOrderOf(spec: ServiceSpec | undefined): Order {
+  if (!spec || !isRouted(spec.endpoint) || !mayOverlap(spec)) return Order.STOP_FIRST;
+  return spec.update?.order ?? Order.START_FIRST;
+}
+
+/** Whether an old and a new task share no files, node ports or devices. */
+function mayOverlap(spec: ServiceSpec): boolean {
+  const container = containerOf(spec);
+  return !(
+    container?.mounts.some(({ source, readonly }) => source !== '' && !readonly) ||
+    container?.enabledOptions.some((name) => name === 'device' || name === 'gpus') ||
+    spec.task?.resources?.reservations?.generic.length ||
+    hasHostPorts({ spec })
+  );
+}
