@@ -7,6 +7,7 @@ PINNED=/usr/local/lib/swarm-ts-tests/pinned # Also in tools.ts.
 CACHE=$PINNED/versions
 declare -A PACKAGES=(
   [traefik]=traefik=3.7.1
+  [caddy]=caddy=2.11.2
   [docker]=docker-cli=29.5.2
   [docker-buildx]=docker-buildx=0.34.1
   # Newer versions require buildx 0.17, and conda-forge's build reports v0.0.0.
