@@ -13,6 +13,7 @@ declare -A PACKAGES=(
   # Newer versions require buildx 0.17, and conda-forge's build reports v0.0.0.
   [docker-compose]=docker-compose=2.40.1
   [buildkitd]=buildkit=0.35.1
+  [haproxy]=haproxy=trixie # 3.0
 )
 
 die() { echo "install-pinned.sh: $*" >&2; exit 1; }
@@ -31,6 +32,18 @@ build_buildkitd() { # build_buildkitd VERSION PREFIX
     -ldflags "-s -w -X $module/version.Version=v$1" ./cmd/buildkitd
 }
 
+# It needs its suite's libc. A reload executes argv[0], which must therefore be the wrapper.
+unpack_haproxy() { # unpack_haproxy SUITE PREFIX
+  local libraries loader
+  "$(dirname "$0")/debian-suite.sh" "$1" unpack "$2" haproxy libc6 libcrypt1 libssl3t64 liblua5.4-0 libjemalloc2 libpcre2-8-0
+  libraries=$2/usr/lib/$(uname -m)-linux-gnu
+  loader=$(echo "$libraries"/ld-linux-*)
+  mkdir "$2/bin"
+  printf '#!/bin/sh\nexec %s --library-path %s --argv0 %s %s "$@"\n' \
+    "$loader" "$libraries" "$2/bin/haproxy" "$2/usr/sbin/haproxy" >"$2/bin/haproxy"
+  chmod +x "$2/bin/haproxy"
+}
+
 mkdir -p "$CACHE"
 for program in "$@"; do
   package=${PACKAGES[$program]:-}
@@ -41,7 +54,11 @@ for program in "$@"; do
   if [ ! -f "$prefix/.installed" ]; then
     echo "==> installing $package"
     rm -rf "$prefix"
-    if [ "$program" = buildkitd ]; then build_buildkitd "${package#*=}" "$prefix"; else install_conda "$package" "$prefix"; fi
+    case $program in
+      buildkitd) build_buildkitd "${package#*=}" "$prefix" ;;
+      haproxy) unpack_haproxy "${package#*=}" "$prefix" ;;
+      *) install_conda "$package" "$prefix" ;;
+    esac
     touch "$prefix/.installed"
   fi
   [ -x "$prefix/bin/$program" ] || die "$package has no bin/$program; remove $prefix to install it again"
