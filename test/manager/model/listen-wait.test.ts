@@ -68,3 +68,16 @@ test('the timeout is the label, or grows with the startup time', () => {
   for (const bad of ['', '90', '-1s', '7h'])
     assert.throws(() => checkListenTimeout(bad), /expected a duration/);
 });
+
+test('a routed port is awaited if it was served, or replaces one that was', () => {
+  const slot = [
+    Task.fromPartial({ ...old(OPEN), endpoint: { spec: { routed: { ports: [80] } } } }),
+  ];
+  const awaited = (...ports: number[]) => {
+    const service = Service.fromPartial({ spec: { endpoint: { routed: { ports } } } });
+    return listenWaitFor(service, { slot, tasks: slot, isMove: false })?.ports;
+  };
+  assert.deepEqual(awaited(80), ['80/tcp']);
+  assert.deepEqual(awaited(81), ['81/tcp']);
+  assert.deepEqual(awaited(80, 81), ['80/tcp']);
+});
