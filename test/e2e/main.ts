@@ -39,6 +39,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'api-sockets': ['traefik'],
   'routes-clients': ['haproxy'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
+  'routes-acme': ['pebble', 'pebble-challtestsrv'],
 };
 /** Their recorded state has IPv4 addresses. */
 const IPV4_ONLY = ['released-state', 'upgraded-state'];

@@ -14,6 +14,9 @@ declare -A PACKAGES=(
   [docker-compose]=docker-compose=2.40.1
   [buildkitd]=buildkit=0.35.1
   [haproxy]=haproxy=trixie # 3.0
+  # Debian's Pebble lacks ARI and profiles.
+  [pebble]=pebble=2.10.3
+  [pebble-challtestsrv]=pebble=2.10.3
 )
 
 die() { echo "install-pinned.sh: $*" >&2; exit 1; }
@@ -44,6 +47,11 @@ unpack_haproxy() { # unpack_haproxy SUITE PREFIX
   chmod +x "$2/bin/haproxy"
 }
 
+build_pebble() { # build_pebble VERSION PREFIX
+  command -v go >/dev/null || die "building Pebble requires Go 1.21 or later in PATH (https://go.dev/dl)"
+  CGO_ENABLED=0 GOBIN=$2/bin nice go install "github.com/letsencrypt/pebble/v2/cmd/...@v$1"
+}
+
 mkdir -p "$CACHE"
 for program in "$@"; do
   package=${PACKAGES[$program]:-}
@@ -57,6 +65,7 @@ for program in "$@"; do
     case $program in
       buildkitd) build_buildkitd "${package#*=}" "$prefix" ;;
       haproxy) unpack_haproxy "${package#*=}" "$prefix" ;;
+      pebble*) build_pebble "${package#*=}" "$prefix" ;;
       *) install_conda "$package" "$prefix" ;;
     esac
     touch "$prefix/.installed"
