@@ -6,3 +6,4 @@ export { LevelTaskDb, type TaskDb } from './agent/task-db.ts';
 export type * from './agent/types.ts';
 export { checkRequestLimits } from './engine/container/check-limits.ts';
 export * from './engine/index.ts';
+export { newDispatcher, trustingContext, UNKNOWN_AUTHORITY } from './runtime/http-dispatcher.ts';

@@ -1,5 +1,6 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { retryAfterMs } from '../../../common/net/retry-after.ts';
 import { readErrors } from './registry-errors.ts';
 import type { RegistryResponse } from './registry-response.ts';
 
@@ -66,7 +67,7 @@ export class Backoff {
   }
 
   async #notePause(request: BackoffRequest, response: RegistryResponse): Promise<void> {
-    const ms = retryAfterMs(response, this.#clock.now());
+    const ms = retryAfterMs((name) => response.header(name), this.#clock.now());
     if (!(ms > 0)) return;
     const now = this.#clock.monotonic();
     for (const [key, { until }] of this.#pauses) if (until <= now) this.#pauses.delete(key);
@@ -80,10 +81,3 @@ export class Backoff {
 }
 
 const keyOf = ({ account, host }: BackoffRequest): string => `${host} ${account}`;
-
-/** `Retry-After` is in seconds or an HTTP date. NaN if it is missing or neither. */
-function retryAfterMs(response: RegistryResponse, now: number): number {
-  const text = response.header('retry-after').trim();
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1_000;
-  return Date.parse(text) - (Date.parse(response.header('date')) || now);
-}

@@ -1,13 +1,12 @@
 import { join } from 'node:path';
-import { unescape as unescapeUrl } from 'node:querystring';
 import { Readable } from 'node:stream';
-import type { SecureContext } from 'node:tls';
 import type { Dispatcher } from 'undici';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { proxyFor } from '../../../common/net/proxy.ts';
 import { VERSION } from '../../../common/version.ts';
+import { newDispatcher, type TlsOptions, UNKNOWN_AUTHORITY } from '../http-dispatcher.ts';
 import type { Backoff } from './backoff.ts';
 import { readCertificates, secureContextOf } from './registry-certificates.ts';
 import { isInsecure, type RegistryHostInit, registryHost } from './registry-host.ts';
@@ -19,14 +18,6 @@ export const CERTIFICATES_DIR = '/etc/docker/certs.d';
 /** A download that stalls for this long is resumed on a new connection. */
 const BODY_TIMEOUT_MS = 60_000;
 const REDIRECTS = [301, 302, 303, 307, 308];
-/** OpenSSL's codes for a chain that ends in an untrusted CA. */
-const UNKNOWN_AUTHORITY = [
-  'DEPTH_ZERO_SELF_SIGNED_CERT',
-  'SELF_SIGNED_CERT_IN_CHAIN',
-  'UNABLE_TO_GET_ISSUER_CERT',
-  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
-  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-];
 
 export interface ConnectionInit extends RegistryHostInit {
   readonly auth?: RegistryAuth | undefined;
@@ -47,11 +38,6 @@ export interface RegistryRequest {
   readonly authorizations?: ReadonlyMap<string, string>;
   /** For the response headers; the default is five minutes. */
   readonly timeoutMs?: number | undefined;
-}
-
-interface TlsOptions {
-  readonly secureContext: SecureContext;
-  readonly rejectUnauthorized: boolean;
 }
 
 /**
@@ -162,31 +148,11 @@ export class RegistryConnection {
 
   #dispatcher(proxy: URL | undefined): Promise<Dispatcher> {
     const key = proxy?.href ?? '';
-    const dispatcher = this.#dispatchers.get(key) ?? this.#newDispatcher(proxy);
+    const dispatcher =
+      this.#dispatchers.get(key) ??
+      this.#tlsOptions().then((tls) => newDispatcher(tls, proxy, this.#init.env));
     this.#dispatchers.set(key, dispatcher);
     return dispatcher;
-  }
-
-  async #newDispatcher(proxy: URL | undefined): Promise<Dispatcher> {
-    const { Agent, ProxyAgent } = await import('../http-agents.ts');
-    const tls = await this.#tlsOptions();
-    if (!proxy) return new Agent({ connect: tls });
-    const [username, password] = [unescapeUrl(proxy.username), unescapeUrl(proxy.password)];
-    const token = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-    return new ProxyAgent({
-      uri: `${proxy.protocol}//${proxy.host}`,
-      ...(username ? { token, username, password } : {}),
-      requestTls: tls,
-      ...(proxy.protocol === 'https:' ? { proxyTls: await this.#proxyTls() } : {}),
-      // Proxies usually allow CONNECT only to port 443, so plain HTTP is forwarded instead.
-      proxyTunnel: false,
-    });
-  }
-
-  /** A proxy is always verified, even on the way to an insecure registry. */
-  async #proxyTls(): Promise<{ secureContext: SecureContext }> {
-    const { env = process.env } = this.#init;
-    return { secureContext: await secureContextOf(await trustedRoots(env)) };
   }
 
   get #certificatesDir(): string {
