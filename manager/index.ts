@@ -37,6 +37,12 @@ export {
   unlockKeyNeeded,
   wantedIssuer,
 } from './ca/index.ts';
+export type {
+  AcmeNetwork,
+  AcmeRequest,
+  AcmeResponse,
+  ChallengeProbe,
+} from './certificates/ports.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';

@@ -32,4 +32,15 @@ export const ROUTE_LIMITS = {
     hint: 'Every request computes the hash. Create it with "openssl passwd -6".',
   },
   domains: { subject: 'domains granted to a stack', max: 100 },
+  unusedCertificates: { subject: 'certificates kept for removed routes', max: 1_000 },
+  certificateRetention: {
+    subject: 'retention of the certificate of a removed route',
+    max: 30 * 86_400,
+    unit: 'seconds',
+  },
+  earlyRenewals: { subject: 'early ACME renewals of a host per week', max: 3 },
+  rejectedOrders: { subject: 'rejected ACME orders of a host per hour', max: 4 },
+  acmeOrders: { subject: 'ACME orders in progress', max: 100 },
+  acmeResponse: { subject: 'response of an ACME server', max: 64 * 1024, unit: 'bytes' },
+  acmeTimeout: { subject: 'duration of an ACME request', max: 30, unit: 'seconds' },
 } as const satisfies LimitTable;

@@ -4,11 +4,12 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { PostWebhook } from '../alerts/post-webhook.ts';
 import type { ManagerSecurity } from '../ca/index.ts';
+import type { CertificatePorts } from '../certificates/controller.ts';
 import type { GossipOpinion } from '../dispatcher/liveness.ts';
 import type { VolumeCopier } from '../volumes/moves/copier.ts';
 
 /** What the leader needs from the daemon. */
-export interface LeaderComponents extends Pacing {
+export interface LeaderComponents extends Pacing, CertificatePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -5,6 +5,8 @@ import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
 import { RootRotator } from '../ca/index.ts';
 import { JoinReaper } from '../ca/join-reaper.ts';
+import { CertificateController } from '../certificates/controller.ts';
+import { CertificatePruner } from '../certificates/pruner.ts';
 import { LimitLog } from '../cluster/limit-log.ts';
 import { CronScheduler } from '../cron/controller.ts';
 import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
@@ -43,6 +45,8 @@ export const CONTROLLERS = [
   [StackReconciler, 'stacks'],
   [RoleManager, 'roles'],
   [RootRotator, 'ca'],
+  [CertificateController, 'certificates'],
+  [CertificatePruner, 'certificates'],
   [AlertEvaluator, 'alerts'],
   [AlertPruner, 'alerts'],
   [WebhookNotifier, 'alerts'],

@@ -7,6 +7,7 @@ import { restrictedCaller } from '../admission/origin.ts';
 import type { ControlContext } from '../admission/write.ts';
 import * as alerts from '../alerts/operations.ts';
 import type { NextRootComponents } from '../ca/next-root.ts';
+import * as certificates from '../certificates/operations.ts';
 import * as cluster from '../cluster/operations.ts';
 import * as cron from '../cron/operations.ts';
 import * as maintenance from '../maintenance/operations.ts';
@@ -64,6 +65,8 @@ const OPERATIONS = {
   unshareObject: { handler: owners.unshareObject, guard: guards.since(3) },
   createWebhook: { handler: alerts.createWebhook, guard: guards.since(2) },
   removeWebhook: { handler: alerts.removeWebhook, guard: guards.since(2) },
+  renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
+  internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },
   drainNode: { handler: maintenance.drainNode, guard: guards.since(2) },
   rebalanceServices: { handler: maintenance.rebalanceServices, guard: guards.since(2) },
   createUser: { handler: users.createUser, guard: guards.since(2) },

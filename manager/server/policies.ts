@@ -15,6 +15,7 @@ import {
 import type { Subject } from '../admission/policy/judge.ts';
 import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
+import { authorizeRenewal } from '../certificates/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
 import {
   authorizeDeploy,
@@ -54,6 +55,9 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   createConfig: creation('config'),
   updateConfig: fileUpdate('config'),
   removeConfig: fileRemoval('config'),
+  renewCertificate: { check: authorizeRenewal },
+  // The root certificate is public.
+  internalRoot: { check: () => {} },
   deployStack: { ...inStack('deploy', 'deploy'), scan: authorizeDeploy },
   rollbackStack: { ...inStack('operate', 'roll back'), scan: authorizeRollback, pin: pinRevision },
   removeStack: {

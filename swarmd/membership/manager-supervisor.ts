@@ -29,6 +29,7 @@ export interface ManagerSupervisorComponents extends Pacing {
   readonly acceptGossipTunnel?: ManagerComponents['acceptGossipTunnel'];
   readonly acceptApiTunnel?: ManagerComponents['acceptApiTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
+  readonly acmeNetwork?: ManagerComponents['acmeNetwork'];
   readonly volumeCopier?: ManagerComponents['volumeCopier'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }

@@ -10,6 +10,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type {
   AcceptApiTunnel,
+  AcmeNetwork,
   KeyFile,
   Manager,
   ManagerMode,
@@ -70,6 +71,7 @@ export interface MembershipComponents extends Pacing {
   /** For metrics, see `ManagerComponents`. */
   readonly onProposed?: ((ms: number) => void) | undefined;
   readonly volumeCopier?: VolumeCopier | undefined;
+  readonly acmeNetwork?: AcmeNetwork | undefined;
 }
 
 export interface MembershipInit {
@@ -150,6 +152,7 @@ export class Membership {
         yieldTurn,
         onProposed,
         volumeCopier,
+        acmeNetwork: components.acmeNetwork,
         securityConfig,
       },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },

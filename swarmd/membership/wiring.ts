@@ -6,6 +6,8 @@ import type { Network } from '../engine/network.ts';
 import type { TcpListener } from '../machine/addresses.ts';
 import type { MachineInfo } from '../machine/system-info.ts';
 import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
+import { registrySettings } from '../options/registry-options.ts';
+import { HttpAcmeNetwork } from './acme-network.ts';
 import { SwarmNode } from './swarm-node.ts';
 
 export function createNode(
@@ -33,6 +35,7 @@ export function createNode(
         engines: () => parts.clusterApi?.engines,
         manager,
       }),
+      acmeNetwork: new HttpAcmeNetwork(() => registrySettings(context.options, process.env).proxy),
       onProposed: (ms) => metrics.proposed(ms),
     },
     { stateDir, gossipPort },
