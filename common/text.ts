@@ -31,3 +31,8 @@ export function truncatedList(names: readonly string[], max: number, total = nam
   const shown = names.slice(0, max).join(', ');
   return total > max ? `${shown} and ${total - max} more` : shown;
 }
+
+/** One argument of a command that users copy into a shell. */
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -26,7 +26,7 @@ import { waitingRun } from '../findings/waiting-runs.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
-import { publishesPorts, servingOf } from '../model/serving.ts';
+import { NOT_LISTENING_MS, publishesPorts, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -50,8 +50,6 @@ type Found = Omit<Condition, 'object' | 'advice'> & { readonly advice?: string }
 
 const NODE_DOWN_MS = 30_000;
 const NOT_SERVING_MS = 30_000;
-/** Covers a server that is slow to open its port. */
-const NOT_LISTENING_MS = 3 * 60_000;
 const DISK_MS = 60_000;
 const CRASH_LOOP_MS = 60_000;
 /** Covers the reports of both nodes after a move or a recovery. */

@@ -1,6 +1,6 @@
-// Whether a service serves. Exit codes, `why`, alerts, stacks and the dashboard all ask `servingOf`.
+// Whether a service's tasks serve. Exit codes, `why`, alerts, stacks and the dashboard all ask `servingOf`.
 import { isListening } from '../../common/net/listening.ts';
-import { isIngressPort } from '../../common/net/published-ports.ts';
+import { isRouted, usesIngress } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -10,7 +10,10 @@ import { isConntrackFull, isDown } from './nodes.ts';
 import { byAge, isRunnable, isRunning, stateOf } from './tasks.ts';
 import { unreachablePeersOf } from './unreachable-peers.ts';
 
-/** Why a running task does not answer on a published port. Each is also a kind of finding. */
+/** How long a server may take to open its port. */
+export const NOT_LISTENING_MS = 3 * 60_000;
+
+/** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
 export type FaultKind =
   | 'not-listening'
   | 'port-closed'
@@ -82,11 +85,11 @@ export function faultText({ kind, task }: Fault): string {
 }
 
 function pathFault(tx: ReadTx, task: Task): FaultKind | undefined {
-  const ports = task.endpoint?.spec?.ports ?? [];
+  const spec = task.endpoint?.spec;
   const node = tx.get('node', task.nodeId);
-  if (!node || ports.length === 0) return undefined;
+  if (!node || !(spec?.ports.length || isRouted(spec))) return undefined;
   if (isConntrackFull(node)) return 'conntrack-full';
-  const isCutOff = unreachablePeersOf(tx, node).length > 0 && ports.some(isIngressPort);
+  const isCutOff = unreachablePeersOf(tx, node).length > 0 && usesIngress(spec);
   return isCutOff ? 'overlay-unreachable' : undefined;
 }
 

@@ -1,14 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
 import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
-import {
-  hostTlsOf,
-  routesOf,
-  routesOfHost,
-  type ServiceRoute,
-  tlsModeOf,
-} from '../../model/routes/hosts.ts';
+import { hostTlsOf, previousPortOf, routesOfHost, tlsModeOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -50,17 +43,6 @@ function keyPairIn(tx: ReadTx, cert: RouteSecret): KeyPair | undefined {
     // The certificate's status reports the cause.
     return undefined;
   }
-}
-
-function previousPortOf({ route, service }: ServiceRoute): number {
-  const previous = routesOf(service.previousSpec).find(
-    ({ host, path }) => host === route.host && path === route.path,
-  );
-  if (!previous || previous.port === route.port) return 0;
-  // The old port must not be served with fewer restrictions than it had.
-  const keepsAuth = !previous.basicAuth || previous.basicAuth.name === route.basicAuth?.name;
-  const keepsRanges = previous.allow.length === 0 || isDeepStrictEqual(previous.allow, route.allow);
-  return keepsAuth && keepsRanges ? previous.port : 0;
 }
 
 function textOf(secret: Secret | undefined): string {

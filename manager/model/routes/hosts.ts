@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { defaultTlsMode, type Route, type TlsMode } from '../../../common/routes/route.ts';
 import { routeSecrets } from '../../../common/routes/secrets.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -60,6 +61,18 @@ export function hostTlsOf(routes: readonly ServiceRoute[]): HostTls {
   const explicit = secure.find(({ tls }) => tls !== '');
   if (explicit) return { mode: explicit.tls as TlsMode, cert: explicit.cert };
   return { mode: secure[0] ? defaultTlsMode(secure[0].host) : 'off' };
+}
+
+/** The port of the tasks that lack the route's, while an update changes it; 0 if there is none. */
+export function previousPortOf({ route, service }: ServiceRoute): number {
+  const previous = routesOf(service.previousSpec).find(
+    ({ host, path }) => host === route.host && path === route.path,
+  );
+  if (!previous || previous.port === route.port) return 0;
+  // The old port must not be served with fewer restrictions than it had.
+  const keepsAuth = !previous.basicAuth || previous.basicAuth.name === route.basicAuth?.name;
+  const keepsRanges = previous.allow.length === 0 || isDeepStrictEqual(previous.allow, route.allow);
+  return keepsAuth && keepsRanges ? previous.port : 0;
 }
 
 export function tlsModeOf(route: Route, host: HostTls): TlsMode {

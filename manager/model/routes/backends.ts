@@ -1,0 +1,89 @@
+import { listeningText } from '../../../common/net/listening.ts';
+import { routedPortsOf } from '../../../common/net/routed-ports.ts';
+import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { isDirty } from '../dirty.ts';
+import { listenStatusOf } from '../listen-wait.ts';
+import { replicasOf } from '../modes.ts';
+import { acceptsTasks } from '../nodes.ts';
+import { type Fault, faultText, NOT_LISTENING_MS, type Serving } from '../serving.ts';
+import { nameOf } from '../specs.ts';
+import { endedByItself, isRunnable, isUnplaced, stateSince } from '../tasks.ts';
+import { isUpdatePaused } from '../update-config.ts';
+import { failing, pending, type RouteFault } from './fault.ts';
+import { previousPortOf, type ServiceRoute } from './hosts.ts';
+import { routedPortRemedy } from './port-remedy.ts';
+
+/** A task that has ended this recently makes the start of its successor doubtful. */
+const RECENT_EXIT_MS = 60_000;
+
+export interface Backends {
+  /** The tasks that answer the route's requests. */
+  readonly ready: number;
+  readonly fault?: RouteFault;
+}
+
+/** `serving` is that of the route's service. A redirect needs no task. */
+export function backendsOf(
+  tx: ReadTx,
+  target: ServiceRoute,
+  serving: Serving,
+  now: number,
+): Backends {
+  const { route, service } = target;
+  if (route.redirect) return { ready: 0 };
+  const ports = [route.port, previousPortOf(target)];
+  const portOf = (task: Task) =>
+    ports.find((port) => routedPortsOf(task.endpoint?.spec).includes(port));
+  const answers = (task: Task) => {
+    const port = portOf(task);
+    return (
+      port !== undefined &&
+      serving.tasks.has(task) &&
+      !listenStatusOf(task)?.closed.includes(`${port}/tcp`)
+    );
+  };
+  const ready = [...serving.tasks].filter(answers).length;
+  if (ready > 0 && serving.serves) return { ready };
+  const cause = serving.faults.find(({ task }) => portOf(task) === route.port && !answers(task));
+  return { ready, fault: cause ? runningFault(target, cause, now) : noTaskFault(tx, service, now) };
+}
+
+function runningFault({ route, service }: ServiceRoute, fault: Fault, now: number): RouteFault {
+  const subject = `a task of ${nameOf(service.spec)} is`;
+  const status = fault.kind === 'not-listening' && listenStatusOf(fault.task);
+  if (!status) return failing(`${subject} ${faultText(fault)}`, whyAdvice(service));
+  const problem = `${subject} not listening on ${route.port}/tcp; ${listeningText(status)}`;
+  const remedy = routedPortRemedy(service, route.port, status);
+  const mayBeStarting = !remedy && now - stateSince(fault.task) < NOT_LISTENING_MS;
+  return mayBeStarting ? pending(problem) : failing(problem, remedy ?? whyAdvice(service));
+}
+
+function noTaskFault(tx: ReadTx, service: Service, now: number): RouteFault {
+  const name = nameOf(service.spec);
+  if (replicasOf(service.spec) === 0) {
+    return failing(
+      `service ${name} is scaled to 0`,
+      `To start it: "swarmctl service scale ${name}=1".`,
+    );
+  }
+  return isStarting(tx, service, now)
+    ? pending(`no task of ${name} is ready yet`)
+    : failing(`no task of ${name} is ready`, whyAdvice(service));
+}
+
+function isStarting(tx: ReadTx, service: Service, now: number): boolean {
+  if (isUpdatePaused(service)) return false;
+  const tasks = tx
+    .find('task', { serviceId: service.id })
+    .filter((task) => !isDirty(service, task, tx.get('node', task.nodeId)));
+  const exits = tasks.filter(endedByItself);
+  if (exits.some((task) => now - stateSince(task) < RECENT_EXIT_MS)) return false;
+  const wanted = tasks.filter(isRunnable);
+  if (wanted.length > 0) return !wanted.every(isUnplaced);
+  return exits.length === 0 && [...tx.all('node')].some((node) => acceptsTasks(service, node));
+}
+
+function whyAdvice({ spec }: Service): string {
+  return `Run "swarmctl why ${nameOf(spec)}".`;
+}

@@ -1,0 +1,40 @@
+// Whether a route serves, according to the store. Updates and rollouts never ask: replacing tasks
+// cures neither a certificate nor an entry node.
+import type { ApiCertificate, ApiRoute } from '../../../common/docker/api-routes.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { servingOf } from '../serving.ts';
+import { backendsOf } from './backends.ts';
+import { INTERNAL_SOURCE } from './certificate-schedule.ts';
+import { certificateStatus } from './certificate-status.ts';
+import { type EntryStatus, entryStatus } from './entry-status.ts';
+import { failing, pending, type RouteFault } from './fault.ts';
+import type { ServiceRoute } from './hosts.ts';
+
+/** For many routes, pass one `entry`: computing it visits every node. */
+export function routeStatus(
+  tx: ReadTx,
+  target: ServiceRoute,
+  now: Date,
+  entry: EntryStatus = entryStatus(tx),
+): Pick<ApiRoute, 'State' | 'Message' | 'ReadyTasks'> {
+  const { route, service } = target;
+  const certificate = route.tls === 'off' ? undefined : certificateStatus(tx, route.host, now);
+  const backends = backendsOf(tx, target, servingOf(tx, service), now.getTime());
+  const faults = [entry.fault, certificate && certificateFault(tx, certificate), backends.fault];
+  const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean);
+  if (!fault) return { State: 'serving', Message: '', ReadyTasks: backends.ready };
+  const { isPending, problem, advice } = fault;
+  const Message = advice ? `${problem.replace(/\.$/, '')}. ${advice}` : problem;
+  return { State: isPending ? 'pending' : 'failing', Message, ReadyTasks: backends.ready };
+}
+
+/** Undefined while clients get a valid certificate, even if its renewal fails. */
+export function certificateFault(tx: ReadTx, certificate: ApiCertificate): RouteFault | undefined {
+  const { Host, TLS, State, Message, NotAfter } = certificate;
+  // After a change to tls=acme, clients do not trust the internal certificate that is still served.
+  const isUntrusted =
+    TLS === 'acme' && tx.get('certificate', Host)?.issued?.source === INTERNAL_SOURCE;
+  if (NotAfter && State !== 'expired' && !isUntrusted) return undefined;
+  if (State === 'pending') return pending(Message);
+  return failing(State === 'failing' ? `no certificate: ${Message}` : Message);
+}
