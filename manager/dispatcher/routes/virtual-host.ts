@@ -1,7 +1,14 @@
 import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
-import { hostTlsOf, previousPortOf, routesOfHost, tlsModeOf } from '../../model/routes/hosts.ts';
+import {
+  hostTlsOf,
+  previousPortOf,
+  routesOf,
+  routesOfHost,
+  type ServiceRoute,
+  tlsModeOf,
+} from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
