@@ -23,7 +23,7 @@ test/support/debian-suite.sh forky download "$root/root/forky" containerd runc
 unshare --mount sh -euc 'mount -t proc proc "$0/proc"; mount --bind /dev "$0/dev"; chroot "$0" sh -eu' "$root" <<'END'
 install() { apt-get install -y "$@" </dev/null; }
 apt-get update
-install linux-image-cloud-amd64 ifupdown containerd nftables conntrack iptables apparmor busybox-static
+install linux-image-cloud-amd64 ifupdown containerd nftables conntrack haproxy iptables apparmor busybox-static
 install /root/forky/runc_*.deb
 mkdir -p /root/docker/partial
 install --download-only -o Dir::Cache::Archives=/root/docker docker.io
