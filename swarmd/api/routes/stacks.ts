@@ -1,6 +1,7 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import {
   contentOf,
   findStack,
@@ -89,7 +90,9 @@ export const stackRoutes: RouteGroup = (app, components) => {
       deployedWorkloads(decoded),
     );
     const plan = await control.deployStack(decoded);
-    const shown = decoded.options?.dryRun ? (decoded.model?.services ?? []) : [];
+    const shown = (decoded.model?.services ?? []).filter(
+      ({ spec }) => decoded.options?.dryRun || spec?.annotations?.labels[ROUTES_LABEL],
+    );
     return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
   });
 

@@ -48,3 +48,21 @@ test('a dry run lists the fields of a new service, without its credentials', () 
   assert.deepEqual(image, { Path: 'TaskTemplate.ContainerSpec.Image', To: 'web:1' });
   assert.doesNotMatch(JSON.stringify(fields), /canary/);
 });
+
+test('each changed route is a field, in place of the label', () => {
+  const routed = (label: string) =>
+    serviceSpecFromApi(new JsonReader({ Name: 'web', Labels: { 'swarm.routes': label } }));
+  const { Fields } = stackChangeToApi({
+    kind: 'service',
+    name: 'web',
+    action: 'update',
+    restarts: false,
+    before: routed('same.test:80 a.test:80 old.test:80'),
+    after: routed('a.test:81 a.test/new:80 host=same.test,port=80'),
+  });
+  assert.deepEqual(Fields, [
+    { Path: 'Route[a.test]', From: 'a.test:80', To: 'a.test:81' },
+    { Path: 'Route[old.test]', From: 'old.test:80' },
+    { Path: 'Route[a.test/new]', To: 'a.test/new:80' },
+  ]);
+});
