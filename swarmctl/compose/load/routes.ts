@@ -49,6 +49,9 @@ export function checkRoutes(project: Project, locate: (path: ModelPath) => strin
       const path = ['services', key, ROUTES_KEY, index];
       const refusal = (text: string) =>
         new ComposeError(locate(path), `${pathText(path)}: ${text}`);
+      if (isLoneOption(written)) {
+        throw refusal('an option without its route; within [ ], quote a route that has commas');
+      }
       const route = routeOrError(written);
       if (isSwarmError(route))
         throw refusal([route.message, route.hint].filter(Boolean).join('. '));
@@ -61,6 +64,10 @@ export function checkRoutes(project: Project, locate: (path: ModelPath) => strin
       owners.set(name, key);
     }
   }
+}
+
+function isLoneOption(written: WrittenRoute): boolean {
+  return typeof written === 'string' && ROUTE_KEYS.includes(written.replace(/=[^,]*$/, ''));
 }
 
 function withUnderscores(tree: Tree, _scope: Scope, path: ModelPath): Tree {
