@@ -31,6 +31,7 @@ import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
+import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
 
@@ -166,7 +167,8 @@ async function create(
   }
   const bare = await bareSpec(context, image, args, flags);
   const routed = await applyRouteFlags(context, bare, flags.route);
-  const wanted = applyOptionFlags(applyCommonFlags(routed, flags), flags);
+  const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
+  const wanted = withRoutedOrder(bare, flagged, flags);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
     body: spec,

@@ -48,6 +48,7 @@ import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
+import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
 
@@ -175,7 +176,8 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   printWarnings(context, { Warnings: missingRemovals(service.Spec, flags) });
   const listed = await applyLists(context, service.Spec, flags);
   const routed = await applyRouteFlags(context, listed, flags.routeAdd, flags.routeRm);
-  const changed = applyOptionFlags(applyCommonFlags(routed, flags), flags);
+  const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
+  const changed = withRoutedOrder(service.Spec, flagged, flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
     query: { version: service.Version.Index, registryAuthFrom: 'spec' },

@@ -2,18 +2,16 @@
 
 import { compact } from '../../../common/compact.ts';
 import type {
-  EndpointSpec,
-  Mount,
   Placement,
   RestartPolicy,
   ServiceMode,
   ServiceSpec,
-  TaskTemplate,
   UpdateConfig,
 } from '../../../common/docker/api-service-spec.ts';
-import { optionsIn } from '../../../common/docker/service-option-labels.ts';
 import type * as Compose from '../../compose/project.ts';
 import { parseRestart } from '../../options/container-values.ts';
+import { hasRoutes } from '../../service/routes.ts';
+import { mayOverlap } from '../../service/update-order.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';
 import { nonEmpty } from './values.ts';
@@ -73,7 +71,7 @@ export function convertPlacement({ service }: ServiceScope): Placement {
 
 export function convertUpdates(
   { service, report }: ServiceScope,
-  { Mode, TaskTemplate, EndpointSpec }: ServiceSpec,
+  { Labels, Mode, TaskTemplate, EndpointSpec }: ServiceSpec,
 ): Pick<ServiceSpec, 'UpdateConfig' | 'RollbackConfig'> {
   const { deploy = {} } = service;
   if (Mode?.ReplicatedJob || Mode?.GlobalJob) {
@@ -82,11 +80,14 @@ export function convertUpdates(
     }
     return {};
   }
+  const overlaps = mayOverlap(TaskTemplate, EndpointSpec);
+  const defaults = overlaps &&
+    hasRoutes({ Labels }) && { order: deploy.update_config?.order ?? 'start-first' };
   const written = (key: 'update_config' | 'rollback_config') =>
-    deploy[key] && updateConfig(deploy[key], report.at('deploy', key));
+    deploy[key] && updateConfig({ ...defaults, ...deploy[key] }, report.at('deploy', key));
   const [update, rollback] = [written('update_config'), written('rollback_config')];
   if (update) return compact({ UpdateConfig: update, RollbackConfig: rollback });
-  const Order = mayOverlap(TaskTemplate, EndpointSpec) ? 'start-first' : 'stop-first';
+  const Order = overlaps ? 'start-first' : 'stop-first';
   return {
     UpdateConfig: { Parallelism: 1, FailureAction: 'rollback', Order },
     RollbackConfig: rollback ?? { Parallelism: 1, Order },
@@ -104,23 +105,4 @@ function updateConfig(config: Compose.UpdateConfig, report: Report): UpdateConfi
     MaxFailureRatio: config.max_failure_ratio,
     Order: config.order,
   });
-}
-
-/** Whether an old and a new task can run side by side: they share no files, node ports or devices. */
-function mayOverlap(
-  { ContainerSpec, Networks, Resources }: TaskTemplate,
-  endpoint: EndpointSpec = {},
-): boolean {
-  return !(
-    ContainerSpec?.Mounts?.some(isSharedAndWritable) ||
-    endpoint.Ports?.some(({ PublishMode }) => PublishMode === 'host') ||
-    Networks?.some(({ Target }) => Target === 'host') ||
-    optionsIn(ContainerSpec?.Labels ?? {}).some((name) => name === 'device' || name === 'gpus') ||
-    Resources?.Reservations?.GenericResources
-  );
-}
-
-/** Anonymous and image volumes are left to the managers, which stop the old task first if a slot keeps any. */
-function isSharedAndWritable({ Source, ReadOnly }: Mount): boolean {
-  return Boolean(Source) && !ReadOnly;
 }
