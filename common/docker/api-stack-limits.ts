@@ -7,6 +7,8 @@ export interface StackAmounts {
   readonly MemoryBytes?: number | undefined;
   /** Such as `80` or `8000-8099`. An empty list allows no published port. */
   readonly Ports?: readonly string[] | undefined;
+  /** A grant: deployers may route these and their subdomains, and no new host without it. In `Use`, the routed hosts. */
+  readonly Domains?: readonly string[] | undefined;
 }
 
 export interface StackLimitsObject {
@@ -22,3 +24,5 @@ export type StackLimitsUpdate = {
 };
 
 export const UNLIMITED = 'unlimited';
+/** In `Domains`, covers every host. */
+export const ANY_DOMAIN = '*';

@@ -32,6 +32,14 @@ export interface Feature {
   readonly isUsedBy: (object: ObjectTypes[Kind]) => boolean;
 }
 
+export const ROUTES: Feature = feature(
+  ROUTES_FEATURE_LEVEL,
+  'nodes',
+  'service',
+  'a route',
+  ({ spec }) => Boolean(spec?.routing),
+);
+
 /** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0, level 3 is 0.3.0. */
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
@@ -85,9 +93,7 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
   feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
   feature(3, 'nodes', 'service', 'an uploaded image', hasUploadedImage),
-  feature(ROUTES_FEATURE_LEVEL, 'nodes', 'service', 'a route', ({ spec }) =>
-    Boolean(spec?.routing),
-  ),
+  ROUTES,
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
 ];

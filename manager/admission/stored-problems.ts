@@ -12,6 +12,7 @@ import { clusterViolations } from './cluster.ts';
 import { logDriverWarnings } from './log-driver.ts';
 import { networkOverLimits } from './network.ts';
 import { nodeOverLimits } from './node.ts';
+import { acmeWarnings, routeLabelWarnings } from './routes/warnings.ts';
 import { fileOverLimits } from './secret.ts';
 import { containerWarnings } from './service/container.ts';
 import { footprintOverLimits, specOverLimits } from './service/limits.ts';
@@ -52,6 +53,11 @@ const warningsBySpec = new WeakMap<ServiceSpec, Set<string>>();
 
 /** What a user must know of a stored service: settings without effect, and rules that it breaks. */
 export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
+  return [...specWarnings(tx, spec), ...acmeWarnings(tx, spec)];
+}
+
+/** The warnings that do not depend on other services. */
+export function specWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
   if (!spec) return [];
   let warnings = warningsBySpec.get(spec);
   if (!warnings) {
@@ -103,6 +109,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   if (spec.annotations?.labels[INCLUDE_UNREADY_LABEL]) {
     yield `The service label ${INCLUDE_UNREADY_LABEL} is ignored: set it as a container label`;
   }
+  yield* routeLabelWarnings(spec);
   yield* optionWarnings(spec);
   yield* volumePolicyWarnings(tx, spec);
   yield* constraintWarnings(spec.task?.placement?.constraints ?? []);

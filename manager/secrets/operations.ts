@@ -15,6 +15,7 @@ import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
+import { checkRotation } from '../admission/routes/secrets.ts';
 import { admitFile } from '../admission/secret.ts';
 import {
   type ControlContext,
@@ -95,6 +96,7 @@ function createFile<K extends FileKind>(
 ): Promise<ObjectTypes[K]> {
   return writeAdmitted(context, kind, (tx) => {
     refuseRotatedName(tx, kind, spec);
+    if (kind === 'secret') checkRotation(tx, spec, context.clock.now());
     return putFile(tx, kind, newId(context.random), spec);
   });
 }

@@ -44,8 +44,8 @@ interface Operation<M extends OperationName> {
 
 /** One line for each RPC of the `Control` service. Serving, forwarding and retries derive from it. */
 const OPERATIONS = {
-  createService: { handler: services.createService, guard: guards.newSpec('service') },
-  updateService: { handler: services.updateService, guard: guards.changedSpec('service') },
+  createService: { handler: services.createService, guard: guards.newService },
+  updateService: { handler: services.updateService, guard: guards.changedService },
   removeService: { handler: services.removeService, guard: guards.none },
   createNetwork: { handler: networks.createNetwork, guard: guards.newSpec('network') },
   enlargeNetwork: { handler: networks.enlargeNetwork, guard: guards.since(3) },
@@ -74,7 +74,7 @@ const OPERATIONS = {
   removeUser: { handler: users.removeUser, guard: guards.since(2) },
   addCredential: { handler: users.addCredential, guard: guards.since(2) },
   revokeCredential: { handler: users.revokeCredential, guard: guards.since(2) },
-  deployStack: { handler: stacks.deployStack, guard: guards.since(2) },
+  deployStack: { handler: stacks.deployStack, guard: guards.deploy },
   rollbackStack: { handler: stacks.rollbackStack, guard: guards.since(2) },
   removeStack: { handler: stacks.removeStack, guard: guards.since(2) },
   setStackLimits: { handler: stackLimits.setStackLimits, guard: guards.since(3) },

@@ -34,6 +34,7 @@ import { serviceChanges } from '../model/spec-changes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
+import { withRouteRanks } from './route-ranks.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -103,7 +104,7 @@ export function putService(
   write: ServiceWrite,
 ): Service {
   const now = context.clock.now();
-  const admitted = admitService(tx, stored?.id ?? newId(context.random), write);
+  const admitted = admitService(tx, stored?.id ?? newId(context.random), write, now);
   let service: Service;
   if (!stored) service = created(admitted, now);
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
@@ -113,6 +114,7 @@ export function putService(
   if (write.source !== 'rollback' && !write.isStackRollback)
     service = withDayRule(tx, stored, service);
   service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
+  service = withRouteRanks(tx, service);
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;

@@ -1,7 +1,10 @@
-import { SwarmError } from '../../common/errors.ts';
+import { ANY_DOMAIN } from '../../common/docker/api-stack-limits.ts';
+import { invalid, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { mergeRanges } from '../../common/net/port-ranges.ts';
+import { normalizeHost } from '../../common/routes/address.ts';
 import type { Empty } from '../../proto/gen/swarm/control.ts';
 import type {
   RemoveStackLimitsRequest,
@@ -20,6 +23,7 @@ export async function setStackLimits(
 ): Promise<Empty> {
   const id = validateFileName(Annotations.fromPartial({ name: request.stack }));
   checkLimit(CLUSTER_LIMITS.stackPortRanges, 'Ports', request.spec?.ports?.ranges.length ?? 0);
+  checkLimit(ROUTE_LIMITS.domains, 'Domains', request.spec?.domains?.names.length ?? 0);
   await writeOnce(context, (tx) => {
     const before = tx.get('stackLimits', id);
     const after = { ...before, id, spec: changedSpec(before?.spec, request) };
@@ -56,10 +60,22 @@ function changedSpec(
   const field = <K extends keyof StackLimitsSpec>(key: K): StackLimitsSpec[K] | undefined =>
     cleared.includes(key) ? undefined : (spec?.[key] ?? stored?.[key]);
   const ports = field('ports');
+  const names = [...new Set(field('domains')?.names.map(normalizeDomain))].sort();
   return {
     replicas: field('replicas'),
     nanoCpus: field('nanoCpus'),
     memoryBytes: field('memoryBytes'),
     ports: ports && { ranges: mergeRanges(ports.ranges) },
+    domains: names.length > 0 ? { names } : undefined,
   };
+}
+
+function normalizeDomain(text: string): string {
+  if (text === ANY_DOMAIN) return text;
+  const domain = normalizeHost(text);
+  if (!domain.startsWith('*')) return domain;
+  throw invalid(
+    `domain ${domain} is a wildcard`,
+    `Write ${domain.slice(2)}: a domain covers its subdomains.`,
+  );
 }

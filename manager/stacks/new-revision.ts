@@ -4,6 +4,7 @@ import { TimeSlices } from '../../common/async/time-slices.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import {
   StackEntry_Action as Action,
@@ -16,9 +17,10 @@ import {
   type StackSpec,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { about } from '../admission/about.ts';
 import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
-import { serviceWarnings } from '../admission/stored-problems.ts';
+import { specWarnings } from '../admission/stored-problems.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
@@ -33,9 +35,9 @@ import type { PlanContext } from './plan/plan-service.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import { appendRevision, findStack, serviceOf, splitContent } from './revisions.ts';
+import { checkHosts, retainsRoutes, stackAcmeWarnings } from './routes.ts';
 import { findByName } from './specs.ts';
-import { about } from './validate.ts';
-import { ensureNetwork, writeFile, writeStep } from './writes.ts';
+import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 
 export type StackContext = Pick<
   ControlContext,
@@ -98,6 +100,8 @@ export async function commitRevision(
     (tx: WriteTx) => {
       if (plan.content.entries.some(needsVolumeRecords))
         raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+      if (plan.content.entries.some(({ service }) => service?.spec?.routing))
+        raiseRequiredLevel(tx, ROUTES_FEATURE_LEVEL);
     },
     ...plan.fileWrites.map((write) => (tx: WriteTx) => {
       auditChange(context, tx, { detail: 'secrets and configs', isPartial: true });
@@ -181,10 +185,17 @@ function* rehearsal(
       );
     }
     const stored = findByName(tx, 'service', name)?.spec;
-    warnings.push(...serviceWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
+    warnings.push(...specWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
+  }
+  for (const entry of plan.content.entries.filter(retainsRoutes)) {
+    releaseRoutes(rollout, tx, withoutCeiling(entry));
+    yield;
   }
   for (const { id } of prunedServices(tx, rollout.stack, plan.content, planning.isRollback))
     yield tx.remove('service', id);
+  yield* checkHosts(planning.tx, tx, rollout.stack);
+  // Only now, because a route may follow the certificate source of a service that is written later.
+  warnings.push(...(yield* stackAcmeWarnings(tx, rollout.stack)));
   const dataPlan = yield* planData(planning, tx);
   return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
 }

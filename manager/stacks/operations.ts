@@ -49,6 +49,7 @@ import {
   serviceOf,
   stackState,
 } from './revisions.ts';
+import { stackAcmeWarnings } from './routes.ts';
 import { findByName } from './specs.ts';
 import { checkedModel } from './validate.ts';
 
@@ -91,7 +92,8 @@ export function deployStack(
       stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
     const { data, warnings } = await slices.run(planData(planning, planning.tx));
-    return { ...unchanged(stack), data, warnings: [...plan.warnings, ...warnings] };
+    const acme = await slices.run(stackAcmeWarnings(planning.tx, name));
+    return { ...unchanged(stack), data, warnings: [...plan.warnings, ...acme, ...warnings] };
   });
 }
 

@@ -101,6 +101,10 @@ function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string |
   if (writer) return `waiting for ${writer} to release a volume`;
   const shrinking = entry.admission?.limitHolders.find((key) => progressOf(key)?.state !== 'ready');
   if (shrinking) return `waiting for ${shrinking} to release part of the stack's limits`;
+  const successor = entry.admission?.routeSuccessors.find(
+    (key) => progressOf(key)?.state !== 'ready',
+  );
+  if (successor) return `waiting for ${successor} to take over a route`;
   const holder = entry.portHolders.find((key) => progressOf(key)?.isPending);
   return holder && `waiting for ${holder} to release a port`;
 }

@@ -150,9 +150,10 @@ export function keyOf({ service }: StackEntry): string {
   return service?.key ?? '';
 }
 
-/** The keys of the services that must first release a port, data or part of a limit. */
+/** The keys of the services that must first release a port, data or part of a limit, or take over a route. */
 export function holderKeys({ portHolders, dataHolders, admission }: StackEntry): string[] {
-  return [...portHolders, ...dataHolders, ...(admission?.limitHolders ?? [])];
+  const { limitHolders = [], routeSuccessors = [] } = admission ?? {};
+  return [...portHolders, ...dataHolders, ...limitHolders, ...routeSuccessors];
 }
 
 export function awaitedKeys(entry: StackEntry): string[] {

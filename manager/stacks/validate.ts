@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { invalid, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
@@ -14,6 +14,7 @@ import {
   StackService,
 } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
+import { about } from '../admission/about.ts';
 import { validateDnsName, validateFileName } from '../admission/names.ts';
 import { withSettledPorts } from '../admission/service/defaults.ts';
 import { isJob } from '../model/modes.ts';
@@ -24,19 +25,6 @@ import { preStartName } from './pre-start.ts';
 
 interface Annotated {
   readonly annotations?: Annotations | undefined;
-}
-
-/** Runs `check`, and names `subject` in its error: a stack has many objects. */
-export function about<T>(subject: string, check: () => T): T {
-  try {
-    return check();
-  } catch (error) {
-    if (!isSwarmError(error)) throw error;
-    throw new SwarmError(error.code, `${subject}: ${error.message}`, {
-      hint: error.hint,
-      cause: error,
-    });
-  }
 }
 
 /**

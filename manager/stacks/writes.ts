@@ -5,9 +5,12 @@ import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
+import { about } from '../admission/about.ts';
+import { withRoutes } from '../admission/routes/derive.ts';
 import { revokeGrants } from '../admission/service/volume-access.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
 import { isJob } from '../model/modes.ts';
+import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
 import { nameOf } from '../model/specs.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
@@ -23,8 +26,8 @@ import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import { preStartName, preStartSpec, withStepLimits } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
+import { retainedRoutes } from './routes.ts';
 import { byId, byName, findByName, isSameSpec, mergedSpec } from './specs.ts';
-import { about } from './validate.ts';
 
 export interface RolloutContext extends WriteContext {
   readonly stack: string;
@@ -79,7 +82,10 @@ export function writeStep(
   context.policy?.authorizeService(tx, entry);
   refuseReplaced(tx, context.stack, context.revisionId, serviceOf(entry));
   const before = current?.spec && byName(tx, current.spec);
-  const spec = mergedSpec(serviceOf(entry), before);
+  const merged = mergedSpec(serviceOf(entry), before);
+  const retained = retainedRoutes(entry, before);
+  const spec =
+    retained.length > 0 ? withRoutes(merged, [...routesOf(merged), ...retained]) : merged;
   if (step.type === 'pre-start') {
     startPreStart(context, tx, entry, spec, step.index);
     return;
@@ -103,6 +109,18 @@ export function writeStep(
     });
   }
   consumePreStart(context, tx, entry);
+}
+
+/** The second write of a service that has retained routes. False if it has none left. */
+export function releaseRoutes(context: RolloutContext, tx: WriteTx, entry: StackEntry): boolean {
+  const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
+  const stamp = current?.stackStamp;
+  if (!current?.spec || stamp?.revisionId !== context.revisionId) return false;
+  if (retainedRoutes(entry, current.spec).length === 0) return false;
+  context.policy?.authorizeService(tx, entry);
+  const spec = mergedSpec(serviceOf(entry), byName(tx, current.spec));
+  writeService(context, tx, { current, spec, stamp, runsJob: false, entry });
+  return true;
 }
 
 function startPreStart(

@@ -7,6 +7,7 @@ import type { ReadTx, ServiceTotals } from './types.ts';
 export const ZERO_TOTALS: ServiceTotals = {
   specBytes: 0,
   ports: 0,
+  routes: 0,
   tasks: 0,
   taskBytes: 0,
   tasksPerNode: 0,
@@ -21,6 +22,7 @@ export function totalsOf(tx: ReadTx, spec: ServiceSpec | undefined): ServiceTota
     ...ZERO_TOTALS,
     specBytes: serviceSpecBytes(spec),
     ports: spec.endpoint?.ports.length ?? 0,
+    routes: spec.routing?.routes.length ?? 0,
   };
   // A frozen service does not get the tasks that it asks for, and must not block the others.
   if (isFrozen(tx, spec)) return own;
@@ -33,6 +35,7 @@ export function addTotals(a: ServiceTotals, b: ServiceTotals, sign: 1 | -1 = 1):
   return {
     specBytes: a.specBytes + sign * b.specBytes,
     ports: a.ports + sign * b.ports,
+    routes: a.routes + sign * b.routes,
     tasks: a.tasks + sign * b.tasks,
     taskBytes: a.taskBytes + sign * b.taskBytes,
     tasksPerNode: a.tasksPerNode + sign * b.tasksPerNode,

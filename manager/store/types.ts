@@ -94,6 +94,7 @@ export interface ReadTx {
 export interface ServiceTotals {
   readonly specBytes: number;
   readonly ports: number;
+  readonly routes: number;
   /** Of replicated services and jobs. */
   readonly tasks: number;
   readonly taskBytes: number;

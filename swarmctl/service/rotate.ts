@@ -1,8 +1,13 @@
 // `secret rotate` and `config rotate`. Each step acts on the current state, so that repeating the
 // command completes an interrupted one.
+
 import { hasSchedule } from '../../common/cron/labels.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { versionOf } from '../../common/docker/file-versions.ts';
+import { formatRoutes } from '../../common/routes/format.ts';
+import { parseRoutes } from '../../common/routes/parse.ts';
+import { ROUTES_LABEL, type Route } from '../../common/routes/route.ts';
+import { mapRouteSecrets, routeSecrets } from '../../common/routes/secrets.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError, ignoreNotFound } from '../client.ts';
 import { type Context, describeError, print } from '../context.ts';
@@ -107,7 +112,7 @@ async function updateService(context: Context, id: string, rotation: Rotation): 
     try {
       const answer = await context.api.post<Warned>(`/services/${id}/update`, {
         query: { version: Version.Index, registryAuthFrom: 'spec' },
-        body: withLatest(Spec, rotation),
+        body: withLatestInRoutes(withLatest(Spec, rotation), rotation),
       });
       printWarnings(context, answer);
       return true;
@@ -154,11 +159,43 @@ function withLatest(spec: ServiceSpec, { kind, latest, older }: Rotation): Servi
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
 }
 
+function withLatestInRoutes(spec: ServiceSpec, { kind, latest, older }: Rotation): ServiceSpec {
+  if (!usesInRoutes(spec, kind, older)) return spec;
+  const routes = routesIn(spec).map((route) =>
+    mapRouteSecrets(route, (secret) =>
+      older.some(({ Spec }) => Spec.Name === secret.name)
+        ? { ...secret, name: latest.Spec.Name }
+        : secret,
+    ),
+  );
+  return { ...spec, Labels: { ...spec.Labels, [ROUTES_LABEL]: formatRoutes(routes) } };
+}
+
+/** A stored label names exact versions. */
+function usesInRoutes(
+  spec: ServiceSpec | undefined,
+  kind: FileKind,
+  files: readonly StoredFile[],
+): boolean {
+  const secrets = kind === 'secret' ? routesIn(spec).flatMap(routeSecrets) : [];
+  return secrets.some(({ name }) => files.some(({ Spec }) => Spec.Name === name));
+}
+
+function routesIn(spec: ServiceSpec | undefined): Route[] {
+  try {
+    return parseRoutes(spec?.Labels?.[ROUTES_LABEL] ?? '');
+  } catch {
+    // An older release stored the label as plain text.
+    return [];
+  }
+}
+
 function uses(
   spec: ServiceSpec | undefined,
   kind: FileKind,
   files: readonly StoredFile[],
 ): boolean {
+  if (usesInRoutes(spec, kind, files)) return true;
   return referencesOf(spec?.TaskTemplate.ContainerSpec, kind).some((reference) =>
     files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]),
   );

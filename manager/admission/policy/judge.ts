@@ -1,5 +1,6 @@
 // The policy for deployers: a workload reaches neither a host nor another stack. Pure.
 
+import type { Route } from '../../../common/routes/route.ts';
 import type {
   ConfigSpec,
   ContainerSpec,
@@ -10,11 +11,13 @@ import type {
   TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver, PortConfig, ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
 import { containerOf, withContainer } from '../../model/specs.ts';
 import { containerViolations, labelPrivileges } from './container.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
 import { judgeOwnership } from './ownership.ts';
 import { type ContainerPrivilege, exceeding, inContainer } from './privileges.ts';
+import { routedHostViolations, routingFields } from './routes.ts';
 import {
   asPrivilege,
   each,
@@ -33,10 +36,13 @@ import { slotVolumeViolations } from './volumes.ts';
 
 interface ServiceSubject {
   readonly kind: 'service';
+  /** With its derived routes: the policy does not read their label. */
   readonly spec: ServiceSpec;
   readonly preStart?: readonly ContainerSpec[] | undefined;
   /** The spec that it replaces. */
   readonly stored?: ServiceSpec | undefined;
+  /** The routes that it takes over from its stack, whose holders may be gone already. */
+  readonly heldRoutes?: readonly Route[] | undefined;
 }
 
 export type Subject =
@@ -105,7 +111,6 @@ const task = fields<TaskSpec>({
 });
 
 const service = fields<ServiceSpec>({
-  routing: harmless,
   annotations: harmless,
   task,
   mode: harmless,
@@ -113,6 +118,7 @@ const service = fields<ServiceSpec>({
   rollback: harmless,
   networks: each(attachmentFields),
   endpoint: fields<EndpointSpec>({ routed: harmless, mode: harmless, ports: each(port) }),
+  routing: routingFields,
 });
 
 const file = fields<SecretSpec>({
@@ -160,6 +166,8 @@ function* specViolations(context: Context, subject: Subject): Iterable<Violation
     slotVolumeViolations(context),
   );
   yield* attachmentViolations(context, subject.spec, subject.stored);
+  const kept = [...routesOf(subject.stored), ...(subject.heldRoutes ?? [])];
+  yield* routedHostViolations(context, routesOf(subject.spec), kept);
 }
 
 function* stepViolations(

@@ -5,10 +5,14 @@ import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { admitFeatures } from '../feature-gate.ts';
+import { refuseRouteConflicts } from '../routes/conflicts.ts';
 import { withClientRoutes } from '../routes/derive.ts';
+import { checkRouteSecrets } from '../routes/secrets.ts';
+import { refuseUnroutable } from '../routes/spec.ts';
 import { refuseNew, type Violations } from '../violations.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
@@ -40,7 +44,7 @@ export interface ServiceWrite {
  * The one pass over every spec that a request or a stack gives a service. Returns service `id`, stored or
  * new, with that spec. A rule that the stored spec breaks in the same way does not refuse the write.
  */
-export function admitService(tx: WriteTx, id: string, write: ServiceWrite): Service {
+export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: number): Service {
   const stored = tx.get('service', id);
   const base = stored ?? Service.fromPartial({ id });
   let { spec } = write;
@@ -76,6 +80,12 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite): Serv
   // Immutable fields.
   if (stored && !isRollback) refuseFixedChanges(stored.spec, spec);
   if (stored) validateCronUpdate(stored, spec);
+
+  // Routes. Since a previous spec was stored, a certificate may have expired or a route been taken.
+  const handedOver = write.source === 'stack' ? (write.admission?.heldRoutes ?? []) : undefined;
+  refuseUnroutable(tx, spec);
+  checkRouteSecrets(tx, spec, [...routesOf(base.spec), ...(handedOver ?? [])], now);
+  refuseRouteConflicts(tx, { ...base, spec }, handedOver);
 
   // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
   const service = { ...base, spec, previousSpec: base.spec };

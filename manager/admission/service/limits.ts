@@ -1,5 +1,6 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
 import { ServiceGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -77,6 +78,7 @@ export function* totalsOverLimits(tx: ReadTx, id: string, spec: ServiceSpec): Vi
   const specs = field('ServiceSpec');
   yield* amountOver(LIMITS.totalSpecBytes, specs, specBytes, headroomOf(own.specBytes));
   yield* amountOver(LIMITS.totalPorts, field('EndpointSpec.Ports'), ports);
+  yield* amountOver(ROUTE_LIMITS.total, field('Routes'), total.routes);
 }
 
 /** The ports that the swarm chooses count as one range. */

@@ -1,11 +1,14 @@
-import type { SwarmError } from '../../../common/errors.ts';
+import { forbidden, type SwarmError } from '../../../common/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import { owningStack } from '../../model/owners.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import { useRefusal } from '../../model/stack-limits/headroom.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { takenHosts } from '../policy/routes.ts';
+import { routeConflict } from '../routes/conflicts.ts';
 import { portRefusal } from './published-ports.ts';
 
 /** The error if storing `service` would exceed its stack's limits, or publish a port that it may not. */
@@ -31,5 +34,20 @@ export function automaticRollbackRefusal(
   spec: ServiceSpec,
 ): SwarmError | undefined {
   const stack = owningStack('service', service);
-  return limitRefusal(tx, { ...service, spec }, stack ? [stack] : []);
+  const restored = { ...service, spec };
+  return (
+    limitRefusal(tx, restored, stack ? [stack] : []) ??
+    routeConflict(tx, restored) ??
+    (stack ? lostHost(tx, stack, spec) : undefined)
+  );
+}
+
+/** The error if another owner has taken a host of `spec` since the stack released it. */
+function lostHost(tx: ReadTx, stack: string, spec: ServiceSpec): SwarmError | undefined {
+  const isForeign = (service: Service) => owningStack('service', service) !== stack;
+  const released = routesOf(spec)
+    .map(({ host }) => host)
+    .filter((routeHost) => tx.find('service', { routeHost }).every(isForeign));
+  const [reason] = takenHosts(tx, released, isForeign).values();
+  return reason === undefined ? undefined : forbidden(reason);
 }

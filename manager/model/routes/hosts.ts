@@ -1,5 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { defaultTlsMode, type Route, type TlsMode } from '../../../common/routes/route.ts';
+import {
+  defaultTlsMode,
+  type Route,
+  routeName,
+  type TlsMode,
+} from '../../../common/routes/route.ts';
 import { routeSecrets } from '../../../common/routes/secrets.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
@@ -36,21 +41,26 @@ export function changedHosts(change: StoreChange): string[] {
   return [...hostsOf(change.object), ...(change.type === 'update' ? hostsOf(change.old) : [])];
 }
 
-/**
- * A host's routes, sorted by path. While a deploy hands a route over, two services have it: the
- * older one keeps serving it until it lets go.
- */
-export function routesOfHost(tx: ReadTx, host: string): ServiceRoute[] {
-  const age = ({ meta }: Service) => meta?.createdAt?.getTime() ?? 0;
-  const services = [...tx.find('service', { routeHost: host })].sort(
-    (a, b) => age(a) - age(b) || (a.id < b.id ? -1 : 1),
+/** Every service's routes of a host. While a deploy hands a route over, two services have it. */
+export function claimsOfHost(tx: ReadTx, host: string): ServiceRoute[] {
+  return tx.find('service', { routeHost: host }).flatMap((service) =>
+    routesOf(service.spec)
+      .filter((route) => route.host === host)
+      .map((route) => ({ route, service })),
   );
+}
+
+export function rankOf({ route, service }: ServiceRoute): number {
+  const name = routeName(route);
+  return service.routeRanks?.ranks.find((one) => one.route === name)?.rank ?? 0;
+}
+
+/** A host's routes, sorted by path. The service that had a route first serves it until it releases it. */
+export function routesOfHost(tx: ReadTx, host: string): ServiceRoute[] {
   const byPath = new Map<string, ServiceRoute>();
-  for (const service of services) {
-    for (const route of routesOf(service.spec)) {
-      if (route.host === host && !byPath.has(route.path))
-        byPath.set(route.path, { route, service });
-    }
+  for (const claim of claimsOfHost(tx, host)) {
+    const other = byPath.get(claim.route.path);
+    if (!other || rankOf(claim) < rankOf(other)) byPath.set(claim.route.path, claim);
   }
   return [...byPath.values()].sort((a, b) => (a.route.path < b.route.path ? -1 : 1));
 }

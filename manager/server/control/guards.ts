@@ -1,12 +1,20 @@
 // The checks that a manager makes before it forwards a request to a leader of an older release, which
 // would accept the request and drop the fields that it does not know.
+
 import type {
   CreateConfigRequest,
+  CreateServiceRequest,
+  DeployStackRequest,
   UpdateClusterRequest,
   UpdateNodeRequest,
+  UpdateServiceRequest,
 } from '../../../proto/gen/swarm/control.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { checkFeatures, checkPromotion, requireLevel } from '../../admission/feature-gate.ts';
+import { ROUTES } from '../../admission/features.ts';
 import { required } from '../../admission/required.ts';
+import { routesLabelOf } from '../../admission/routes/derive.ts';
+import { nameOf } from '../../model/specs.ts';
 import { refuseRotatedName } from '../../secrets/operations.ts';
 import { emptyObject } from '../../store/kinds.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx } from '../../store/types.ts';
@@ -39,8 +47,19 @@ export function newFile(kind: FileKind): Guard<CreateConfigRequest> {
   };
 }
 
-export function changedSpec<K extends Kind>(kind: K): Guard<WithSpec & Record<`${K}Id`, string>> {
-  return (tx, request) => checkSpec(tx, kind, request[`${kind}Id`], request);
+export function newService(tx: ReadTx, request: CreateServiceRequest): void {
+  checkSpec(tx, 'service', '', request);
+  checkRoutes(tx, request.spec);
+}
+
+export function changedService(tx: ReadTx, request: UpdateServiceRequest): void {
+  checkSpec(tx, 'service', request.serviceId, request);
+  checkRoutes(tx, request.spec);
+}
+
+export function deploy(tx: ReadTx, request: DeployStackRequest): void {
+  since(2)(tx, request);
+  for (const { spec } of request.model?.services ?? []) checkRoutes(tx, spec);
 }
 
 export function changedNode(tx: ReadTx, request: UpdateNodeRequest): void {
@@ -58,4 +77,12 @@ function checkSpec<K extends Kind>(tx: ReadTx, kind: K, id: string, { spec }: Wi
   const before = tx.get(kind, id);
   const after = { ...(before ?? emptyObject(kind, id)), spec } as ObjectTypes[K];
   checkFeatures(tx, kind, { before, after });
+}
+
+/** An older leader would store the label as plain text. */
+function checkRoutes(tx: ReadTx, spec: ServiceSpec | undefined): void {
+  const label = routesLabelOf(spec);
+  if (!label) return;
+  const [stored] = tx.find('service', { name: nameOf(spec) });
+  if (label !== routesLabelOf(stored?.spec)) requireLevel(tx, ROUTES);
 }

@@ -12,6 +12,7 @@ import { stackOf } from '../../store/index-keys.ts';
 import { describeWritten, heldData, wantedData, writtenData } from '../data/writers.ts';
 import { preStartOf } from '../pre-start.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
+import { entryPortHolders } from '../routes.ts';
 import { findByName } from '../specs.ts';
 import { WaitGraph } from './order.ts';
 import { type PlanContext, portHolders } from './plan-service.ts';
@@ -174,16 +175,22 @@ function dataHoldersOf(
 }
 
 function portHoldersOf({ tx, stack, deployed, fateOf }: Scope, { spec }: StackService): Service[] {
-  const holders = portHolders(tx, spec).filter((one) => stackOf('service', one) === stack);
+  const isMember = (one: Service) => stackOf('service', one) === stack;
+  const holders = portHolders(tx, spec).filter(isMember);
   for (const other of holders.map((holder) => nameOf(holder.spec))) {
     if (deployed.has(other) || fateOf(other).kind === 'pruned') continue;
     const problem = `service ${nameOf(spec)} publishes a port that service ${other} still holds`;
     throw new SwarmError('SWM_INVALID_ARGUMENT', `${problem}: ${remedy(other, fateOf(other))}`);
   }
-  return holders;
+  // The rehearsal reports a clash with a service that stays as it is.
+  const isChanged = (name: string) => deployed.has(name) || fateOf(name).kind === 'pruned';
+  const onEntryPorts = entryPortHolders(tx, spec).filter(
+    (one) => isMember(one) && isChanged(nameOf(one.spec)),
+  );
+  return [...new Set([...holders, ...onEntryPorts])];
 }
 
-function remedy(holder: string, fate: Fate): string {
+export function remedy(holder: string, fate: Fate): string {
   if (fate.kind !== 'skipped') return `deploy with --prune to remove ${holder} first`;
   return fate.wanted
     ? `deploy that one too, with --service ${fate.wanted.key}`

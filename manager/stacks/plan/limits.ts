@@ -223,6 +223,6 @@ function shrinks({ changes }: Writes): boolean {
   return changes.some((change) => exceeds(NO_USE, change));
 }
 
-function withAdmission(entry: StackEntry, fields: Partial<EntryAdmission>): StackEntry {
+export function withAdmission(entry: StackEntry, fields: Partial<EntryAdmission>): StackEntry {
   return { ...entry, admission: EntryAdmission.fromPartial({ ...entry.admission, ...fields }) };
 }

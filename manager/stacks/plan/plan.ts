@@ -12,6 +12,7 @@ import {
   type StackModel,
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
@@ -38,6 +39,7 @@ import { withinLimits } from './limits.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { changeOf, type PlanContext, planService } from './plan-service.ts';
+import { withRouteHandovers } from './route-handover.ts';
 import { withVolumeGroups } from './volume-groups.ts';
 
 export interface StackPlan {
@@ -215,9 +217,11 @@ function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
   if (entry.action >= Action.WRITE) return [];
   const name = nameOf(entry.service?.spec);
   const service = findByName(tx, 'service', name);
-  return [...scheduleWarnings(service), ...reservedPortWarnings(tx, service)].map(
-    (text) => `service ${name}: ${text}`,
-  );
+  return [
+    ...scheduleWarnings(service),
+    ...reservedPortWarnings(tx, service),
+    ...routeLabelWarnings(service?.spec),
+  ].map((text) => `service ${name}: ${text}`);
 }
 
 /** Orders the entries of `content`, decides their actions and adds the changes. Returns warnings. */
@@ -235,7 +239,8 @@ function* planObjects(
     yield;
   }
   const handedOver = yield* withHandovers(context, content.entries, fateOf);
-  const entries = yield* withinLimits(context, handedOver, fateOf);
+  const limited = yield* withinLimits(context, handedOver, fateOf);
+  const entries = yield* withRouteHandovers(context, limited, fateOf);
   const restarted = new Set<string>();
   const deployed = new Set(content.entries.map(({ service }) => nameOf(service?.spec)));
   const removed = new Set<string>();

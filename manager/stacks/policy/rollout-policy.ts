@@ -59,16 +59,17 @@ export class RolloutPolicy {
     const current = findByName(tx, 'service', nameOf(spec));
     const stored = current?.spec ?? this.#replaced.get(nameOf(spec));
     const scope = this.#scopeIn(tx);
+    const heldRoutes = entry.admission?.heldRoutes;
     if (!this.#kind.isRollback) {
       refuseViolations(
         caller,
         'deploy it',
-        judge(scope, { kind: 'service', spec, preStart, stored }),
+        judge(scope, { kind: 'service', spec, preStart, stored, heldRoutes }),
       );
       return;
     }
     const held = this.#beforeFailedDeploy(current) ?? stored;
-    const to: Subject = { kind: 'service', spec, stored: held };
+    const to: Subject = { kind: 'service', spec, stored: held, heldRoutes };
     refuseViolations(caller, 'restore it', judgeRollback(scope, held && { ...to, spec: held }, to));
   }
 

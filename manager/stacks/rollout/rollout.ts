@@ -13,8 +13,15 @@ import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts'
 import type { StackContext } from '../new-revision.ts';
 import { RolloutPolicy } from '../policy/rollout-policy.ts';
 import { contentOf, keyOf } from '../revisions.ts';
+import { retainsRoutes } from '../routes.ts';
 import { describeFailure } from '../status.ts';
-import { ensureNetwork, type RolloutContext, regroup, writeStep } from '../writes.ts';
+import {
+  ensureNetwork,
+  type RolloutContext,
+  regroup,
+  releaseRoutes,
+  writeStep,
+} from '../writes.ts';
 import { pruneServices, removeUnused } from './cleanup.ts';
 import { RolloutTracker } from './tracker.ts';
 
@@ -104,6 +111,20 @@ export class Rollout {
       refusing(subject, () => writeStep(context, tx, entry, step));
     });
     for (const step of due) this.tracker.markWritten(step);
+    if (this.tracker.isReady) await this.#releaseRoutes();
+  }
+
+  /** The tracker then waits for these services again, since a changed set of ports replaces tasks. */
+  async #releaseRoutes(): Promise<void> {
+    const context = this.#context;
+    for (const entry of this.#content.entries.filter(retainsRoutes)) {
+      const name = nameOf(entry.service?.spec);
+      await context.store.update((tx) =>
+        refusing({ key: keyOf(entry), name }, () => {
+          if (releaseRoutes(context, tx, entry)) this.tracker.touch(name);
+        }),
+      );
+    }
   }
 
   async #end(failure: StackFailure | undefined): Promise<number> {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import {
+  ANY_DOMAIN,
   type StackLimitsObject,
   type StackLimitsUpdate,
   UNLIMITED,
@@ -18,9 +19,10 @@ interface SetFlags {
   readonly cpus?: Amount;
   readonly memory?: Amount;
   readonly ports?: readonly string[];
+  readonly domains?: readonly string[];
 }
 
-const NO_PORTS = 'none';
+const NONE = 'none';
 
 const COLUMNS: readonly Column<StackLimitsObject>[] = [
   { key: 'Stack', header: 'STACK', value: ({ Stack }) => Stack },
@@ -42,14 +44,20 @@ const COLUMNS: readonly Column<StackLimitsObject>[] = [
   {
     key: 'Ports',
     header: 'PORTS',
-    value: ({ Use, Limits }) => ratio(Use.Ports, Limits.Ports, (ports) => ports.join() || NO_PORTS),
+    value: ({ Use, Limits }) => ratio(Use.Ports, Limits.Ports, (ports) => ports.join() || NONE),
+  },
+  {
+    key: 'Domains',
+    header: 'DOMAINS',
+    value: ({ Limits: { Domains } }) =>
+      Domains?.includes(ANY_DOMAIN) ? UNLIMITED : (Domains?.join() ?? NONE),
   },
 ];
 
 export function register(stack: Command, context: Context): void {
   const limits = stack
     .command('limits')
-    .description('Manage the limits of stacks: replicas, CPU, memory and published ports');
+    .description('Manage the limits of stacks: replicas, CPU, memory, published ports and domains');
   limits
     .command('set')
     .description('Change the given limits of a stack, which need not exist yet')
@@ -64,6 +72,11 @@ export function register(stack: Command, context: Context): void {
     .option(
       '--ports <ranges>',
       'published ports, e.g. 443,8000-8099, or none, or unlimited',
+      collect,
+    )
+    .option(
+      '--domains <domains>',
+      'domains that deployers may route, with their subdomains, or none, or unlimited',
       collect,
     )
     .action((name: string, flags: SetFlags) => set(context, name, flags));
@@ -93,10 +106,13 @@ async function set(context: Context, name: string, flags: SetFlags): Promise<voi
     Replicas: flags.replicas,
     NanoCPUs: flags.cpus,
     MemoryBytes: flags.memory,
-    Ports: flags.ports && parsePorts(flags.ports.join()),
+    Ports: flags.ports && parseList(flags.ports.join()),
+    Domains: flags.domains && parseList(flags.domains.join()),
   };
   if (Object.values(body).every((limit) => limit === undefined))
-    throw new CliError('specify at least one of --replicas, --cpus, --memory and --ports');
+    throw new CliError(
+      'specify at least one of --replicas, --cpus, --memory, --ports and --domains',
+    );
   printWarnings(context, await context.api.post<StackLimitsObject>(pathOf(name), { body }));
   print(context, name);
 }
@@ -114,9 +130,9 @@ function orUnlimited(parse: (text: string) => number): (text: string) => Amount 
   return (text) => (text === UNLIMITED ? UNLIMITED : parse(text));
 }
 
-function parsePorts(text: string): StackLimitsUpdate['Ports'] {
+function parseList(text: string): string[] | typeof UNLIMITED {
   if (text === UNLIMITED) return UNLIMITED;
-  return text === NO_PORTS ? [] : text.split(',');
+  return text === NONE ? [] : text.split(',').map((item) => item.trim());
 }
 
 function ratio<T>(use: T, limit: T | undefined, format: (amount: T) => string): string {

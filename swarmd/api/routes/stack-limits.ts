@@ -1,5 +1,9 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import { type StackLimitsObject, UNLIMITED } from '../../../common/docker/api-stack-limits.ts';
+import {
+  ANY_DOMAIN,
+  type StackLimitsObject,
+  UNLIMITED,
+} from '../../../common/docker/api-stack-limits.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { parsePortRange } from '../../../common/net/port-ranges.ts';
@@ -18,6 +22,7 @@ const FIELDS = {
   nanoCpus: 'NanoCPUs',
   memoryBytes: 'MemoryBytes',
   ports: 'Ports',
+  domains: 'Domains',
 } as const;
 const KEYS: readonly string[] = Object.values(FIELDS);
 
@@ -90,9 +95,13 @@ function updateFromApi(stack: string, body: JsonReader): SetStackLimitsRequest {
       ports: isSet(FIELDS.ports)
         ? { ranges: body.strings(FIELDS.ports).map(parsePortRange) }
         : undefined,
+      domains: body.has(FIELDS.domains)
+        ? { names: isSet(FIELDS.domains) ? body.strings(FIELDS.domains) : [ANY_DOMAIN] }
+        : undefined,
     },
+    // Domains are a grant, so clearing them would allow none.
     cleared: Object.entries(FIELDS).flatMap(([field, key]) =>
-      body.value(key) === UNLIMITED ? [field] : [],
+      body.value(key) === UNLIMITED && key !== FIELDS.domains ? [field] : [],
     ),
   };
 }

@@ -13,7 +13,7 @@ import { fieldsOf, type Reader, STACK } from './table.ts';
 const versioned = { $: 'ID CreatedAt UpdatedAt', Version: 'Index' } as const;
 const owned = { ...versioned, Owner: owner } as const;
 const ipam = { Driver: 'Name Options', Configs: 'Subnet Range Gateway' } as const;
-const amounts = 'Replicas NanoCPUs MemoryBytes Ports';
+const amounts = 'Replicas NanoCPUs MemoryBytes Ports Domains';
 const rejection = 'NodeID Filter Wanted Had';
 // `stackChangeToApi` hides the values of a change from every role.
 const change = { $: 'Kind Name Action Restarts', Fields: 'Path From To Restarts' } as const;

@@ -1,0 +1,14 @@
+import { isSwarmError, SwarmError } from '../../common/errors.ts';
+
+/** Runs `check`, and names `subject` in its error: a request may have many objects. */
+export function about<T>(subject: string, check: () => T): T {
+  try {
+    return check();
+  } catch (error) {
+    if (!isSwarmError(error)) throw error;
+    throw new SwarmError(error.code, `${subject}: ${error.message}`, {
+      hint: error.hint,
+      cause: error,
+    });
+  }
+}

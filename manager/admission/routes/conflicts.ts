@@ -1,0 +1,57 @@
+// Conflicts between a service's routes and other services. Only new ones refuse a write.
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { type Route, routeName } from '../../../common/routes/route.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { claimsOfHost, routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { refuseNew } from '../violations.ts';
+import { refuseEntryPortClash } from './entry-ports.ts';
+import { hostViolations } from './hosts.ts';
+
+/**
+ * `handedOver` is set for a write of a rollout, whose plan has checked the stack's final state. Until then
+ * its services may share these routes, and disagree on certificates.
+ */
+export function refuseRouteConflicts(
+  tx: ReadTx,
+  service: Service,
+  handedOver?: readonly Route[],
+): void {
+  refuseEntryPortClash(tx, service);
+  const isPeer = (other: ServiceRoute) =>
+    handedOver !== undefined && stackOf('service', other.service) === stackOf('service', service);
+  const shared = new Set(handedOver?.map(routeName));
+  const held = new Set(routesOf(tx.get('service', service.id)?.spec).map(routeName));
+  for (const [host, routes] of groupBy(routesOf(service.spec), (route) => route.host)) {
+    const before = claimsOfHost(tx, host);
+    const others = before.filter((other) => other.service.id !== service.id);
+    const added = new Set(routes.map(routeName).filter((name) => !held.has(name)));
+    for (const other of others) {
+      const name = routeName(other.route);
+      if (added.has(name) && !(isPeer(other) && shared.has(name))) throw routeTaken(other);
+    }
+    if (handedOver) continue;
+    const after = [...others, ...routes.map((route) => ({ route, service }))];
+    refuseNew(hostViolations(tx, host, after), hostViolations(tx, host, before));
+  }
+}
+
+export function routeConflict(tx: ReadTx, service: Service): SwarmError | undefined {
+  try {
+    refuseRouteConflicts(tx, service);
+    return undefined;
+  } catch (error) {
+    if (isSwarmError(error)) return error;
+    throw error;
+  }
+}
+
+function routeTaken({ route, service }: ServiceRoute): SwarmError {
+  const [name, holder] = [routeName(route), nameOf(service.spec)];
+  return new SwarmError('SWM_CONFLICT', `route ${name} is already in use by service ${holder}`, {
+    hint: `Use another host or path, or run "swarmctl service update --route-rm ${name} ${holder}".`,
+  });
+}

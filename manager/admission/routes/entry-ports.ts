@@ -1,0 +1,48 @@
+import { SwarmError } from '../../../common/errors.ts';
+import { type Route, routeName } from '../../../common/routes/route.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import {
+  describeEntryPort,
+  entryPortClashes,
+  publishedEntryPorts,
+} from '../../model/routes/entry-ports.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+const MOVE = 'move the entry ports with "swarmctl route config --http-port PORT --https-port PORT"';
+
+/** Entry nodes listen only while a route exists. Throws SWM_CONFLICT for a clash that `service` would start. */
+export function refuseEntryPortClash(tx: ReadTx, service: Service): void {
+  const { id, spec } = service;
+  const isListening = tx.serviceTotals().routes > 0;
+  if (!isListening) {
+    if (!spec?.routing) return;
+    const clash = entryPortClashes(tx).find((one) => one.service?.id !== id);
+    if (clash) {
+      throw new SwarmError(
+        'SWM_CONFLICT',
+        `route ${firstRoute(service)} cannot be served: ${clash.message}`,
+        {
+          hint: `Free that port, or ${MOVE}.`,
+        },
+      );
+    }
+  }
+  const held = isListening ? publishedEntryPorts(tx, tx.get('service', id)?.spec) : [];
+  const port = publishedEntryPorts(tx, spec).find((one) => !held.includes(one));
+  if (port === undefined) return;
+  const routed = spec?.routing
+    ? service
+    : tx.find('service', { hasRoutes: true }).find((other) => other.id !== id);
+  if (!routed) return;
+  throw new SwarmError(
+    'SWM_CONFLICT',
+    `service ${nameOf(spec)} cannot publish ${describeEntryPort(tx, port)}: route ${firstRoute(routed)} of service ${nameOf(routed.spec)} needs it`,
+    { hint: `Use a route instead, publish another port, or ${MOVE}.` },
+  );
+}
+
+function firstRoute({ spec }: Service): string {
+  return routeName(routesOf(spec)[0] as Route);
+}

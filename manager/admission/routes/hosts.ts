@@ -1,0 +1,57 @@
+// The rules for all routes of one host, whichever services have them.
+import { invalid, SwarmError } from '../../../common/errors.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { type Route, routeName } from '../../../common/routes/route.ts';
+import { versionIn } from '../../model/file-versions.ts';
+import { hostTlsOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { amountOver, type Violations, violation } from '../violations.ts';
+
+export function* hostViolations(
+  tx: ReadTx,
+  host: string,
+  routes: readonly ServiceRoute[],
+): Violations {
+  yield* amountOver(ROUTE_LIMITS.perHost, `host ${host}`, routes.length);
+  const sizes = routes.map(
+    ({ route }) => tx.get('secret', route.basicAuth?.id ?? '')?.spec?.data.length ?? 0,
+  );
+  yield* amountOver(
+    ROUTE_LIMITS.hostHtpasswdBytes,
+    `host ${host}`,
+    sizes.reduce((sum, size) => sum + size, 0),
+  );
+  yield* sourceViolations(tx, host, routes);
+  if (host.startsWith('*') && hostTlsOf(routes).mode === 'acme') {
+    const message = `the wildcard host ${host} cannot use tls=acme: HTTP-01 validates only exact names`;
+    yield violation(invalid(message, 'Add cert=SECRET, tls=internal or tls=off to the route.'));
+  }
+}
+
+/** The source that a route names, if any. The versions of a secret count as one, as a rotation takes several updates. */
+export function certificateSourceOf(tx: ReadTx, { tls, cert }: Route): string | undefined {
+  if (!cert) return tls === '' || tls === 'off' ? undefined : `tls=${tls}`;
+  const [secret] = tx.find('secret', { name: cert.name });
+  return `cert=${secret ? versionIn(secret).base : cert.name}`;
+}
+
+function* sourceViolations(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): Violations {
+  const bySource = new Map(routes.map((one) => [certificateSourceOf(tx, one.route), one]));
+  bySource.delete(undefined);
+  if (bySource.size < 2) return;
+  const sides = [...bySource]
+    .slice(-2)
+    .map(
+      ([source, { route, service }]) =>
+        `route ${routeName(route)} of service ${nameOf(service.spec)} has ${source}`,
+    );
+  const error = new SwarmError(
+    'SWM_CONFLICT',
+    `host ${host} can have only one certificate, but ${sides.join(' and ')}`,
+    {
+      hint: 'Set tls or cert on one route only: the other routes of the host follow it.',
+    },
+  );
+  yield { key: 'certificate sources', error, amount: bySource.size, ceiling: bySource.size };
+}

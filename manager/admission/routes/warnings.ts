@@ -1,0 +1,40 @@
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { closestWord } from '../../../common/spelling.ts';
+import { truncatedList } from '../../../common/text.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { acmeSpecOf } from '../../model/routes/config.ts';
+import { hostTlsOf, routesOf, routesOfHost } from '../../model/routes/hosts.ts';
+import { containerOf } from '../../model/specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { routesLabelOf } from './derive.ts';
+
+const HOSTS_SHOWN = 3;
+
+/** The labels that look like routes, and have no effect. */
+export function* routeLabelWarnings(spec: ServiceSpec | undefined): Iterable<string> {
+  if (!spec?.routing && /[^\s;]/.test(routesLabelOf(spec)))
+    yield `The label ${ROUTES_LABEL} is ignored: an older release stored it. To enable it, remove it and then add it again`;
+  const misspelled = Object.keys(spec?.annotations?.labels ?? {}).find(
+    (key) => key !== ROUTES_LABEL && resemblesRoutesLabel(key),
+  );
+  if (misspelled) yield `The label ${misspelled} is ignored: did you mean ${ROUTES_LABEL}?`;
+  const misplaced = Object.keys(containerOf(spec)?.labels ?? {}).find(resemblesRoutesLabel);
+  if (misplaced && !spec?.routing)
+    yield `The container label ${misplaced} is ignored: set ${ROUTES_LABEL} as a service label (deploy.labels in Compose)`;
+}
+
+export function acmeWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
+  if (!spec?.routing || acmeSpecOf(tx).termsAgreed) return [];
+  const secure = new Set(routesOf(spec).flatMap(({ host, tls }) => (tls === 'off' ? [] : host)));
+  const hosts = [...secure].filter((host) => hostTlsOf(routesOfHost(tx, host)).mode === 'acme');
+  if (hosts.length === 0) return [];
+  return [
+    `No certificate is ordered for ${truncatedList(hosts, HOSTS_SHOWN)} until an admin agrees to the ACME CA's terms: run "swarmctl route config --acme-agree-terms"`,
+  ];
+}
+
+/** `swarm.roles` is as close, and a plausible label of a user. */
+function resemblesRoutesLabel(key: string): boolean {
+  if (/^(x-routes?$|swarm\.rout(es?\.|ing$))/i.test(key)) return true;
+  return key !== 'swarm.roles' && closestWord(key, [ROUTES_LABEL]) !== undefined;
+}

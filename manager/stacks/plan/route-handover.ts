@@ -1,0 +1,129 @@
+// Orders a rollout so that a service releases a route only when its successor is ready.
+import type { Steps } from '../../../common/async/time-slices.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import { type Route, routeName } from '../../../common/routes/route.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import { owningStack } from '../../model/owners.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import { awaitedKeys, keyOf } from '../revisions.ts';
+import { findByName } from '../specs.ts';
+import { type Fate, remedy } from './handover.ts';
+import { withAdmission } from './limits.ts';
+import { WaitGraph } from './order.ts';
+import type { PlanContext } from './plan-service.ts';
+
+/** By key. */
+type Entries = ReadonlyMap<string, StackEntry>;
+/** By route name, the entry that wants it. */
+type Claims = ReadonlyMap<string, StackEntry>;
+
+/** The stack's current routes by name, and one route of each host that the stack owns. */
+interface Held {
+  readonly byName: Map<string, Route>;
+  readonly byHost: Map<string, Route>;
+}
+
+/** Throws SWM_CONFLICT if two services of the stack would end up with one route. */
+export function* withRouteHandovers(
+  { tx, stack }: PlanContext,
+  planned: Entries,
+  fateOf: (name: string) => Fate,
+): Steps<Entries> {
+  const claims = yield* claimsOf(planned);
+  if (claims.size === 0) return planned;
+  const deployed = new Set([...planned.values()].map(serviceName));
+  const held: Held = { byName: new Map(), byHost: new Map() };
+  for (const holder of tx.find('service', { stack })) {
+    const name = nameOf(holder.spec);
+    if (!deployed.has(name)) refuseKeptRoutes(holder, fateOf(name), claims);
+    for (const route of routesOf(holder.spec)) {
+      held.byName.set(routeName(route), route);
+      if (owningStack('service', holder) === stack) held.byHost.set(route.host, route);
+    }
+    yield;
+  }
+  const graph = new WaitGraph();
+  for (const [key, entry] of planned)
+    for (const awaited of awaitedKeys(entry)) graph.add(key, awaited);
+  const entries = new Map<string, StackEntry>();
+  for (const [key, entry] of planned) {
+    const current = routesOf(findByName(tx, 'service', serviceName(entry))?.spec).map(routeName);
+    const fields = {
+      ...releases(key, current, claims, graph),
+      heldRoutes: inheritedRoutes(entry, current, held),
+    };
+    const isNeeded = Object.values(fields).some(({ length }) => length > 0);
+    entries.set(key, isNeeded ? withAdmission(entry, fields) : entry);
+    yield;
+  }
+  return entries;
+}
+
+function* claimsOf(planned: Entries): Steps<Claims> {
+  const claims = new Map<string, StackEntry>();
+  for (const entry of planned.values()) {
+    for (const name of routesOf(entry.service?.spec).map(routeName)) {
+      const other = claims.get(name);
+      if (other) {
+        const message = `services ${serviceName(other)} and ${serviceName(entry)} both have route ${name}`;
+        throw new SwarmError('SWM_CONFLICT', message, {
+          hint: 'Give each a host or path of its own.',
+        });
+      }
+      claims.set(name, entry);
+    }
+    yield;
+  }
+  return claims;
+}
+
+/** A pruned service needs no ordering: it is removed when all others are ready. */
+function refuseKeptRoutes({ spec }: Service, fate: Fate, claims: Claims): void {
+  if (fate.kind === 'pruned') return;
+  for (const name of routesOf(spec).map(routeName)) {
+    const successor = claims.get(name);
+    if (!successor) continue;
+    const problem = `service ${serviceName(successor)} has route ${name}, which service ${nameOf(spec)} still holds`;
+    throw new SwarmError('SWM_CONFLICT', `${problem}: ${remedy(nameOf(spec), fate)}`);
+  }
+}
+
+/** Service `key` waits for the successors of its `current` routes, or retains a route if that would be a cycle. */
+function releases(
+  key: string,
+  current: readonly string[],
+  claims: Claims,
+  graph: WaitGraph,
+): { routeSuccessors: string[]; retainedRoutes: string[] } {
+  const successors = new Set<string>();
+  const retainedRoutes: string[] = [];
+  let waiters: ReadonlySet<string> | undefined;
+  for (const name of current) {
+    const successor = claims.get(name);
+    if (!successor || keyOf(successor) === key) continue;
+    waiters ??= graph.waitersOf(key);
+    if (waiters.has(keyOf(successor))) retainedRoutes.push(name);
+    else successors.add(keyOf(successor));
+  }
+  for (const successor of successors) graph.add(key, successor);
+  return { routeSuccessors: [...successors], retainedRoutes };
+}
+
+function inheritedRoutes(
+  { service }: StackEntry,
+  current: readonly string[],
+  { byName, byHost }: Held,
+): Route[] {
+  const added = routesOf(service?.spec).filter((route) => !current.includes(routeName(route)));
+  return [
+    ...new Set(
+      added.flatMap((route) => byName.get(routeName(route)) ?? byHost.get(route.host) ?? []),
+    ),
+  ];
+}
+
+function serviceName({ service }: StackEntry): string {
+  return nameOf(service?.spec);
+}
