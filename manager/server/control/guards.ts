@@ -47,6 +47,10 @@ export function newFile(kind: FileKind): Guard<CreateConfigRequest> {
   };
 }
 
+export function changedSpec<K extends Kind>(kind: K): Guard<WithSpec & Record<`${K}Id`, string>> {
+  return (tx, request) => checkSpec(tx, kind, request[`${kind}Id`], request);
+}
+
 export function newService(tx: ReadTx, request: CreateServiceRequest): void {
   checkSpec(tx, 'service', '', request);
   checkRoutes(tx, request.spec);
