@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { macOf } from '../../netdriver/base/ipv4.ts';
-import { containerNetns, INGRESS_NETNS } from '../../netdriver/base/names.ts';
+import { containerNetns, INGRESS_NETNS, overlayNetns } from '../../netdriver/base/names.ts';
 import type { EndpointService, SandboxConfig } from '../../netdriver/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
@@ -24,7 +24,7 @@ describe('routed ports', { skip: noRoot }, () => {
   let home: TestHost;
 
   async function run(
-    { driver }: TestHost,
+    { driver, kernel }: TestHost,
     config: SandboxConfig,
     ip: string,
     service: Partial<EndpointService>,
@@ -35,6 +35,9 @@ describe('routed ports', { skip: noRoot }, () => {
       endpointConfig(config.containerName, ingressNetwork, `${ip}/24`, service),
     );
     await driver.enableService(config.containerId);
+    const bridgeRules = () =>
+      inside(kernel, overlayNetns(ingressNetwork.id), 'nft', 'list', 'ruleset');
+    await eventually(async () => assert.ok(bridgeRules().includes(macOf(ip))));
   }
 
   async function assertProxiesConnect(): Promise<void> {
