@@ -68,5 +68,5 @@ export function addCertificate(certificate: CertificateFile, directory: string):
 
 /** The SNI filter keeps a certificate from being presented for its other names. */
 export function crtListLine({ file, host }: CertificateFile, directory: string): string {
-  return `${directory}/${file} ${host}`;
+  return `${directory}/${file} ${host} ${host}.`;
 }

@@ -22,13 +22,10 @@ end
 
 function MaxBody:http_payload(txn, message)
   if not self.left then return end
-  self.left = self.left - message:input()
+  self.left = self.left - #(message:body() or "")
   if self.left >= 0 then return end
-  txn:done({
-    status = 413,
-    headers = { ["content-type"] = { "text/plain" }, ["connection"] = { "close" } },
-    body = "413 Content Too Large\\n",
-  })
+  txn:set_var("txn.too_large", true)
+  return filter.ERROR
 end
 
 core.register_filter("max_body", MaxBody, function(class) return class end)
@@ -42,6 +39,9 @@ export function maxBodyRules(maxBytes: number, version: HaproxyVersion): string[
     return [
       declared,
       'filter lua.max_body',
+      // A filter's error is a 400, whose default page would contradict the corrected status.
+      'http-error status 400',
+      'http-after-response set-status 413 if { var(txn.too_large) -m found }',
       `http-request set-var(txn.max_body) int(${maxBytes}) unless ${hasLength}`,
     ];
   }
