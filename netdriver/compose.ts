@@ -25,6 +25,7 @@ import { AttachmentsFile } from './overlay/attachments-file.ts';
 import { Esp, espFile } from './overlay/esp.ts';
 import { Overlays } from './overlay/overlays.ts';
 import { Wireguard } from './overlay/wireguard.ts';
+import { OnDemandProxy } from './proxy/on-demand.ts';
 import type { NamespaceWatch } from './reconcile/namespace-watch.ts';
 import type { Repair } from './reconcile/reconciler.ts';
 import { RepairLog } from './reconcile/repair-log.ts';
@@ -60,6 +61,8 @@ export interface NetDriverComponents {
 export interface NetDriverInit {
   /** Folder for what must outlive the daemon. */
   readonly stateDir: string;
+  /** Where the entry proxy mounts its tmpfs. Default `stateDir`. */
+  readonly runDir?: string;
   /** An earlier daemon started with it: what it saved must be there. */
   readonly saved?: boolean;
   /** What chooses tasks for connections. Default nftables. */
@@ -85,6 +88,7 @@ export interface Parts {
   readonly ports: PortPublisher;
   readonly gate: IngressGate;
   readonly routedTasks: IngressRoutedTasks;
+  readonly proxy: OnDemandProxy;
   readonly esp: Esp;
   readonly wireguard: Wireguard;
   readonly overlays: Overlays;
@@ -178,6 +182,10 @@ export function compose(
     ports,
     gate,
     routedTasks,
+    proxy: new OnDemandProxy(
+      { ...components, routedTasks },
+      { runDir: init.runDir ?? init.stateDir },
+    ),
     esp,
     wireguard,
     overlays,

@@ -18,6 +18,7 @@ export { LinuxKernel } from './kernel/linux-kernel.ts';
 export { keepFromChildren, sendDatagram, unixSocketPath } from './kernel/sockets/unix-sockets.ts';
 export type { Kernel, Listener } from './kernel/types.ts';
 export { NetDriver } from './net-driver.ts';
+export { ProxyDirectory } from './proxy/directory.ts';
 export type * from './proxy/types.ts';
 export { RelayProcess } from './relay/relay-process.ts';
 export { ResolverStandby } from './resolver/standby/standby.ts';

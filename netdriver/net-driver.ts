@@ -16,6 +16,7 @@ import { removeLeftovers } from './drift/leftovers.ts';
 import { hostWarnings } from './host-warnings.ts';
 import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
+import type { EntryProxy } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
@@ -78,9 +79,11 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.peerWatch.start();
     await this.#parts.encryptionWatch.start();
     await this.#parts.deviceWatch.start();
+    await this.#parts.proxy.start();
   }
 
   async stop(): Promise<void> {
+    await this.#parts.proxy.stop();
     this.#parts.follower.stop();
     await this.#parts.firewallWatch.stop();
     await this.#parts.deviceWatch.stop();
@@ -111,6 +114,7 @@ export class NetDriver implements NetDriverApi {
   }
 
   async leaveSwarm(): Promise<void> {
+    await this.#parts.proxy.clear();
     for (const sandbox of this.#sandboxes.values()) {
       for (const { config } of [...sandbox.endpoints.values()]) {
         const { driver, id } = config.network;
@@ -374,6 +378,10 @@ export class NetDriver implements NetDriverApi {
 
   checkPaths(networkId?: string): Promise<NetworkPaths | undefined> {
     return checkPaths({ ...this.#components, ...this.#parts }, networkId);
+  }
+
+  get proxy(): EntryProxy {
+    return this.#parts.proxy;
   }
 
   get tracer(): TracerApi {

@@ -6,6 +6,7 @@ import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnostics/types.ts';
 import type { Listener } from './kernel/types.ts';
+import type { EntryProxy } from './proxy/types.ts';
 
 export type { NetworkDriverName, NodePair, PortBinding, TracedNetwork };
 
@@ -353,6 +354,7 @@ export interface NetDriverApi {
   checkPaths(networkId?: string): Promise<NetworkPaths | undefined>;
   /** The packet tracer behind `network trace`. */
   readonly tracer: TracerApi;
+  readonly proxy: EntryProxy;
   /** Nodes as gossip sees them. */
   members(): readonly { nodeId: string; alive: boolean }[];
   /** Calls `listener` when gossip marks a node alive or down. */

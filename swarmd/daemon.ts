@@ -1,5 +1,6 @@
 import type { Startable } from '../common/async/startable.ts';
 import type { Logger } from '../common/logger.ts';
+import { ProxyDirectory } from '../netdriver/index.ts';
 import type { Engine } from '../worker/index.ts';
 import type { SwarmNodeState } from './api/index.ts';
 import { createApi } from './api/wiring.ts';
@@ -154,6 +155,7 @@ export class Daemon implements Startable {
     // Everything on a node without an agent; otherwise the tasks that it was removing.
     await engine.shutDown(() => true);
     await this.stop();
+    await new ProxyDirectory(options.runDir).remove();
     await engine.runtime.terminate();
     await new PidFile(options.runDir).remove();
   }

@@ -6,7 +6,13 @@ import { SwarmError } from '../common/errors.ts';
 import { createLogger } from '../common/logger.ts';
 import { isSocketListening } from '../common/net/socket-probe.ts';
 import { systemRandom } from '../common/random.ts';
-import { clearKernel, LinuxKernel, RelayProcess, ResolverStandby } from '../netdriver/index.ts';
+import {
+  clearKernel,
+  LinuxKernel,
+  ProxyDirectory,
+  RelayProcess,
+  ResolverStandby,
+} from '../netdriver/index.ts';
 import { endContainers } from '../worker/index.ts';
 import type { DaemonOptions } from './options/options.ts';
 
@@ -29,6 +35,7 @@ export async function tearDown(options: DaemonOptions): Promise<void> {
   new ResolverStandby(components, { runDir }).endPredecessor();
   const nothing = { netns: '', scheduler: 'rr', ports: [] } as const;
   await new RelayProcess(components, { runDir }).apply(nothing);
+  await new ProxyDirectory(runDir).remove();
   await clearKernel(new LinuxKernel(), { stateDir: join(stateDir, 'network') });
   await rm(runDir, { recursive: true, force: true });
 }

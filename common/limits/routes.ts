@@ -43,4 +43,7 @@ export const ROUTE_LIMITS = {
   acmeOrders: { subject: 'ACME orders in progress', max: 100 },
   acmeResponse: { subject: 'response of an ACME server', max: 64 * 1024, unit: 'bytes' },
   acmeTimeout: { subject: 'duration of an ACME request', max: 30, unit: 'seconds' },
+  connections: { subject: 'client connections of an entry node', max: 20_000 },
+  oldWorkers: { subject: 'old HAProxy processes that finish their connections', max: 32 },
+  accessLog: { subject: 'access log of an entry node', max: 8 * 1024 * 1024, unit: 'bytes' },
 } as const satisfies LimitTable;

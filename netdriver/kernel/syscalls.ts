@@ -28,6 +28,7 @@ const calls = {
     'intptr_t sendto(int fd, void *data, size_t size, int flags, void *address, uint32_t length)',
   ),
   memfd_create: libc.func('int memfd_create(str name, uint32_t flags)'),
+  fallocate: libc.func('int fallocate(int fd, int mode, int64_t offset, int64_t length)'),
   waitpid: libc.func('int waitpid(int pid, _Out_ void *status, int options)'),
   ioctl: libc.func('int ioctl(int fd, ulong request, void *argument)'),
   poll: libc.func('int poll(_Inout_ void *fds, ulong count, int timeout)'),

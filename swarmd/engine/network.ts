@@ -37,6 +37,7 @@ export function createNetwork(context: DaemonContext): Network {
     },
     {
       stateDir: join(stateDir, 'network'),
+      runDir,
       saved: hasStartedBefore(stateDir),
       balancer,
       dns: resolvConf,

@@ -157,7 +157,8 @@ export class SwarmNode implements SwarmNodeApi {
     await clearLeftovers(stateDir);
     try {
       const stored = await readNodeRecord(stateDir);
-      if (!stored) return;
+      // A proxy may have outlived a membership whose files were deleted.
+      if (!stored) return this.#components.netdriver.proxy.setRoutes(undefined);
       if (stored.unfinished) {
         logger.warn('the daemon exited during swarm initialization: removing the incomplete state');
         return await removeMembership(stateDir);

@@ -28,6 +28,7 @@ export function startable(
     portsInUse: [],
     isConntrackFull: () => false,
     unreachablePeers: () => [],
+    proxy: { setRoutes: () => {}, error: () => undefined },
     ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {

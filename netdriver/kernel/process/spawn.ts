@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, readSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, readdirSync, readSync, writeSync } from 'node:fs';
 import koffi from 'koffi';
 import { errnoError, syscall } from '../syscalls.ts';
 import { KernelError } from '../types.ts';
@@ -31,7 +31,42 @@ export interface Exit {
  * daemon's page tables and blocks the event loop for milliseconds, more as the daemon grows. posix_spawn
  * copies nothing and waits on a pool thread. Input and output are memfds, so no pipes need pumping.
  */
-export async function runProgram(argv: readonly string[], input: string): Promise<Exit> {
+export function runProgram(argv: readonly string[], input: string): Promise<Exit> {
+  return run(argv, input, (files) => start(argv, files));
+}
+
+/**
+ * Runs a program that daemonizes. It inherits `passed` as descriptors 3 and up, and no others. It starts
+ * before this function returns, and thus with the calling thread's priority.
+ */
+export function runDetached(argv: readonly string[], passed: readonly number[]): Promise<Exit> {
+  return run(argv, '', async (files) => {
+    const actions = actionsFor([...files, ...passed]);
+    closeFrom(actions, files.length + passed.length);
+    return startDetached(argv, actions);
+  });
+}
+
+/** Native modules open files without close-on-exec. */
+function closeFrom(actions: Buffer, first: number): void {
+  try {
+    libc.func('int posix_spawn_file_actions_addclosefrom_np(void *actions, int fd)')(
+      actions,
+      first,
+    );
+  } catch {
+    // Before glibc 2.34.
+    const addClose = libc.func('int posix_spawn_file_actions_addclose(void *actions, int fd)');
+    for (const fd of readdirSync('/proc/self/fd').map(Number))
+      if (fd >= first) addClose(actions, fd);
+  }
+}
+
+async function run(
+  argv: readonly string[],
+  input: string,
+  spawn: (files: readonly number[]) => Promise<number>,
+): Promise<Exit> {
   if (argv.some((word) => word.includes('\0'))) {
     throw new KernelError('EINVAL', `an argument contains a NUL byte: ${JSON.stringify(argv)}`);
   }
@@ -40,7 +75,7 @@ export async function runProgram(argv: readonly string[], input: string): Promis
   try {
     // A positional write, because the child reads from this descriptor's offset.
     if (input) writeSync(stdin, input, 0);
-    const status = await exitOf(await start(argv, files));
+    const status = await exitOf(await spawn(files));
     return { status, output: textOf(stdout), errors: textOf(stderr) };
   } finally {
     for (const fd of files) closeSync(fd);
@@ -59,6 +94,10 @@ export function spawnDetached(
   const actions = actionsFor(files);
   // Duplicating a descriptor onto itself clears close-on-exec.
   for (const fd of shared) addDup2(actions, fd, fd);
+  return startDetached(argv, actions);
+}
+
+function startDetached(argv: readonly string[], actions: Buffer): number {
   const pid = new Int32Array(1);
   const errno: number = spawnp(pid, argv[0], actions, detached, [...argv, null], environment());
   destroyActions(actions);
@@ -66,7 +105,7 @@ export function spawnDetached(
   return pid[0] ?? 0;
 }
 
-/** `files` become the descriptors 0, 1 and 2. */
+/** `files` become the descriptors from 0 up. */
 function actionsFor(files: readonly number[]): Buffer {
   const actions = Buffer.alloc(STRUCT_BYTES);
   initActions(actions);

@@ -17,6 +17,8 @@ const SO_REUSEPORT = 15;
 const SO_ATTACH_FILTER = 26;
 const IPPROTO_IPV6 = 41;
 const IPV6_V6ONLY = 26;
+/** The kernel lowers it to net.core.somaxconn. */
+const MAX_BACKLOG = 65_535;
 const BPF_RET = 0x06;
 /** struct sock_fprog */
 const FPROG_BYTES = 16;
@@ -67,6 +69,18 @@ export function openSocket(init: {
 export function openListener(port: number): number {
   const { fd } = openAnywhere({ protocol: 'tcp', port, options: [SO_KEEPALIVE, SO_REUSEPORT] });
   return fd;
+}
+
+/** Listens on all addresses, and fails if another socket has the port. */
+export function listenExclusively(port: number): number {
+  const { fd } = openAnywhere({ protocol: 'tcp', port });
+  try {
+    syscall('listen', fd, MAX_BACKLOG);
+    return fd;
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
 }
 
 /**

@@ -1,0 +1,39 @@
+import { type Backend, parseServerName } from './config/index.ts';
+import type { RoutedTask, RoutedTasks } from './types.ts';
+
+/** The routed tasks. While gossip is incomplete, a task that it does not mention keeps its last state. */
+export class KnownTasks {
+  readonly #gossip: RoutedTasks;
+  /** By service ID, then task ID. */
+  readonly #last = new Map<string, Map<string, RoutedTask>>();
+
+  constructor(gossip: RoutedTasks) {
+    this.#gossip = gossip;
+  }
+
+  of(serviceId: string): RoutedTask[] {
+    const tasks = new Map(this.#gossip.isComplete() ? [] : this.#last.get(serviceId));
+    for (const task of this.#gossip.of(serviceId)) tasks.set(task.taskId, task);
+    this.#last.set(serviceId, tasks);
+    return [...tasks.values()];
+  }
+
+  /** Learns of a task from an enabled server of an adopted worker. */
+  adopt({ source: { serviceId, route } }: Backend, serverName: string): void {
+    const server = parseServerName(serverName);
+    if (!server || !route) return;
+    const { taskId } = server;
+    const [address = '', port] = server.address.split(':');
+    const tasks = this.#last.get(serviceId) ?? new Map<string, RoutedTask>();
+    const ports = new Map(tasks.get(taskId)?.ports).set(route.port, Number(port));
+    this.#last.set(serviceId, tasks.set(taskId, { taskId, address, ports, isReady: true }));
+  }
+
+  /** Forgets the services of all other backends. */
+  retain(backends: readonly Backend[]): void {
+    const routed = new Set(backends.map(({ source }) => source.serviceId));
+    for (const serviceId of this.#last.keys()) {
+      if (!routed.has(serviceId)) this.#last.delete(serviceId);
+    }
+  }
+}

@@ -1,0 +1,164 @@
+import { statSync } from 'node:fs';
+import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
+import type { CompiledHost, HaproxyVersion, ProxyConfig } from './config/index.ts';
+import { Haproxy } from './haproxy.ts';
+import type { HostListener, HostListeners } from './listeners.ts';
+import type { LogFile } from './log-file.ts';
+import { Quarantine } from './quarantine.ts';
+import { saveTable } from './saved-state.ts';
+import type { RouteTable } from './types.ts';
+import { certificateDigests, type WorkerComponents } from './worker.ts';
+import type { WorkerPool } from './worker-pool.ts';
+
+/** The pause after a reload, per running worker: the more old ones linger, the more changes are coalesced. */
+const RELOAD_PAUSE_MS = 250;
+
+interface Components extends WorkerComponents {
+  readonly pool: WorkerPool;
+  readonly listeners: HostListeners;
+  readonly log: LogFile;
+  readonly searchPath?: string;
+}
+
+/** What the current worker serves. */
+interface Loaded {
+  readonly table: RouteTable;
+  readonly hosts: readonly CompiledHost[];
+  /** By backend name. */
+  readonly routeNames: ReadonlyMap<string, string>;
+}
+
+/** Loads route tables into HAProxy: through the runtime API if possible, otherwise by a reload. */
+export class Loader {
+  readonly quarantine = new Quarantine();
+  loaded: Loaded | undefined;
+  readonly #components: Components;
+  #haproxy: Haproxy | undefined;
+  #reloadedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(components: Components) {
+    this.#components = components;
+  }
+
+  /** Whether the last reload is too recent for another. */
+  get isPausing(): boolean {
+    const { clock, pool } = this.#components;
+    const workers = pool.current ? pool.all.length : 1;
+    return clock.monotonic() < this.#reloadedAt + workers * RELOAD_PAUSE_MS;
+  }
+
+  /** Makes adopted workers follow their tasks. `table` is the one that they last loaded. */
+  async adopt(table: RouteTable): Promise<void> {
+    const { pool, tasks } = this.#components;
+    const haproxy = await this.#find();
+    const { hosts } = await haproxy.render(table, tasks);
+    for (const backend of hosts.flatMap((host) => host.backends)) {
+      for (const server of pool.current?.servers.enabledServers(backend) ?? [])
+        tasks.adopt(backend, server);
+    }
+    this.#follow(table, hosts, haproxy.environment.version);
+  }
+
+  /** Throws why `table` is not served as assigned. */
+  async load(table: RouteTable, namespace: string): Promise<void> {
+    const { pool, listeners } = this.#components;
+    try {
+      await this.#find();
+      await this.#loadOnFreePorts(table, namespace);
+    } finally {
+      listeners.closeExcept(pool.current?.record.listeners ?? []);
+    }
+  }
+
+  async #find(): Promise<Haproxy> {
+    this.#haproxy ??= await Haproxy.find(this.#components, this.#components.searchPath);
+    return this.#haproxy;
+  }
+
+  /** While a changed port is busy, routes keep being updated on the previous ports. */
+  async #loadOnFreePorts(table: RouteTable, namespace: string): Promise<void> {
+    try {
+      this.#listen(table);
+    } catch (error) {
+      const [http, https] = this.#components.pool.current?.record.listeners ?? [];
+      if (http && https) {
+        const listeners = EntryListeners.create({
+          ...table.settings.listeners,
+          httpPort: http.port,
+          httpsPort: https.port,
+        });
+        await this.#load({ ...table, settings: { ...table.settings, listeners } }, namespace);
+      }
+      throw error;
+    }
+    await this.#load(table, namespace);
+  }
+
+  #listen({ settings }: RouteTable): HostListener[] {
+    const { listeners } = this.#components;
+    const { httpPort, httpsPort } = settings.listeners ?? EntryListeners.create();
+    return [listeners.open(httpPort, '--http-port'), listeners.open(httpsPort, '--https-port')];
+  }
+
+  async #load(table: RouteTable, namespace: string): Promise<void> {
+    const { directory, logger, pool, tasks } = this.#components;
+    const haproxy = await this.#find();
+    const sockets = this.#listen(table);
+    const config = await haproxy.render(this.quarantine.apply(table), tasks);
+    try {
+      if (!(await this.#updateInPlace(haproxy, config, sockets)))
+        await this.#reload(haproxy, config, sockets, namespace);
+    } catch (error) {
+      // The program may have been upgraded or removed.
+      this.#haproxy = undefined;
+      const hosts = await this.quarantine.isolate(table, (part) => haproxy.check(part));
+      if (hosts.length === 0) throw error;
+      logger.warn(
+        { hosts },
+        'HAProxy refuses routes or certificates of these hosts; see "swarmctl why HOST"',
+      );
+      return this.#load(table, namespace);
+    }
+    const retiring = pool.retireOld();
+    this.#follow(table, config.hosts, haproxy.environment.version);
+    await Promise.all([retiring, saveTable(this.#components, directory, table)]);
+  }
+
+  async #updateInPlace(
+    haproxy: Haproxy,
+    config: ProxyConfig,
+    sockets: readonly HostListener[],
+  ): Promise<boolean> {
+    const worker = this.#components.pool.current;
+    if (!worker || worker.needsReload || worker.record.reloadKey !== config.reloadKey) return false;
+    if (sockets.some(({ inode }, index) => inode !== worker.record.listeners[index]?.inode))
+      return false;
+    return worker.loadCertificates(config.hosts, haproxy.environment.directory);
+  }
+
+  async #reload(
+    haproxy: Haproxy,
+    config: ProxyConfig,
+    sockets: readonly HostListener[],
+    namespace: string,
+  ): Promise<void> {
+    const { clock, log, pool } = this.#components;
+    const record = {
+      reloadKey: config.reloadKey,
+      namespace: statSync(namespace).ino,
+      listeners: sockets.map(({ port, inode }) => ({ port, inode })),
+      certificates: certificateDigests(config.hosts),
+    };
+    const fds = [...sockets.map(({ fd }) => fd), log.open()];
+    await pool.add(record, (id) => haproxy.launch(config, id, namespace, fds));
+    this.#reloadedAt = clock.monotonic();
+  }
+
+  #follow(table: RouteTable, hosts: readonly CompiledHost[], version: HaproxyVersion): void {
+    const backends = hosts.flatMap((host) => host.backends);
+    this.#components.tasks.retain(backends);
+    this.#components.pool.follow(backends, version);
+    const routeNames = new Map(backends.map(({ name, route }) => [name, route]));
+    this.loaded = { table, hosts, routeNames };
+  }
+}

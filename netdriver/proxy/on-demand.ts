@@ -1,0 +1,113 @@
+import { waitFor } from '../../common/async/abort.ts';
+import { Listeners } from '../../common/async/listeners.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import { errorMessage } from '../../common/errors.ts';
+import { ProxyDirectory } from './directory.ts';
+import type { Supervisor, SupervisorComponents } from './supervisor.ts';
+import type {
+  AccessLogEntry,
+  AccessLogQuery,
+  EntryProxy,
+  RouteStats,
+  RouteTable,
+} from './types.ts';
+
+const RETRY_MS = 1_000;
+
+/** The entry proxy. Its code is loaded, and HAProxy runs, only while the node has routes. */
+export class OnDemandProxy implements EntryProxy {
+  readonly #components: SupervisorComponents;
+  readonly #directory: ProxyDirectory;
+  readonly #started = new Listeners();
+  #loop: TriggerLoop | undefined;
+  /** `saved` is the table of the previous run, if it left one. */
+  #table: RouteTable | 'saved' | undefined = 'saved';
+  #supervisor: Supervisor | undefined;
+  #error: string | undefined;
+
+  constructor(components: SupervisorComponents, init: { readonly runDir: string }) {
+    this.#components = components;
+    this.#directory = new ProxyDirectory(init.runDir);
+  }
+
+  /** Adopts the HAProxy of a previous run. */
+  async start(): Promise<void> {
+    this.#loop = new TriggerLoop(this.#components, {
+      act: () => this.#reconcile(),
+      retryMs: RETRY_MS,
+      onFailure: (cause) => {
+        const error = `cannot set up the entry proxy: ${errorMessage(cause)}`;
+        if (error !== this.#error) this.#components.logger.error(error);
+        this.#error = error;
+      },
+    });
+    await this.#loop.start();
+  }
+
+  /** HAProxy keeps serving. */
+  async stop(): Promise<void> {
+    await this.#loop?.stop();
+    await this.#detach();
+  }
+
+  /** Like `setRoutes(undefined)`, but resolves when HAProxy has exited. */
+  async clear(): Promise<void> {
+    this.#table = undefined;
+    await this.#loop?.stop();
+    await this.#reconcile().finally(() => this.start());
+  }
+
+  setRoutes(table: RouteTable | undefined): void {
+    this.#table = table;
+    this.#loop?.fire();
+  }
+
+  error(): string | undefined {
+    return this.#error ?? this.#supervisor?.error;
+  }
+
+  async stats(): Promise<readonly RouteStats[]> {
+    return this.#supervisor?.stats() ?? [];
+  }
+
+  async *logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {
+    let read = this.#supervisor;
+    if (read) yield* read.logs(query, signal);
+    while (query.follow && !signal.aborted) {
+      if (this.#supervisor && this.#supervisor !== read) {
+        read = this.#supervisor;
+        yield* read.logs(query, signal);
+      } else {
+        await waitFor(signal, (resolve) => this.#started.add(resolve)).catch(() => {});
+      }
+    }
+  }
+
+  async #reconcile(): Promise<void> {
+    const table = this.#table;
+    if (!table) {
+      await this.#supervisor?.drain();
+      await this.#detach();
+      await this.#directory.remove();
+    } else if (table !== 'saved' || this.#directory.exists()) {
+      this.#supervisor ??= await this.#attach();
+      if (table !== 'saved') this.#supervisor.setRoutes(table);
+      this.#started.emit();
+    }
+    this.#error = undefined;
+  }
+
+  async #attach(): Promise<Supervisor> {
+    const { Supervisor } = await import('./supervisor.ts');
+    this.#directory.mount();
+    const supervisor = new Supervisor(this.#components, this.#directory);
+    await supervisor.start();
+    return supervisor;
+  }
+
+  async #detach(): Promise<void> {
+    const supervisor = this.#supervisor;
+    this.#supervisor = undefined;
+    await supervisor?.stop();
+  }
+}

@@ -1,0 +1,212 @@
+import { statSync } from 'node:fs';
+import { untilNextTick } from '../../common/async/clock.ts';
+import { endsWithin } from '../../common/async/deadline.ts';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import { errorMessage } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import { parseAccessLog } from './config/index.ts';
+import type { ProxyDirectory } from './directory.ts';
+import { KnownTasks } from './known-tasks.ts';
+import { HostListeners } from './listeners.ts';
+import { Loader } from './loader.ts';
+import { LogFile } from './log-file.ts';
+import { loadTable } from './saved-state.ts';
+import type {
+  AccessLogEntry,
+  AccessLogQuery,
+  RoutedTasks,
+  RouteStats,
+  RouteTable,
+} from './types.ts';
+import { WorkerPool } from './worker-pool.ts';
+
+/** Workers are not children of the daemon, so it polls for their exit. */
+const POLL_MS = 250;
+const COLLECT_MS = 2_000;
+const RETRY_MS = 1_000;
+const SAMPLE_TIMEOUT_MS = 2_000;
+const DRAIN_TIMEOUT_MS = 5_000;
+/** Routes may arrive before the ingress network does. */
+const INGRESS_GRACE_MS = 15_000;
+
+export interface SupervisorComponents extends Pacing {
+  readonly logger: Logger;
+  readonly routedTasks: RoutedTasks;
+  /** Where to look for HAProxy. Default: PATH, then the sbin directories. */
+  readonly searchPath?: string;
+}
+
+/** Keeps HAProxy running with the assigned routes. See docs/internals/entry-proxy.md. */
+export class Supervisor {
+  error: string | undefined;
+  readonly #components: SupervisorComponents;
+  readonly #directory: ProxyDirectory;
+  readonly #pool: WorkerPool;
+  readonly #listeners: HostListeners;
+  readonly #log: LogFile;
+  readonly #loader: Loader;
+  readonly #reconciling: TriggerLoop;
+  /** Separate, so that a hung worker does not delay a restart. */
+  readonly #collecting: TriggerLoop;
+  #table: RouteTable | undefined;
+  #applied: RouteTable | undefined;
+  #ingressSeenAt: number;
+  #unsubscribe = (): void => {};
+
+  constructor(components: SupervisorComponents, directory: ProxyDirectory) {
+    const { clock, logger, routedTasks } = components;
+    const shared = { ...components, directory, tasks: new KnownTasks(routedTasks) };
+    this.#components = components;
+    this.#directory = directory;
+    this.#ingressSeenAt = clock.monotonic();
+    this.#pool = new WorkerPool(shared);
+    this.#listeners = new HostListeners(clock);
+    this.#log = new LogFile(clock, directory.path('log/access'));
+    this.#loader = new Loader({
+      ...shared,
+      pool: this.#pool,
+      listeners: this.#listeners,
+      log: this.#log,
+    });
+    this.#reconciling = new TriggerLoop(components, {
+      act: () => this.#reconcile(),
+      retryMs: RETRY_MS,
+      onFailure: (error) => this.#report(error),
+    });
+    this.#collecting = new TriggerLoop(components, {
+      act: () => this.#collect(),
+      retryMs: COLLECT_MS,
+      onFailure: (error) =>
+        logger.warn({ error: errorMessage(error) }, 'cannot remove old HAProxy processes'),
+    });
+  }
+
+  /** Adopts the workers and the route table of the previous run. */
+  async start(): Promise<void> {
+    await this.#pool.adopt((pid, record) => {
+      this.#listeners.adopt(pid, record);
+      this.#log.adopt(pid);
+    });
+    this.#log.open();
+    this.#unsubscribe = this.#components.routedTasks.onChange((serviceIds) => {
+      for (const worker of this.#pool.all) worker.servers.refresh(serviceIds);
+    });
+    try {
+      this.#table = await loadTable(this.#components, this.#directory);
+      if (this.#table) await this.#loader.adopt(this.#table);
+    } catch (error) {
+      this.#report(error);
+    }
+    await this.#reconciling.start();
+    await this.#collecting.start();
+  }
+
+  /** Closes the ports, and waits briefly for active requests. Call `stop` afterwards. */
+  async drain(): Promise<void> {
+    await this.#stopLoops();
+    await this.#pool.drain(DRAIN_TIMEOUT_MS);
+  }
+
+  /** The workers keep running. */
+  async stop(): Promise<void> {
+    await this.#stopLoops();
+    this.#unsubscribe();
+    await Promise.all(this.#pool.all.map((worker) => worker.servers.stop()));
+    this.#log.close();
+  }
+
+  setRoutes(table: RouteTable): void {
+    this.#table = table;
+    this.#reconciling.fire();
+  }
+
+  async stats(): Promise<RouteStats[]> {
+    const { loaded, quarantine } = this.#loader;
+    if (!loaded || !this.#pool.current) return [];
+    await endsWithin(this.#components.clock, SAMPLE_TIMEOUT_MS, this.#pool.sample());
+    const slices = new TimeSlices(this.#components, 'sum the counters of routes');
+    const stats: RouteStats[] = [];
+    for (const { host, backends, certificate, certificateError } of loaded.hosts) {
+      for (const backend of backends) {
+        const { route, source } = backend;
+        const error = backend.error || (source.route?.tls === 'off' ? '' : certificateError);
+        stats.push({
+          route,
+          serviceId: source.serviceId,
+          serviceName: source.serviceName,
+          error: quarantine.errorOf(loaded.table.hosts.get(host), route) ?? error,
+          certificateSerial: certificate?.serial ?? '',
+          ...this.#pool.countersOf(backend),
+        });
+      }
+      if (slices.isUsedUp) await slices.next();
+    }
+    return stats;
+  }
+
+  logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {
+    const routes = query.routes && new Set(query.routes);
+    const parse = (line: string): AccessLogEntry | undefined => {
+      const entry = parseAccessLog(line, (name) => this.#loader.loaded?.routeNames.get(name));
+      return entry && (routes?.has(entry.Route) ?? true) ? entry : undefined;
+    };
+    return this.#log.read({ ...query, parse }, signal);
+  }
+
+  async #reconcile(): Promise<void> {
+    this.#reconciling.fireIn(untilNextTick(this.#components.clock, POLL_MS));
+    const namespace = this.#namespace();
+    await this.#removeUnusable(namespace);
+    const [table, worker] = [this.#table, this.#pool.current];
+    if (!table || !namespace || this.#loader.isPausing) return;
+    if (table !== this.#applied || !worker || worker.needsReload) {
+      this.#applied = undefined;
+      await this.#loader.load(table, namespace);
+      this.#applied = table;
+    }
+    this.error = undefined;
+  }
+
+  #namespace(): string | undefined {
+    const { clock, routedTasks } = this.#components;
+    const namespace = routedTasks.namespace();
+    if (namespace) this.#ingressSeenAt = clock.monotonic();
+    if (clock.monotonic() - this.#ingressSeenAt > INGRESS_GRACE_MS) {
+      this.#report(
+        'the node is not attached to an ingress network; check "swarmctl network ls" and "swarmctl network doctor"',
+      );
+    }
+    return namespace;
+  }
+
+  /** A worker in a previous `ingress_sbox` reaches no task. */
+  async #removeUnusable(namespace: string | undefined): Promise<void> {
+    const { current } = this.#pool;
+    if (current && !current.pid) {
+      this.#components.logger.warn('HAProxy has exited; restarting it');
+      await this.#pool.remove(current);
+    }
+    const inode = namespace && statSync(namespace, { throwIfNoEntry: false })?.ino;
+    for (const worker of inode ? this.#pool.all : []) {
+      if (worker.record.namespace !== inode) await this.#pool.remove(worker);
+    }
+  }
+
+  async #collect(): Promise<void> {
+    this.#log.trim();
+    await this.#pool.collect();
+    this.#collecting.fireIn(untilNextTick(this.#components.clock, COLLECT_MS));
+  }
+
+  async #stopLoops(): Promise<void> {
+    await Promise.all([this.#reconciling.stop(), this.#collecting.stop()]);
+    this.#listeners.closeExcept([]);
+  }
+
+  #report(cause: unknown): void {
+    const error = errorMessage(cause);
+    if (error !== this.error) this.#components.logger.error({ error }, 'cannot serve routes');
+    this.error = error;
+  }
+}

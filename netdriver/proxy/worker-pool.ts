@@ -1,0 +1,179 @@
+import { sleep } from '../../common/async/clock.ts';
+import { errorMessage } from '../../common/errors.ts';
+import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
+import { StateFile } from '../base/state-file.ts';
+import type { Backend, HaproxyVersion } from './config/index.ts';
+import { requestCount, sumResponses, TOTALS_FORMAT, type Totals } from './counters.ts';
+import { type WorkerRecord, workerFile } from './saved-state.ts';
+import type { RouteStats } from './types.ts';
+import { Worker, type WorkerComponents } from './worker.ts';
+
+const DRAIN_POLL_MS = 100;
+
+/** The current worker, which accepts connections, and the old ones, which finish theirs. */
+export class WorkerPool {
+  readonly #components: WorkerComponents;
+  readonly #totalsFile: StateFile<Totals>;
+  /** Oldest first. */
+  readonly #workers = new Set<Worker>();
+  /** Workers that the previous daemon may have left in the middle of their start. */
+  readonly #strays = new Set<string>();
+  #current: Worker | undefined;
+  #totals: Totals['backends'] = {};
+  #lastId = 0;
+
+  constructor(components: WorkerComponents) {
+    this.#components = components;
+    this.#totalsFile = new StateFile(components.directory.path('totals.json'), TOTALS_FORMAT);
+  }
+
+  get all(): Worker[] {
+    return [...this.#workers];
+  }
+
+  get current(): Worker | undefined {
+    return this.#current;
+  }
+
+  /** `takeOver` copies the descriptors of the newest worker, and throws if that one has retired. */
+  async adopt(takeOver: (pid: number, record: WorkerRecord) => void): Promise<void> {
+    const { directory, logger } = this.#components;
+    const warn = (error: unknown): undefined => {
+      logger.warn({ error: errorMessage(error) }, 'cannot adopt an HAProxy process');
+    };
+    this.#totals = (await this.#totalsFile.load().catch(warn))?.backends ?? {};
+    for (const id of directory.workerIds()) {
+      this.#lastId = Number(id);
+      const worker = directory.pidOf(id) && (await this.#connect(id).catch(warn));
+      if (!worker) this.#strays.add(id);
+    }
+    await this.#removeStrays();
+    const newest = this.#current;
+    try {
+      if (newest) takeOver(newest.pid ?? 0, newest.record);
+    } catch (error) {
+      warn(error);
+      for (const worker of this.all) await this.remove(worker);
+    }
+  }
+
+  /** Replaces the current worker with the one that `launch` starts. */
+  async add(record: WorkerRecord, launch: (id: string) => Promise<void>): Promise<void> {
+    const { directory, logger } = this.#components;
+    const id = String(++this.#lastId);
+    const previous = this.#current;
+    try {
+      await workerFile(directory, id).save(record);
+      await launch(id);
+      await this.#connect(id);
+    } catch (error) {
+      await directory.removeWorker(id);
+      throw error;
+    }
+    logger.info({ pid: directory.pidOf(id) }, previous ? 'reloaded HAProxy' : 'started HAProxy');
+  }
+
+  /** Makes all workers follow the tasks of `backends`, and forgets the counters of other routes. */
+  follow(backends: readonly Backend[], version: HaproxyVersion): void {
+    for (const worker of this.#workers) worker.servers.follow(backends, version);
+    const names = new Set(backends.map(({ name }) => name));
+    this.#totals = Object.fromEntries(
+      Object.entries(this.#totals).filter(([name]) => names.has(name)),
+    );
+  }
+
+  async retireOld(): Promise<void> {
+    await Promise.all(
+      this.#old().map((worker) => worker.retire().catch(() => this.remove(worker))),
+    );
+  }
+
+  /** Removes the old workers that have no connections or exceed the limit, and probes the current one. */
+  async collect(): Promise<void> {
+    await this.#removeStrays();
+    await this.retireOld();
+    for (const worker of this.all) {
+      const { isRetired } = worker;
+      const connections = await worker.connections();
+      if (!isRetired || connections) continue;
+      if (connections === 0) await worker.sample();
+      await this.remove(worker);
+    }
+    if (this.#old().length > ROUTE_LIMITS.oldWorkers.max) await this.#evict();
+  }
+
+  /** Stops accepting connections, and waits for the active requests. */
+  async drain(timeoutMs: number): Promise<void> {
+    const { clock } = this.#components;
+    const deadline = clock.monotonic() + timeoutMs;
+    this.#current = undefined;
+    await this.retireOld();
+    while (clock.monotonic() < deadline) {
+      await this.sample();
+      if (this.all.every((worker) => worker.activeRequests === 0)) return;
+      await sleep(clock, DRAIN_POLL_MS);
+    }
+  }
+
+  /** Kills the worker, and keeps its last sampled counters. */
+  async remove(worker: Worker): Promise<void> {
+    if (!this.#workers.delete(worker)) return;
+    if (worker === this.#current) this.#current = undefined;
+    for (const [name, { responses }] of worker.samples) {
+      if (requestCount(responses) > 0)
+        this.#totals[name] = sumResponses([this.#totals[name], responses]);
+    }
+    await Promise.all([worker.servers.stop(), this.#components.directory.removeWorker(worker.id)]);
+    await this.#totalsFile.save({ backends: this.#totals });
+  }
+
+  async sample(): Promise<void> {
+    await Promise.all(this.all.map((worker) => worker.sample()));
+  }
+
+  /** As of the last `sample`. */
+  countersOf({
+    name,
+  }: Backend): Pick<RouteStats, 'backends' | 'requests' | 'responses' | 'latencyMs'> {
+    const running = this.all.map(({ samples }) => samples.get(name)?.responses);
+    const responses = sumResponses([this.#totals[name], ...running]);
+    const { serversUp = 0, latencyMs = 0 } = this.#current?.samples.get(name) ?? {};
+    return { backends: serversUp, requests: requestCount(responses), responses, latencyMs };
+  }
+
+  #old(): Worker[] {
+    return this.all.filter((worker) => worker !== this.#current);
+  }
+
+  /** Makes a running worker the current one. */
+  async #connect(id: string): Promise<Worker> {
+    const record = await workerFile(this.#components.directory, id).loadSaved();
+    const worker = new Worker(this.#components, id, record);
+    await worker.servers.read();
+    this.#workers.add(worker);
+    this.#current = worker;
+    return worker;
+  }
+
+  async #removeStrays(): Promise<void> {
+    const { directory } = this.#components;
+    for (const id of this.#strays) {
+      if (directory.pidOf(id)) await directory.removeWorker(id);
+    }
+  }
+
+  /** Idle keep-alive connections go before WebSockets. */
+  async #evict(): Promise<void> {
+    const old = this.#old();
+    await this.sample();
+    old.sort((a, b) => a.activeRequests - b.activeRequests);
+    for (const worker of old.slice(0, -ROUTE_LIMITS.oldWorkers.max)) {
+      const { pid, activeRequests } = worker;
+      this.#components.logger.warn(
+        { pid, activeRequests },
+        'too many old HAProxy processes: closing the connections of the least busy one',
+      );
+      await this.remove(worker);
+    }
+  }
+}

@@ -1,0 +1,130 @@
+import { createHash } from 'node:crypto';
+import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
+import { errorMessage } from '../../common/errors.ts';
+import type { Logger } from '../../common/logger.ts';
+import { Coalescer } from '../base/coalescer.ts';
+import {
+  addCertificate,
+  type CertificateFile,
+  type CompiledHost,
+  replaceCertificate,
+} from './config/index.ts';
+import { type BackendSample, parseSamples, SHOW_BACKENDS } from './counters.ts';
+import type { ProxyDirectory } from './directory.ts';
+import type { KnownTasks } from './known-tasks.ts';
+import { RuntimeApi } from './runtime-api.ts';
+import { type WorkerRecord, workerFile } from './saved-state.ts';
+import { ServerSync } from './server-sync.ts';
+
+export interface WorkerComponents extends Pacing {
+  readonly logger: Logger;
+  readonly directory: ProxyDirectory;
+  readonly tasks: KnownTasks;
+}
+
+/** One HAProxy process, which runs one configuration. */
+export class Worker {
+  readonly id: string;
+  readonly servers: ServerSync;
+  record: WorkerRecord;
+  /** By backend name, as of the last `sample`. */
+  samples: ReadonlyMap<string, BackendSample> = new Map();
+  /** A command has failed, so its state is unknown. */
+  needsReload = false;
+  isRetired = false;
+  readonly #components: WorkerComponents;
+  readonly #api: RuntimeApi;
+  readonly #sampling = new Coalescer(() => this.#sample());
+
+  constructor(components: WorkerComponents, id: string, record: WorkerRecord) {
+    this.#components = components;
+    this.id = id;
+    this.record = record;
+    this.#api = new RuntimeApi(components.clock, components.directory.workerFile(id, 'sock'));
+    const onFailure = (error: unknown): void => this.#fail(error);
+    this.servers = new ServerSync({ ...components, api: this.#api, onFailure });
+  }
+
+  /** Undefined once it has exited. */
+  get pid(): number | undefined {
+    return this.#components.directory.pidOf(this.id);
+  }
+
+  get activeRequests(): number {
+    return [...this.samples.values()].reduce((sum, { activeRequests }) => sum + activeRequests, 0);
+  }
+
+  /**
+   * Closes its listeners, and each connection after its next response. Unlike a soft stop, this
+   * leaves the runtime API working, so that those last requests still reach running tasks.
+   */
+  async retire(): Promise<void> {
+    if (this.isRetired) return;
+    await this.#api.run([{ text: 'shutdown frontend entry', success: /^$|already/ }]);
+    this.isRetired = true;
+  }
+
+  /** The number of client connections; undefined if it does not answer. */
+  async connections(): Promise<number | undefined> {
+    const info = await this.#api.query('show info').catch((error) => this.#fail(error));
+    const count = /^CurrConns: (\d+)/m.exec(info ?? '')?.[1];
+    return count === undefined ? undefined : Number(count);
+  }
+
+  /** Keeps the last samples if it does not answer. */
+  sample(): Promise<void> {
+    return this.#sampling.run().catch((error) => this.#fail(error));
+  }
+
+  /** Resolves with false if the certificates of `hosts` require a reload. */
+  async loadCertificates(
+    hosts: readonly CompiledHost[],
+    configDirectory: string,
+  ): Promise<boolean> {
+    const loaded = new Map(Object.entries(this.record.certificates));
+    const certificates = certificateDigests(hosts);
+    if ([...loaded.keys()].some((host) => !Object.hasOwn(certificates, host))) return false;
+    const commands = hosts.flatMap(({ host, certificate }) => {
+      if (!certificate || loaded.get(host) === certificates[host]) return [];
+      return (loaded.has(host) ? replaceCertificate : addCertificate)(certificate, configDirectory);
+    });
+    if (commands.length === 0) return true;
+    await this.#api.run(commands).catch((error) => this.#fail(error));
+    if (this.needsReload) return false;
+    this.record = { ...this.record, certificates };
+    await workerFile(this.#components.directory, this.id).save(this.record);
+    return true;
+  }
+
+  async #sample(): Promise<void> {
+    const csv = await this.#api.query(SHOW_BACKENDS);
+    const slices = new TimeSlices(this.#components, "read HAProxy's counters");
+    const samples = await slices.run(parseSamples(csv));
+    // A process that is killed truncates its reply.
+    if (samples.size >= this.samples.size) this.samples = samples;
+  }
+
+  #fail(error: unknown): undefined {
+    const { pid } = this;
+    if (pid && !this.needsReload) {
+      this.#components.logger.warn(
+        { pid, error: errorMessage(error) },
+        'an HAProxy runtime command failed',
+      );
+    }
+    this.needsReload = true;
+  }
+}
+
+const digests = new WeakMap<CertificateFile, string>();
+
+export function certificateDigests(hosts: readonly CompiledHost[]): WorkerRecord['certificates'] {
+  const entries = hosts.flatMap(({ host, certificate }) => {
+    if (!certificate) return [];
+    const digest =
+      digests.get(certificate) ?? createHash('sha256').update(certificate.pem).digest('base64');
+    digests.set(certificate, digest);
+    return [[host, digest] as const];
+  });
+  return Object.fromEntries(entries);
+}
