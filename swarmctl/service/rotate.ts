@@ -5,8 +5,8 @@ import { hasSchedule } from '../../common/cron/labels.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { versionOf } from '../../common/docker/file-versions.ts';
 import { formatRoutes } from '../../common/routes/format.ts';
-import { parseRoutes } from '../../common/routes/parse.ts';
-import { ROUTES_LABEL, type Route } from '../../common/routes/route.ts';
+import { storedRoutes } from '../../common/routes/label.ts';
+import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import { mapRouteSecrets, routeSecrets } from '../../common/routes/secrets.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError, ignoreNotFound } from '../client.ts';
@@ -161,7 +161,7 @@ function withLatest(spec: ServiceSpec, { kind, latest, older }: Rotation): Servi
 
 function withLatestInRoutes(spec: ServiceSpec, { kind, latest, older }: Rotation): ServiceSpec {
   if (!usesInRoutes(spec, kind, older)) return spec;
-  const routes = routesIn(spec).map((route) =>
+  const routes = storedRoutes(spec.Labels).map((route) =>
     mapRouteSecrets(route, (secret) =>
       older.some(({ Spec }) => Spec.Name === secret.name)
         ? { ...secret, name: latest.Spec.Name }
@@ -177,17 +177,8 @@ function usesInRoutes(
   kind: FileKind,
   files: readonly StoredFile[],
 ): boolean {
-  const secrets = kind === 'secret' ? routesIn(spec).flatMap(routeSecrets) : [];
+  const secrets = kind === 'secret' ? storedRoutes(spec?.Labels).flatMap(routeSecrets) : [];
   return secrets.some(({ name }) => files.some(({ Spec }) => Spec.Name === name));
-}
-
-function routesIn(spec: ServiceSpec | undefined): Route[] {
-  try {
-    return parseRoutes(spec?.Labels?.[ROUTES_LABEL] ?? '');
-  } catch {
-    // An older release stored the label as plain text.
-    return [];
-  }
 }
 
 function uses(
