@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { routeSecretsOf, routesOf } from '../../manager/model/routes/hosts.ts';
 import { containerOf, nameOf, networksOf } from '../../manager/model/specs.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
@@ -10,7 +11,7 @@ import { ADMIN, type Call, deployerOf, tenantCluster } from './tenant-cluster.ts
 
 const RUNS = Number(process.env['SWARM_ISOLATION_RUNS'] ?? 10);
 
-/** The volumes, secrets, private networks and ports that a service has. */
+/** The volumes, secrets, private networks, ports and domains that a service has. */
 function resourcesOf(tx: ReadTx, { spec, endpoint }: Service): string[] {
   const { mounts = [], secrets = [] } = containerOf(spec) ?? {};
   const networks = networksOf(spec).map(({ target }) => nameOf(tx.get('network', target)?.spec));
@@ -20,6 +21,8 @@ function resourcesOf(tx: ReadTx, { spec, endpoint }: Service): string[] {
       ({ secretId, secretName }) =>
         `secret ${secretName}: ${tx.get('secret', secretId)?.spec?.data}`,
     ),
+    ...routeSecretsOf(spec).map(({ name }) => `route secret ${name}`),
+    ...routesOf(spec).map(({ host }) => `domain ${host.split('.').slice(-2).join('.')}`),
     ...networks.filter((name) => name !== 'proxy').map((name) => `network ${name}`),
     ...(endpoint?.ports ?? []).map(({ publishedPort }) => `port ${publishedPort}`),
   ];
@@ -64,7 +67,8 @@ function setUp(b: string): Call[] {
     ],
     ['POST', '/secrets/create', { Name: 'a_key', Data: btoa('of the admins') }],
     // Without a range, a port goes to the first stack that publishes it.
-    ['POST', `/stacks/${b}/limits`, { Ports: [`${PORT_OF_B}`] }],
+    ['POST', `/stacks/${b}/limits`, { Ports: [`${PORT_OF_B}`], Domains: ['b.test'] }],
+    ['POST', '/stacks/a/limits', { Domains: ['a.test'] }],
   ];
 }
 

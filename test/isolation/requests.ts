@@ -1,6 +1,9 @@
 // The requests of two teams: the fixed ones of stack B, and arbitrary ones of stack `a`.
+
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import fc from '../support/fast-check.ts';
+import { BCRYPT_HASH } from '../support/route-secrets.ts';
 import type { Call } from './tenant-cluster.ts';
 
 export const PORT_OF_B = 8080;
@@ -13,6 +16,7 @@ interface Parts {
   readonly port?: readonly [port: number, mode: string];
   readonly replicas?: number;
   readonly stack?: string;
+  readonly routes?: string;
 }
 
 function service(Name: string, parts: Parts) {
@@ -28,7 +32,7 @@ function service(Name: string, parts: Parts) {
   };
   return {
     Name,
-    Labels: { [STACK_LABEL]: stack },
+    Labels: { [STACK_LABEL]: stack, ...(parts.routes && { [ROUTES_LABEL]: parts.routes }) },
     Mode: { Replicated: { Replicas: parts.replicas ?? 1 } },
     TaskTemplate: {
       ContainerSpec,
@@ -50,6 +54,7 @@ export function deployOfB(stack: string, isByAdmin: boolean): Call {
         ['proxy', 'web'],
       ],
       port: [PORT_OF_B, 'ingress'],
+      routes: `www.b.test:80,tls=off,basic-auth=${stack}_users *.apps.b.test:80,tls=off`,
       secrets: [`${stack}_key`, ...(isByAdmin ? ['a_key'] : [])],
       volume: isByAdmin ? 'a_backup' : undefined,
     },
@@ -62,7 +67,10 @@ export function deployOfB(stack: string, isByAdmin: boolean): Call {
       Spec: service(`${stack}_${Key}`, { ...parts, stack }),
     })),
     Networks: [{ Name: own }],
-    Secrets: [{ Name: `${stack}_key`, Data: btoa('of b') }],
+    Secrets: [
+      { Name: `${stack}_key`, Data: btoa('of b') },
+      { Name: `${stack}_users`, Data: btoa(`b:${BCRYPT_HASH}`) },
+    ],
   };
   return ['POST', `/stacks/${stack}/deploy`, { Spec }];
 }
@@ -77,6 +85,15 @@ export function callsOfA(b: string): fc.Arbitrary<Call> {
   const alias = of('web', 'db', 'DB', 'idle', `${b}_db`, 'tasks.db', `db.${b}_default`);
   const secret = of('a_own', 'a_key', `${b}_key`);
   const network = of('a_default', `${b}_default`, 'proxy');
+  const routes = of(
+    'a.test:80',
+    `a.test:80,basic-auth=${b}_users`,
+    'a.test:80,basic-auth=b_users',
+    'WWW.b.test:80',
+    'www.b.test/a:80',
+    'x.apps.b.test:80',
+    '*.b.test:80',
+  ).map((route) => `${route},tls=off`);
   const parts: fc.Arbitrary<Parts> = fc.oneof(
     alias.map((each): Parts => ({ networks: [['proxy', each]] })),
     alias.map((hostname): Parts => ({ hostname, networks: [['proxy', 'own']] })),
@@ -85,6 +102,7 @@ export function callsOfA(b: string): fc.Arbitrary<Call> {
     fc.record({ secrets: fc.tuple(secret) }),
     fc.record({ port: fc.tuple(of(0, 9090, PORT_OF_B), of('ingress', 'host')) }),
     fc.record({ stack }),
+    fc.record({ routes }),
   );
   const spec = fc.tuple(name, parts).map((args) => service(...args));
   const file = fc.tuple(secret, fc.boolean(), stack).map(([base, isVersion, label]) => ({

@@ -10,6 +10,8 @@ export const NOT_IN_API: Exemptions = {
   'task.networks.addresses': 'only for the attachments of standalone containers',
   'task.attachment': 'the runtime of standalone containers',
   'task.generic': 'plugin runtimes are rejected',
+  'routing.routes.cert.id': 'resolved by admission',
+  'routing.routes.basicAuth.id': 'resolved by admission',
   'task.resourceReferences': 'internal',
   [`${CONTAINER}.pullOptions`]: 'set from X-Registry-Auth, and never returned',
 };
@@ -28,6 +30,7 @@ export const NOT_IN_CREATE_BODY: Exemptions = {
   networks: 'read by the allocator',
   'task.networks': 'read by the allocator',
   endpoint: 'read by the allocator',
+  routing: 'read by the entry nodes',
   annotations: 'copied to the task by the orchestrator',
   'task.logDriver': 'copied to the task by the orchestrator',
   [`${CONTAINER}.secrets`]: 'mounted by worker/agent/container/files.ts',

@@ -13,6 +13,11 @@ const COMMON = `
   --rollback-delay 1s --rollback-failure-action continue --rollback-max-failure-ratio 0.5
   --rollback-monitor 2s --rollback-order start-first --rollback-parallelism 2`;
 
+export const ROUTES = [
+  'a.test/api:80,cert=s,protocol=h2c,strip-prefix,timeout=1s,idle-timeout=2s,max-body=1m,sticky',
+  'host=b.test,redirect=a.test,allow=10.0.0.0/8,basic-auth=s,hsts',
+];
+
 /** List flags: `service update` spells them `--NAME-add`. */
 const LISTS = `
   --config source=c,uid=1,gid=2 --secret source=s,uid=1,gid=2 --constraint node.role==worker
@@ -27,6 +32,7 @@ const LISTS = `
   --mount type=bind,source=/d,target=/d,bind-recursive=disabled,bind-recursive=writable,bind-recursive=readonly
   --mount target=/b,volume-nocopy,volume-subpath=s,volume-label=k=v,volume-driver=local,volume-opt=k=v
   --mount type=tmpfs,target=/c,tmpfs-size=1k,tmpfs-mode=700,tmpfs-opt=exec
+  --route ${ROUTES.join(' --route ')}
   --publish name=p,target=53,published=53,protocol=udp,mode=host,ip=10.0.0.5
   --publish target=80,prefer=local,proxy-protocol=v2`;
 

@@ -1,4 +1,5 @@
 import type * as Api from '../../common/docker/api-types.ts';
+import { ROUTES } from './flags.ts';
 
 const SECOND = 1e9;
 const File = { Name: 'f', UID: '1', GID: '2', Mode: 0o400 };
@@ -116,7 +117,7 @@ const PORT: Required<Api.EndpointPort> = {
 
 const FULL: Required<Api.ServiceSpec> = {
   Name: 'web',
-  Labels: labels,
+  Labels: { ...labels, 'swarm.routes': ROUTES.join(' ') },
   TaskTemplate: {
     ContainerSpec: CONTAINER,
     Resources: {

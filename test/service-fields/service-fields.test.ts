@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { JsonReader } from '../../common/docker/json-reader.ts';
+import { withDerivedRoutes } from '../../manager/admission/routes/derive.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeDescription } from '../../proto/gen/swarm/types.ts';
@@ -25,7 +26,10 @@ import { FULL_SPECS } from './full-specs.ts';
 import { affecting, allFields } from './proto-fields.ts';
 
 const fromApi = (json: unknown) =>
-  serviceSpecFromApi(new JsonReader(JSON.parse(JSON.stringify(json))));
+  withDerivedRoutes(
+    serviceSpecFromApi(new JsonReader(JSON.parse(JSON.stringify(json)))),
+    undefined,
+  );
 
 /** Every field is either handled or exempt, and no exemption is stale. */
 function assertCovered(isHandled: (path: string) => boolean, exemptions: Exemptions = {}): void {
@@ -71,6 +75,7 @@ async function sentBy(verb: 'create' | 'update', line: string, Mode = {}): Promi
   engine.serve({
     [route]: { json: { ID: 'svc1' } },
     'GET /services/web': { json: { ID: 'svc1', Version: { Index: 1 }, Spec } },
+    'GET /info': { json: { Swarm: { NodeFeatureLevel: 3 } } },
     'GET /networks/net': { json: { Id: 'net1' } },
     'GET /secrets': { json: [{ ID: 'sec1', Spec: { Name: 's' } }] },
     'GET /configs': { json: [{ ID: 'cfg1', Spec: { Name: 'c' } }] },

@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { claimsOfHost, routeSecretsOf, routesOfHost } from '../../../manager/model/routes/hosts.ts';
+import { nameOf } from '../../../manager/model/specs.ts';
+import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
+import type { ReadTx } from '../../../manager/store/types.ts';
+import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
+import { BCRYPT_HASH } from '../../support/route-secrets.ts';
+import { deployer } from '../stack-limits/fixture.ts';
+import { StackBench } from './bench.ts';
+import { deployOf, type ServiceInit, service } from './models.ts';
+
+const X = 'x.test:80,tls=off';
+const Y = 'y.test:80,tls=off';
+const AFTER_A: ServiceInit = { needs: { a: 'healthy' } };
+
+function routed(key: string, label: string, init: ServiceInit = {}): StackService {
+  return service(key, {
+    ...init,
+    spec: { annotations: { name: `app_${key}`, labels: { [ROUTES_LABEL]: label } } },
+  });
+}
+
+function isServed(tx: ReadTx, host: string): boolean {
+  // The index happens to list the first holder first, but not after a snapshot is loaded.
+  const find: ReadTx['find'] = (kind, by) => tx.find(kind, by).toReversed();
+  return routesOfHost({ ...tx, find }, host).some(({ route, service: { id } }) =>
+    tx
+      .find('task', { serviceId: id })
+      .some(
+        (task) =>
+          isRunnable(task) &&
+          isRunning(task) &&
+          task.endpoint?.spec?.routed?.ports.includes(route.port),
+      ),
+  );
+}
+
+/** `gaps`: the hosts that had no running task after some commit. */
+async function serving(t: TestContext, services: readonly StackService[]) {
+  const bench = await StackBench.start(t, 1);
+  const { store } = bench.plane;
+  await bench.deploy(services);
+  const hosts = ['x.test', 'y.test'].filter((host) => store.view((tx) => isServed(tx, host)));
+  const gaps = new Set<string>();
+  store.subscribe(() => {
+    for (const host of hosts) if (!store.view((tx) => isServed(tx, host))) gaps.add(host);
+  });
+  const holders = () =>
+    store
+      .view((tx) => hosts.flatMap((host) => claimsOfHost(tx, host)))
+      .map((claim) => nameOf(claim.service.spec))
+      .join();
+  return { bench, gaps, holders };
+}
+
+const HANDOVERS: [title: string, before: StackService[], after: StackService[], holders: string][] =
+  [
+    ['a rename', [routed('a', X)], [routed('b', X)], 'app_b'],
+    [
+      'a move to an older service',
+      [service('a'), routed('b', X, AFTER_A)],
+      [service('b'), routed('a', X)],
+      'app_a',
+    ],
+    ['a move to a dependent', [routed('a', X)], [service('a'), routed('b', X, AFTER_A)], 'app_b'],
+    ['a swap', [routed('a', X), routed('b', Y)], [routed('a', Y), routed('b', X)], 'app_b,app_a'],
+  ];
+
+for (const [title, before, after, expected] of HANDOVERS) {
+  test(`${title} and its rollback leave no gap, and need no domain grant`, async (t) => {
+    const { bench, gaps, holders } = await serving(t, before);
+    const { plane } = bench;
+    const original = holders();
+    await plane.during(
+      plane.control.deployStack(deployOf(after, { prune: true }), deployer('app')),
+    );
+    await bench.settle();
+    assert.deepEqual([await bench.state(), holders()], ['deployed 2', expected]);
+    assert.deepEqual(await bench.deploy(after), []);
+    await plane.during(plane.control.rollbackStack({ name: 'app' }, deployer('app')));
+    await bench.settle();
+    assert.deepEqual([await bench.state(), holders(), [...gaps]], ['rolled-back 3', original, []]);
+  });
+}
+
+test('a route stays with its service if the successor fails, and moves across a failover', async (t) => {
+  const { bench, gaps, holders } = await serving(t, [routed('a', X)]);
+  await bench.deploy([service('a'), routed('b', X, { ...AFTER_A, image: 'crash' })]);
+  assert.match(await bench.state(), /^failed 2/);
+  await bench.submit([service('a'), routed('b', X, AFTER_A)]);
+  await bench.until(() => bench.image('b') === 'b');
+  await bench.plane.newLeader();
+  await bench.settle();
+  assert.deepEqual([await bench.state(), holders(), [...gaps]], ['deployed 3', 'app_b', []]);
+});
+
+test('a deployer keeps the host of a renamed service that must stop first', async (t) => {
+  const { bench, holders } = await serving(t, [routed('a', X, { volume: 'app_data' })]);
+  const renamed = deployOf([routed('b', X, { volume: 'app_data' })], { prune: true });
+  await bench.plane.during(bench.plane.control.deployStack(renamed, deployer('app')));
+  await bench.settle();
+  assert.deepEqual([await bench.state(), holders()], ['deployed 2', 'app_b']);
+});
+
+test('a plan is judged by its final state, also in a dry run', async (t) => {
+  const pair = (a: string, b: string) => [
+    routed('a', `x.test:80,tls=${a}`),
+    routed('b', `x.test/b:80,tls=${b}`),
+  ];
+  const { bench } = await serving(t, pair('acme', 'acme'));
+  const dryRun = (services: readonly StackService[]) =>
+    bench.submit(services, { options: { dryRun: true } });
+  for (const [services, cause] of [
+    [[routed('a', X), routed('b', X)], /app_a and app_b both have route x\.test/],
+    [[routed('c', X)], /app_a still holds: deploy with --prune/],
+    [pair('acme', 'internal'), /only one certificate/],
+    [[routed('c', '*.example.com:80')], /wildcard/],
+    [[routed('c', 'y.test')], /service app_c: route y\.test needs a port/],
+    [[routed('a', X), service('proxy', { port: 80 })], /cannot publish/],
+  ] as const)
+    await assert.rejects(dryRun(services), cause);
+  assert.deepEqual((await dryRun(pair('internal', 'internal'))).warnings, []);
+  assert.match((await dryRun(pair('acme', 'acme'))).warnings.join(), /--acme-agree-terms/);
+});
+
+test('routes replace a proxy service in one deploy, and a rollback restores it', async (t) => {
+  const { bench } = await serving(t, [service('proxy', { port: 80 }), service('a')]);
+  await assert.rejects(bench.submit([routed('a', X)]), /published by service app_proxy/);
+  await bench.deploy([routed('a', X)], { prune: true });
+  assert.equal(await bench.state(), 'deployed 2');
+  await bench.rollback();
+  assert.deepEqual(
+    [await bench.state(), bench.names('service')],
+    ['rolled-back 3', ['app_a', 'app_proxy']],
+  );
+});
+
+test("a route's secret is versioned with its stack, and restarts nothing", async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const services = [routed('a', `${X},basic-auth=app_password`, { preStart: ['done'] })];
+  const deploy = (user: string) =>
+    bench.deploy(services, { password: `${user}:${BCRYPT_HASH}`, only: ['a'] });
+  const used = () => routeSecretsOf(bench.service('a')?.spec)[0]?.name;
+  await deploy('ann');
+  assert.equal(bench.service('a-pre-start-1')?.spec?.routing, undefined);
+  await assert.rejects(deploy('not valid'), /invalid user name/);
+  assert.deepEqual(await deploy('bob'), ['create app_password.v2', 'update app_a']);
+  assert.deepEqual([await deploy('bob'), used()], [[], 'app_password.v2']);
+  await bench.rollback();
+  assert.deepEqual([used(), bench.images], ['app_password', ['done', 'a']]);
+});
