@@ -1,5 +1,5 @@
 import type { Route } from '../../../common/routes/route.ts';
-import { basicAuthRules, userlistSection } from './basic-auth.ts';
+import { basicAuthRules } from './basic-auth.ts';
 import { prefixRules } from './matching.ts';
 import { maxBodyRules } from './max-body.ts';
 import { literal, rangeAcl, respond, section, when, word } from './syntax.ts';
@@ -22,18 +22,17 @@ export function backendSection(
   htpasswd: string,
   version: HaproxyVersion,
 ): string {
-  const backend = section(`backend ${name}`, [
+  return section(`backend ${name}`, [
     ...when(
       route.allow.length > 0,
       ...rangeAcl('allowed', 'var(txn.client)', route.allow),
       `${respond(403)} unless allowed`,
     ),
     ...httpsRules(route),
-    ...when(route.basicAuth, ...basicAuthRules(name, route.host)),
+    ...when(route.basicAuth, ...basicAuthRules(htpasswd, route.host)),
     ...prefixRules(route),
     ...(route.redirect ? redirectRules(route.redirect) : proxyRules(name, route, version)),
   ]);
-  return route.basicAuth ? userlistSection(name, htpasswd) + backend : backend;
 }
 
 function redirect(origin: string): string {

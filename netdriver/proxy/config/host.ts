@@ -4,6 +4,7 @@ import { errorMessage } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
 import type { HostRoute, KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { backendSection } from './backend.ts';
+import { userlistSection } from './basic-auth.ts';
 import { pathKey, pathsKey } from './matching.ts';
 import { digest, respond, section, when } from './syntax.ts';
 import type { Backend, CertificateFile, CompiledHost, HaproxyVersion } from './types.ts';
@@ -68,14 +69,25 @@ function compileRoute(host: string, source: HostRoute, version: HaproxyVersion):
   if (!route || option)
     return refused(identity, `its option "${option}" is invalid; correct the route`);
   try {
-    return { ...identity, error: '', section: backendSection(name, route, htpasswd, version) };
+    const userlist = route.basicAuth ? userlistSection(htpasswd) : '';
+    return {
+      ...identity,
+      error: '',
+      userlist,
+      section: backendSection(name, route, htpasswd, version),
+    };
   } catch (error) {
     return refused(identity, `its basic-auth secret is invalid: ${errorMessage(error)}`);
   }
 }
 
-function refused(backend: Omit<Backend, 'error' | 'section'>, error: string): Backend {
-  return { ...backend, error, section: section(`backend ${backend.name}`, [respond(503)]) };
+function refused(backend: Pick<Backend, 'name' | 'route' | 'source'>, error: string): Backend {
+  return {
+    ...backend,
+    error,
+    userlist: '',
+    section: section(`backend ${backend.name}`, [respond(503)]),
+  };
 }
 
 function compileCertificate({

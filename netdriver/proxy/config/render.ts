@@ -16,6 +16,8 @@ const DEFAULTS = section('defaults', [
   'mode http',
   'balance roundrobin',
   'http-reuse always',
+  // Otherwise the kernel holds each small message of a stream for 200 ms.
+  'option http-no-delay',
   'retries 4',
   'retry-on conn-failure empty-response',
   'option redispatch 1',
@@ -100,7 +102,12 @@ function sharedSections(
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
       'ssl-load-extra-files none',
+      // The built-in HTTP client is unused, but would load the system's CAs at each reload.
+      ...when(supports(environment.version, 'httpClient'), 'httpclient.ssl.verify none'),
       'tune.ssl.default-dh-param 2048',
+      // The headers must fit, and single sign-on cookies exceed the default 16 KiB.
+      'tune.bufsize 32768',
+      'tune.http.maxhdr 200',
       'tune.ssl.cachesize 2000',
       // The cache of pattern matches costs more memory and CPU than the patterns here do.
       'tune.pattern.cache-size 0',
@@ -110,6 +117,7 @@ function sharedSections(
     frontendSection(settings, clientTimeoutMs, environment),
     section('backend not_found', [respond(404)]),
     CREDENTIAL_CACHE,
+    ...new Set(backends.map((backend) => backend.userlist)),
   ].join('');
 }
 

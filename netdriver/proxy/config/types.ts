@@ -32,6 +32,8 @@ export interface Backend {
   readonly error: string;
   /** Its configuration, without servers. */
   readonly section: string;
+  /** Shared by the routes that have the same users, because HAProxy computes every hash at a reload. */
+  readonly userlist: string;
 }
 
 export interface Server {

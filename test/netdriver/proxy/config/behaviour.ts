@@ -1,0 +1,16 @@
+import { spawnSync } from 'node:child_process';
+import { describe } from 'node:test';
+import { matchingCases } from './matching-cases.ts';
+import { optionCases } from './option-cases.ts';
+import { Site } from './site.ts';
+import { trafficCases } from './traffic-cases.ts';
+
+export const noHaproxy = spawnSync('haproxy', ['-v']).error && 'needs haproxy';
+
+/** Runs rendered configurations on the HAProxy at `program`. */
+export function describeBehaviour(program: string): void {
+  describe(`routes on ${program}`, { skip: noHaproxy, timeout: 180_000 }, () => {
+    for (const cases of [matchingCases, optionCases, trafficCases])
+      cases((t) => Site.open(t, program));
+  });
+}
