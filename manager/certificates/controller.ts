@@ -82,7 +82,9 @@ export class CertificateController implements Controller {
     // Timers are monotonic, and miss a suspend or a step of the wall clock.
     attempt.wakeIn(Math.min(waitMs, HOUR_MS));
     if (isInternal) {
-      if (waitMs <= 0)
+      const issued = store.view((tx) => tx.get('certificate', host)?.issued);
+      // A leader whose clock was ahead has issued a certificate that is not valid yet.
+      if (waitMs <= 0 || timeOf(issued?.notBefore) > clock.now())
         await this.#signatures.run(() => issueInternal(this.#components, host, attempt.signal));
       return;
     }

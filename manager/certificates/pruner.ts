@@ -64,7 +64,7 @@ export class CertificatePruner implements Controller {
         if (tx.get('certificate', id) && !certificateSourceOf(tx, id)) tx.remove('certificate', id);
       },
     );
-    if (store.view((tx) => tx.find('service', { hasRoutes: true })).length === 0) return;
+    if (store.view((tx) => tx.serviceTotals().routes) === 0) return;
     for (const record of kept) wakeIn(leftMs(record));
   }
 }

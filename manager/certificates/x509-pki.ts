@@ -6,6 +6,8 @@ import { DAY_MS, HOUR_MS } from '../model/routes/certificate-schedule.ts';
 import type { AccountKey, Leaf, Pki } from './ports.ts';
 
 const ROOT_LIFETIME_MS = 20 * 365 * DAY_MS;
+/** The root stays usable if the clock was ahead when it was created. */
+const ROOT_NOT_BEFORE = new Date(0);
 const LEAF_LIFETIME_MS = 90 * DAY_MS;
 /** For clients whose clock is behind. */
 const BACKDATE_MS = HOUR_MS;
@@ -26,6 +28,7 @@ async function createRoot(now: number): Promise<KeyPair> {
   const { keys, privateKeyPem } = await generateKeyPair();
   const root = await x509.X509CertificateGenerator.createSelfSigned({
     ...commonFields(now, ROOT_LIFETIME_MS),
+    notBefore: ROOT_NOT_BEFORE,
     // A trust store may hold the roots of several swarms, and looks them up by name.
     name: [ORGANIZATION, { CN: [`swarm-ts internal CA ${randomBytes(4).toString('hex')}`] }],
     keys,

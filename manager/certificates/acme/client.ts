@@ -164,11 +164,13 @@ function errorOf({ status, json, retryAfterMs }: Reply): AcmeError {
   const type = problemType(json);
   const isRateLimit = status === 429 || type === 'rateLimited';
   const isRetryable = isRateLimit || status === 408 || ['badNonce', 'orderNotReady'].includes(type);
+  // A bare 429 is from a load balancer, which limits requests per second.
+  const defaultDelayMs = type === 'rateLimited' ? HOUR_MS : 60_000;
   const problem = describeProblem(json);
   return new AcmeError(`the CA responded with HTTP ${status}${problem && `: ${problem}`}`, {
     status,
     type,
-    retryAfterMs: retryAfterMs ?? (isRateLimit ? HOUR_MS : undefined),
+    retryAfterMs: retryAfterMs ?? (isRateLimit ? defaultDelayMs : undefined),
     isRejection: status >= 400 && status < 500 && !isRetryable,
   });
 }

@@ -1,10 +1,13 @@
 import type { PendingOrder } from '../../../proto/gen/swarm/routes.ts';
+import { HOUR_MS, timeOf } from '../../model/routes/certificate-schedule.ts';
 import { patchCertificate } from '../records.ts';
 import { isAccountLost } from './account.ts';
 import type { Reply } from './client.ts';
 import { type OrderContext, post } from './order-context.ts';
 import { AcmeError, factsOf, listOf, objectOf, textOf } from './problem.ts';
 
+/** An order that is stuck at the CA is replaced after this time. */
+const ORDER_LIFETIME_MS = 12 * HOUR_MS;
 /** Bounds the search for an order whose URL was lost. */
 const LIST_PAGES = 8;
 const LATEST_ORDERS = 16;
@@ -26,6 +29,7 @@ export async function placeOrder(context: OrderContext): Promise<PlacedOrder> {
     ...(await pki.createCsr(host)),
     accountUrl: signer.url,
     url: '',
+    placedAt: new Date(context.clock.now()),
     settings,
   });
   const reply = await newOrder(context);
@@ -39,17 +43,19 @@ async function resume(
   context: OrderContext,
   pending: PendingOrder,
 ): Promise<PlacedOrder | undefined> {
+  const isStale = context.clock.now() - timeOf(pending.placedAt) > ORDER_LIFETIME_MS;
   try {
     if (!pending.url) return await findOrder(context, pending);
     const reply = await post(context, pending.url);
-    const isObsolete =
-      pending.settings !== context.settings ||
-      Date.parse(textOf(reply.json.expires)) < context.clock.now();
-    return reply.json.status === 'invalid' && isObsolete ? undefined : { pending, reply };
+    const { status } = reply.json;
+    // A failure under other settings must not delay the corrected ones.
+    const isObsolete = status === 'invalid' && pending.settings !== context.settings;
+    return isObsolete || (isStale && status !== 'valid') ? undefined : { pending, reply };
   } catch (error) {
-    // The CA has deleted the order, or does not list orders.
+    // The CA has deleted or lost the order, or does not list orders.
     const { isRejection, status, retryAfterMs } = factsOf(error);
-    if (isRejection || (!pending.url && status && retryAfterMs === undefined)) return undefined;
+    const isLost = isRejection || (status !== undefined && (isStale || !pending.url));
+    if (isLost && retryAfterMs === undefined) return undefined;
     throw error;
   }
 }

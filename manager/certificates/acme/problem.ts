@@ -11,7 +11,6 @@ type Member =
   | 'detail'
   | 'end'
   | 'error'
-  | 'expires'
   | 'externalAccountRequired'
   | 'finalize'
   | 'identifiers'
