@@ -8,6 +8,7 @@ import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { RaftMessageBatch, RaftService } from '../../../proto/gen/swarm/raft.ts';
 import { ClusterSpec, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { FakeAcme } from '../../support/fake-acme.ts';
 import { RaftOracle } from '../checks/raft-oracle.ts';
 import { digestOf, StoreOracle } from '../checks/store-oracle.ts';
 import { WebhookReceiver } from '../checks/webhook-receiver.ts';
@@ -61,6 +62,7 @@ export class SimCluster {
   readonly storeOracle: StoreOracle;
   readonly transfers: SimTransfers;
   readonly receiver: WebhookReceiver;
+  readonly acme = new FakeAcme();
   readonly managers: SimManager[] = [];
   readonly workers: SimWorker[] = [];
   readonly #drift: number;
@@ -224,6 +226,7 @@ export class SimCluster {
         grpc,
         transfers: this.transfers,
         receiver: this.receiver,
+        acme: this.acme,
         remotes: () => this.addresses(),
         unlockKeys: () => this.#unlockKeys,
         observer: {

@@ -17,6 +17,7 @@ import type { GuardedStore } from '../../../manager/store/level-guard.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { ManagerComponents } from '../../../manager/types.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import type { FakeAcme } from '../../support/fake-acme.ts';
 import type { WebhookReceiver } from '../checks/webhook-receiver.ts';
 import type { SimGrpc } from '../world/grpc.ts';
 import { SimDisk } from '../world/sim-disk.ts';
@@ -49,6 +50,7 @@ export interface SimManagerComponents {
   readonly observer: ManagerObserver;
   readonly transfers: SimTransfers;
   readonly receiver: WebhookReceiver;
+  readonly acme: FakeAcme;
   /** Where a manager without a log asks to be let in. */
   readonly remotes: () => readonly string[];
   /** What users were ever told to unlock a manager with, the newest first. */
@@ -187,7 +189,12 @@ export class SimManager {
     const { clock, random } = process;
     const openLog = this.#openLog(life);
     const components = { clock, random, logger: silentLogger, yieldTurn: life.yieldTurn };
-    const edge = { ...this.#edge(process), files, openLog };
+    const edge = {
+      ...this.#edge(process),
+      ...this.#components.acme.portsFor(clock),
+      files,
+      openLog,
+    };
     const volumeCopier = this.#components.transfers.copierFor(process);
     const alerts = { postWebhook: this.#components.receiver.postFrom(clock), alertTimeScale: 0.02 };
     return new Manager(
