@@ -10,12 +10,15 @@ export type AlertKind =
   | 'job-failed'
   | 'job-blocked'
   | 'data-left-behind'
+  | 'certificate-failed'
+  | 'certificate-expiring'
+  | 'entry-node-failed'
   | 'quorum-lost'
   | 'node-down'
   | 'disk-nearly-full';
 
 export interface AlertSubject {
-  readonly type: 'service' | 'stack' | 'node';
+  readonly type: 'service' | 'stack' | 'node' | 'host';
   readonly id: string;
   readonly name: string;
 }

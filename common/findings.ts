@@ -59,6 +59,20 @@ export type FindingKind =
   | 'conntrack-full'
   | 'overlay-unreachable'
   | 'ingress-full'
+  // Routes.
+  | 'dns-no-record'
+  | 'dns-lookup-failed'
+  | 'dns-wrong-node'
+  | 'dns-stale-record'
+  | 'entry-node-failed'
+  | 'no-entry-node'
+  | 'certificate-pending'
+  | 'certificate-failed'
+  | 'certificate-expiring'
+  | 'certificate-expired'
+  | 'no-route'
+  | 'route-not-loaded'
+  | 'route-not-ready'
   // Ownership.
   | 'owner-undecided'
   // Managers.
@@ -89,7 +103,7 @@ export const SEVERITIES = ['error', 'warning', 'info'] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
 /** The types of objects that can be diagnosed. */
-export const OBJECT_TYPES = ['service', 'node', 'task'] as const;
+export const OBJECT_TYPES = ['service', 'node', 'task', 'host'] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
 
 export interface ObjectRef {
@@ -132,12 +146,24 @@ export interface Finding {
   readonly logsError?: string;
 }
 
+/** The checks of a host, in the order in which a request depends on them. */
+export const CHECK_NAMES = ['dns', 'listeners', 'certificate', 'route', 'tasks'] as const;
+
+export interface Check {
+  readonly name: (typeof CHECK_NAMES)[number];
+  readonly state: 'ok' | 'skipped' | 'pending' | 'warning' | 'error';
+  /** One line. */
+  readonly summary: string;
+}
+
 export interface Diagnosis {
   readonly object: ObjectRef;
   /** The object's state in a few words: `2/3 tasks running`. */
   readonly status: string;
-  /** Whether a service answers. Absent for other objects, and if nothing is meant to run. */
+  /** Whether a service or host answers. Absent for other objects, and if nothing is meant to run. */
   readonly serving?: boolean;
+  /** Only for a host. */
+  readonly checks?: readonly Check[];
   /** Most severe first. Empty for a healthy object. */
   readonly findings: readonly Finding[];
   /** The number of findings beyond the limit of one response. */

@@ -49,6 +49,7 @@ export type { ControllerStats } from './controller/runner.ts';
 export { nextRunOf, readCronSettings } from './cron/advance.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';
+export type { HostProbes } from './findings/routes/diagnose-host.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';

@@ -13,6 +13,8 @@ export const FINDING_LIMITS = {
   unpublishedPorts: { subject: 'unpublished listening ports that a task reports', max: 8 },
   unpublishedChanges: { subject: 'reports in a row in which only those ports change', max: 5 },
   listenTimeout: { subject: '`--update-listen-timeout`', max: 21_600, unit: 'seconds' },
+  lookups: { subject: 'DNS lookups of hosts in progress on a manager', max: 4 },
+  lookupTimeout: { subject: 'wait for the DNS records of a host', max: 3, unit: 'seconds' },
   logTasks: { subject: 'tasks whose logs one response quotes', max: 10 },
   logLines: {
     subject: 'log lines quoted per task',

@@ -17,9 +17,12 @@ import {
 import { isConntrackFull } from '../model/nodes.ts';
 import { serviceIdsOf } from '../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { allTargets, type Condition, conditionsOf, type Target } from './conditions.ts';
+import type { Condition } from './condition.ts';
+import { allTargets, conditionsOf, type Target } from './conditions.ts';
 import { HoldDown } from './hold-down.ts';
 import { isFiring, lastSequence, subjectOf } from './outbox.ts';
+import { expiryCheckMs } from './route-conditions.ts';
+import { routeKeysOf } from './route-keys.ts';
 
 export interface AlertEvaluatorComponents extends ControllerComponents {
   readonly random: Random;
@@ -27,7 +30,7 @@ export interface AlertEvaluatorComponents extends ControllerComponents {
   readonly alertTimeScale?: number | undefined;
 }
 
-/** Starts and ends the alerts of each node, stack and service. It is idle while the swarm has no webhook. */
+/** Starts and ends the alerts of each node, stack, service and host. It is idle while the swarm has no webhook. */
 export class AlertEvaluator implements Controller {
   readonly name = 'alerts';
   readonly throttleMs = 1_000;
@@ -56,12 +59,16 @@ export class AlertEvaluator implements Controller {
     if (change.kind === 'webhook' && change.type !== 'update') return this.initialKeys(tx);
     if (change.kind === 'alert')
       this.#index(change.object, change.type !== 'remove' && isFiring(change.object));
-    return tx.count('webhook') > 0 ? affectedBy(change, tx) : [];
+    return tx.count('webhook') > 0 ? [...affectedBy(change, tx), ...routeKeysOf(change, tx)] : [];
   }
 
-  async reconcile({ kind, id }: Key, { wakeIn }: Attempt): Promise<void> {
+  async reconcile({ kind, id }: Key, { wakeIn, enqueue }: Attempt): Promise<void> {
     const { store, clock, alertTimeScale } = this.#components;
     if (store.view((tx) => tx.count('webhook') === 0)) return;
+    if (kind === 'host') {
+      wakeIn(store.view((tx) => expiryCheckMs(tx, id, clock.now())));
+      enqueue(store.view((tx) => keysFor('service', tx.find('service', { routeHost: id }))));
+    }
     const firing = this.#firing.get(id) ?? [];
     const kinds = firing.map((alert) => alert.kind as AlertKind);
     const target = { type: kind as Target['type'], id };

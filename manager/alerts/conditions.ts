@@ -1,6 +1,7 @@
 // Which alert conditions hold for an object right now. Hold-down times are applied by `HoldDown`.
 
-import type { AlertKind, AlertSubject, Problem } from '../../common/alerts.ts';
+import type { AlertKind, AlertSubject } from '../../common/alerts.ts';
+import { shellWord } from '../../common/text.ts';
 import {
   type Node,
   JobRun_State as RunState,
@@ -26,37 +27,30 @@ import { waitingRun } from '../findings/waiting-runs.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
-import { NOT_LISTENING_MS, publishesPorts, servingOf } from '../model/serving.ts';
+import { routedHosts } from '../model/routes/hosts.ts';
+import { exposureOf, NOT_LISTENING_MS, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
-
-export interface Condition extends Problem {
-  /**
-   * The hold-down time of each cause, in milliseconds. The alert starts when one cause has lasted
-   * that long, so a rolling update, which takes down one slot after another, starts none.
-   */
-  readonly causes: ReadonlyMap<string, number>;
-  /** It can end without a change in the store. */
-  readonly expires?: boolean;
-}
+import {
+  after,
+  type Condition,
+  type Found,
+  type IsFiring,
+  NOT_SERVING_MS,
+  SLOT_STARTING_MS,
+} from './condition.ts';
+import { certificateConditions, entryNodeFailed, routeNotServing } from './route-conditions.ts';
 
 export type Target = Pick<AlertSubject, 'type' | 'id'>;
 
-/** Whether the object has a firing alert of a kind. Such an alert ends only on recovery. */
-type IsFiring = (kind: AlertKind) => boolean;
-type Found = Omit<Condition, 'object' | 'advice'> & { readonly advice?: string };
-
 const NODE_DOWN_MS = 30_000;
-const NOT_SERVING_MS = 30_000;
 const DISK_MS = 60_000;
 const CRASH_LOOP_MS = 60_000;
 /** Covers the reports of both nodes after a move or a recovery. */
 const DATA_LEFT_MS = 10_000;
 const SLOT_FAILED_MS = 2 * 60_000;
-/** Covers an image pull, a health check's start period or a predecessor's grace period. */
-const SLOT_STARTING_MS = 10 * 60_000;
 /** A rollback can complete between two evaluations, so its failed update counts for this long. */
 const ROLLED_BACK_MS = 60_000;
 
@@ -70,15 +64,19 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'job-failed': 0,
   'job-blocked': 0,
   'data-left-behind': 0,
+  'certificate-failed': 0,
+  'certificate-expiring': 0,
+  'entry-node-failed': 30_000,
   'quorum-lost': 0,
   'node-down': 30_000,
   'disk-nearly-full': 60_000,
 };
 
 export function allTargets(tx: ReadTx): Target[] {
-  return (['node', 'stack', 'service'] as const).flatMap((type) =>
+  const stored = (['node', 'stack', 'service'] as const).flatMap((type) =>
     Array.from(tx.all(type), ({ id }) => ({ type, id })),
   );
+  return [...stored, ...Array.from(routedHosts(tx), (id) => ({ type: 'host' as const, id }))];
 }
 
 export function conditionsOf(
@@ -90,11 +88,21 @@ export function conditionsOf(
   const about = (name: string, advice: string, found: readonly (Found | undefined)[]) =>
     found.flatMap((each) => (each ? { advice, ...each, object: { type, id, name } } : []));
   const why = (name: string) => `Run "swarmctl why ${name}".`;
+  if (type === 'host')
+    return about(
+      id,
+      why(`--type host ${shellWord(id)}`),
+      certificateConditions(tx, id, now, isFiring),
+    );
   if (type === 'node') {
     const node = tx.get(type, id);
     if (!node) return [];
     const { name } = nodeRef(node);
-    return about(name, why(name), [nodeDown(node, isFiring), diskNearlyFull(node)]);
+    return about(name, why(name), [
+      nodeDown(node, isFiring),
+      diskNearlyFull(node),
+      entryNodeFailed(tx, node),
+    ]);
   }
   if (type === 'stack') {
     const stack = tx.get(type, id);
@@ -111,10 +119,6 @@ export function conditionsOf(
     : [updateFailed(context, service, isFiring), ...slotConditions(context, service, isFiring)];
   const { name } = serviceRef(service);
   return about(name, why(name), [...found, dataLeftBehind(context, service)]);
-}
-
-function after(ms: number): ReadonlyMap<string, number> {
-  return new Map([['', ms]]);
 }
 
 function nodeDown(node: Node, isFiring: IsFiring): Found | undefined {
@@ -267,8 +271,11 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
   const desired = replicasOf(service.spec) ?? slots;
   if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
   const found: Found[] = [];
-  if (serving.serves === false && publishesPorts(service))
-    found.push(notServing(context, problems));
+  const outage =
+    serving.serves === false && exposureOf(service)
+      ? notServing(context, service, problems)
+      : routeNotServing(context, service, serving);
+  if (outage) found.push(outage);
   if (loop) {
     const summary = `${describe(context, loop)}, and keeps restarting`;
     found.push({ kind: 'crash-loop', summary, causes: after(CRASH_LOOP_MS), expires: true });
@@ -280,11 +287,11 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
   return found;
 }
 
-function notServing(context: Context, problems: readonly SlotProblem[]): Found {
+function notServing(context: Context, service: Service, problems: readonly SlotProblem[]): Found {
   const cause = problems.find(({ severity }) => severity === 'error') ?? problems[0];
   return {
     kind: 'not-serving',
-    summary: `its published ports do not answer${cause ? `: ${describe(context, cause)}` : ''}`,
+    summary: `its ${exposureOf(service)} do not answer${cause ? `: ${describe(context, cause)}` : ''}`,
     causes: after(notServingMs(cause)),
     // A node's fault ends without a change to the service.
     expires: true,

@@ -1,5 +1,6 @@
 import type { AlertKind } from '../../common/alerts.ts';
-import { CLEAR_MS, type Condition } from './conditions.ts';
+import type { Condition } from './condition.ts';
+import { CLEAR_MS } from './conditions.ts';
 
 /** How often a condition that can expire is evaluated. */
 const RECHECK_MS = 10_000;

@@ -1,31 +1,24 @@
-import { type Pacing, type Steps, TimeSlices } from '../../common/async/time-slices.ts';
 import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
 import { plural } from '../../common/text.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
-import { nodeInfoOf } from '../scheduler/explain.ts';
-import type { NodeInfo } from '../scheduler/node-info.ts';
-import type { ReadTx } from '../store/types.ts';
 import { rootFindings } from './certificate-findings.ts';
-import type { Context, RaftView } from './context.ts';
+import type { Context } from './context.ts';
 import { SWARM, serviceRef } from './describe.ts';
 import { ingressFindings } from './ingress-findings.ts';
 import { leftDataProblems } from './left-data.ts';
 import { quorumFinding } from './manager-findings.ts';
 import { diagnoseNode } from './node-findings.ts';
 import { ownerFindings } from './owner-findings.ts';
+import { type DiagnoseComponents, Pass } from './pass.ts';
 import type { Target } from './resolve-target.ts';
+import { diagnoseHost, type HostProbes } from './routes/diagnose-host.ts';
 import { diagnoseService, needsNodes } from './service-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 import { diagnoseTask, taskFindings } from './task-findings.ts';
-
-export interface DiagnoseComponents extends Pacing {
-  readonly view: <T>(read: (tx: ReadTx) => T) => T;
-  readonly raft: RaftView;
-}
 
 type Result = Omit<Diagnosis, 'omitted'>;
 
@@ -36,16 +29,18 @@ type Result = Omit<Diagnosis, 'omitted'>;
 export async function diagnose(
   components: DiagnoseComponents,
   target?: Target,
+  probes?: HostProbes,
 ): Promise<Diagnosis> {
   const pass = new Pass(components);
-  const result = await (target ? diagnoseTarget(pass, target) : diagnoseSwarm(pass));
+  const result = await (target ? diagnoseTarget(pass, target, probes) : diagnoseSwarm(pass));
   const rank = ({ severity }: Finding) => SEVERITIES.indexOf(severity);
   const all = [(await pass.step(quorumFinding)) ?? [], result.findings].flat();
   const findings = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
   return { ...result, findings, omitted: all.length - findings.length };
 }
 
-async function diagnoseTarget(pass: Pass, target: Target): Promise<Result> {
+async function diagnoseTarget(pass: Pass, target: Target, probes?: HostProbes): Promise<Result> {
+  if (target.type === 'host') return diagnoseHost(pass, target, probes);
   if (target.type === 'service') return serviceResult(pass, target.service);
   if (target.type === 'node') return nodeResult(pass, target.node);
   if (stateOf(target.task) === TaskState.PENDING) await pass.loadAllNodes();
@@ -99,37 +94,4 @@ function findingsOnNode(context: Context, serviceId: string, node: Node): Findin
     .concat(leftDataProblems(context, service), servingProblems(context, service))
     .filter(({ task }) => task.nodeId === node.id);
   return taskFindings(context, serviceRef(service), problems);
-}
-
-/** One walk over the store. It computes the load of each node at most once. */
-class Pass {
-  readonly #components: DiagnoseComponents;
-  readonly #slices: TimeSlices;
-  readonly #nodes = new Map<string, NodeInfo>();
-  #hasAllNodes = false;
-
-  constructor(components: DiagnoseComponents) {
-    this.#components = components;
-    this.#slices = new TimeSlices(components, 'findings: diagnose');
-  }
-
-  async step<T>(read: (context: Context) => T): Promise<T> {
-    if (this.#slices.isUsedUp) await this.#slices.next();
-    const { view, clock, raft } = this.#components;
-    return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft }));
-  }
-
-  steps<T>(read: (tx: ReadTx) => Steps<T>): Promise<T> {
-    return this.#slices.run(this.#components.view(read));
-  }
-
-  async loadNode(node: Node): Promise<void> {
-    this.#nodes.set(node.id, await this.step(({ tx }) => nodeInfoOf(tx, node)));
-  }
-
-  async loadAllNodes(): Promise<void> {
-    if (this.#hasAllNodes) return;
-    this.#hasAllNodes = true;
-    for (const node of await this.step(({ tx }) => [...tx.all('node')])) await this.loadNode(node);
-  }
 }

@@ -1,11 +1,11 @@
 import { isListenTimeout, isOomKill, isUnhealthy } from '../../common/docker/task-errors.ts';
 import type { FindingKind } from '../../common/findings.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { splitRemedy } from './describe.ts';
-import { awaitedPortAdvice } from './port-advice.ts';
+import { serviceRef, splitRemedy } from './describe.ts';
+import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
 
 /** Why a task ended by itself. */
 export interface FailureCause {
@@ -54,20 +54,21 @@ const START_ERRORS: readonly { pattern: RegExp; text: string; advice: string }[]
   },
 ];
 
-export function failureCause(task: Task, service: string): FailureCause {
+export function failureCause(task: Task, service: Service): FailureCause {
+  const { name } = serviceRef(service);
   const error = task.status?.err ?? '';
   if (isOomKill(error)) {
     return {
       kind: 'oom-killed',
       text: 'ran out of memory',
       details: [error],
-      advice: oomAdvice(task, service),
+      advice: oomAdvice(task, name),
     };
   }
   if (isListenTimeout(error)) {
     return {
       kind: 'listen-timeout',
-      text: 'did not listen on a published port in time',
+      text: `did not listen on a ${closedRoutedPort(task) ? 'routed' : 'published'} port in time`,
       details: [error],
       advice: awaitedPortAdvice(task, service),
     };
@@ -93,7 +94,7 @@ export function failureCause(task: Task, service: string): FailureCause {
       }.`,
     };
   }
-  return error.includes('non-zero exit') ? exitCause(task, service) : startCause(error);
+  return error.includes('non-zero exit') ? exitCause(task, name) : startCause(error);
 }
 
 export function oomAdvice(task: Task, service: string): string {

@@ -17,6 +17,7 @@ import type { Context } from './context.ts';
 import { listOf, nodeRef, timestamp } from './describe.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
 import { overlayFinding } from './overlay-findings.ts';
+import { entryNodeFinding } from './routes/route-findings.ts';
 
 /** The share of a node's CPUs or memory that is reserved when the node counts as full. */
 const FULL_RATIO = 0.95;
@@ -32,6 +33,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
     certificateFinding(context, node) ?? [],
     stateFinding(node) ?? [],
     overlayFinding(context.tx, node) ?? [],
+    entryNodeFinding(context.tx, node) ?? [],
     cloneFinding(node) ?? [],
     unreachableManagerFinding(context, node) ?? [],
     availabilityFinding(context, node) ?? [],

@@ -1,29 +1,51 @@
 import { targetOf, watchedPorts } from '../../common/net/listening.ts';
 import { isIngressPort } from '../../common/net/published-ports.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { routedPortsOf } from '../../common/net/routed-ports.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ListenStatus, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { listenStatusOf } from '../model/listen-wait.ts';
+import { routedPortRemedy } from '../model/routes/port-remedy.ts';
 import { stackOf } from '../store/index-keys.ts';
-import { updateCommand } from './describe.ts';
+import { serviceRef, updateCommand } from './describe.ts';
 
-/** What to do about a published port that the task has never opened. */
-export function portAdvice(task: Task, service: string): string {
+/** What to do about a routed or published port that the task has never opened. */
+export function portAdvice(task: Task, service: Service): string {
+  const { name } = serviceRef(service);
   const status = listenStatusOf(task);
-  if (status?.loopback.length) {
+  const routed = closedRoutedPort(task);
+  const remedy =
+    status &&
+    (routed ? routedPortRemedy(service, routed, status) : publishedPortRemedy(task, name, status));
+  return (
+    remedy ??
+    `If the server is not just slow to start, look for the cause in "swarmctl service logs ${name}".`
+  );
+}
+
+/** Unlike a published port, a routed one is never a spare. */
+export function closedRoutedPort(task: Task): number | undefined {
+  const closed = listenStatusOf(task)?.closed ?? [];
+  return routedPortsOf(task.endpoint?.spec).find((port) => closed.includes(`${port}/tcp`));
+}
+
+function publishedPortRemedy(
+  task: Task,
+  service: string,
+  status: ListenStatus,
+): string | undefined {
+  if (status.loopback.length) {
     return 'Configure the server to listen on 0.0.0.0 or [::]: a published port does not reach loopback.';
   }
-  const [closed] = status?.closed ?? [];
-  const change = status && closed && portChange(task, status, closed);
-  if (!change) {
-    return `If the server is not just slow to start, look for the cause in "swarmctl service logs ${service}".`;
-  }
+  const [closed] = status.closed;
+  const change = closed && portChange(task, status, closed);
+  if (!change) return undefined;
   if (!change.flags) return `${change.goal}.`;
   const file = stackOf('task', task) ? ' Make the same change in the Compose file.' : '';
   return `${change.goal}: ${updateCommand(service, change.flags)}.${file}`;
 }
 
 /** The same for a task that an update or a move waits for. */
-export function awaitedPortAdvice(task: Task, service: string): string {
+export function awaitedPortAdvice(task: Task, service: Service): string {
   return `${portAdvice(task, service)} --update-listen-timeout sets how long a new task may take; with 0 and --force, it starts without a wait.`;
 }
 

@@ -5,21 +5,25 @@ import { resolveObject } from '../model/resolve.ts';
 import { isRunnable } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nodeRef, serviceRef, slotName } from './describe.ts';
+import { type HostTarget, resolveHost } from './routes/resolve-host.ts';
 import { slotsOf } from './slot-problems.ts';
 
-export type Target =
+export type Target = StoredTarget | HostTarget;
+
+type StoredTarget =
   | { readonly type: 'service'; readonly service: Service }
   | { readonly type: 'node'; readonly node: Node }
   | { readonly type: 'task'; readonly task: Task };
 
 /**
- * The service, node or task that `ref` names. A name outranks another type's ID prefix. Throws
- * SWM_NOT_FOUND, and SWM_INVALID_ARGUMENT if `ref` is ambiguous.
+ * The service, node, task or else host that `ref` names. A name outranks another type's ID prefix.
+ * Throws SWM_NOT_FOUND, and SWM_INVALID_ARGUMENT if `ref` is ambiguous.
  */
 export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Target {
-  const found: Target[] = [];
+  const found: StoredTarget[] = [];
   let ambiguity: unknown;
   for (const type of only ? [only] : OBJECT_TYPES) {
+    if (type === 'host') continue;
     try {
       found.push(resolveAs(tx, type, ref));
     } catch (error) {
@@ -31,6 +35,8 @@ export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Targe
   if (named.length === 0 && ambiguity) throw ambiguity;
   const [target, other] = named.length > 0 ? named : found;
   if (!target) {
+    const host = (!only || only === 'host') && resolveHost(tx, ref, only === 'host');
+    if (host) return host;
     throw new SwarmError('SWM_NOT_FOUND', `no such ${only ?? 'service, task or node'}: ${ref}`);
   }
   if (!other) return target;
@@ -39,7 +45,7 @@ export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Targe
   });
 }
 
-function resolveAs(tx: ReadTx, type: ObjectType, ref: string): Target {
+function resolveAs(tx: ReadTx, type: StoredTarget['type'], ref: string): StoredTarget {
   if (type === 'service') return { type, service: resolveObject(tx, type, ref) };
   if (type === 'node') return { type, node: resolveObject(tx, type, ref) };
   return { type, task: currentTaskOf(tx, ref) ?? resolveObject(tx, type, ref) };
@@ -56,7 +62,7 @@ function currentTaskOf(tx: ReadTx, ref: string): Task | undefined {
   return slot?.findLast(isRunnable) ?? slot?.at(-1);
 }
 
-function nameOf(tx: ReadTx, target: Target): string {
+function nameOf(tx: ReadTx, target: StoredTarget): string {
   if (target.type === 'task') return slotName(tx, target.task);
   return (target.type === 'node' ? nodeRef(target.node) : serviceRef(target.service)).name;
 }

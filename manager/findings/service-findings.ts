@@ -4,7 +4,7 @@ import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal, isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
-import { publishesPorts, type Serving, servingOf } from '../model/serving.ts';
+import { exposureOf, type Serving, servingOf } from '../model/serving.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -13,6 +13,7 @@ import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
 import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
+import { routeFindings } from './routes/route-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
@@ -24,9 +25,34 @@ import { nextRunFinding, waitingRun } from './waiting-runs.ts';
 type Slots = readonly (readonly Task[])[];
 
 export function diagnoseService(context: Context, service: Service): Omit<Diagnosis, 'omitted'> {
+  const serving = servingOf(context.tx, service);
+  const { status, findings } = diagnoseTasks(context, service, serving);
+  const ofRoutes = routeFindings(context, service, serving);
+  const serves = ofRoutes.some((one) => one.serving === false) ? false : serving.serves;
+  const verdict = serves === undefined ? {} : { serving: serves };
+  const namesPort = findings.some(
+    ({ kind, severity }) => kind === 'not-listening' && severity === 'error',
+  );
+  const all = [
+    ...findings,
+    ...ofRoutes.filter(({ kind }) => !namesPort || kind !== 'route-not-ready'),
+  ];
+  return {
+    object: serviceRef(service),
+    status,
+    ...verdict,
+    findings: all.map((one) => ({ ...one, ...verdict })),
+  };
+}
+
+/** A service's findings, without those of its routes. */
+export function diagnoseTasks(
+  context: Context,
+  service: Service,
+  serving: Serving,
+): Pick<Diagnosis, 'status' | 'findings'> {
   const object = serviceRef(service);
   const slots = slotsOf(context, service);
-  const serving = servingOf(context.tx, service);
   const problems = slots.flatMap((slot) => {
     const problem = slotProblem(context, service, slot);
     return problem ? besidePredecessor(problem, slot, serving) : [];
@@ -42,9 +68,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     moveFindings(context, service),
     cronFindings(context, service),
   ].flat();
-  const verdict = serving.serves === undefined ? {} : { serving: serving.serves };
-  const status = statusOf(context, service, slots);
-  return { object, status, ...verdict, findings: findings.map((one) => ({ ...one, ...verdict })) };
+  return { status: statusOf(context, service, slots), findings };
 }
 
 /** A new task's failure is no outage while the task that it is to replace answers. */
@@ -61,13 +85,14 @@ function besidePredecessor(
 }
 
 function noReplicasFinding(service: Service): Finding | undefined {
-  if (replicasOf(service.spec) !== 0 || !publishesPorts(service)) return undefined;
+  const exposure = exposureOf(service);
+  if (replicasOf(service.spec) !== 0 || !exposure) return undefined;
   const object = serviceRef(service);
   return {
     kind: 'no-replicas',
     severity: 'info',
     object,
-    summary: 'the service is scaled to 0, so nothing answers on its published ports',
+    summary: `the service is scaled to 0, so nothing answers on its ${exposure}`,
     details: [],
     advice: `To start it: "swarmctl service scale ${object.name}=1".`,
   };

@@ -5,10 +5,10 @@ import { type Fault, faultText, type Serving, servingOf } from '../model/serving
 import type { Context } from './context.ts';
 import { serviceRef } from './describe.ts';
 import { overlayAdvice } from './overlay-findings.ts';
-import { portAdvice } from './port-advice.ts';
+import { closedRoutedPort, portAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
-/** The tasks that run, and do not answer on a published port. */
+/** The tasks that run, and do not answer on a published or routed port. */
 export function servingProblems(
   context: Context,
   service: Service,
@@ -19,23 +19,24 @@ export function servingProblems(
     const status = (kind === 'not-listening' || kind === 'port-closed') && listenStatusOf(task);
     return {
       ...fault,
-      severity: serving.tasks.has(task) ? 'warning' : 'error',
+      severity: serving.tasks.has(task) && !closedRoutedPort(task) ? 'warning' : 'error',
       since: status ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
       text: `running, but ${faultText(fault)}${status ? `; ${listeningText(status)}` : ''}`,
       details: [],
-      advice: adviceFor(context, fault, serviceRef(service).name),
+      advice: adviceFor(context, fault, service),
     };
   });
 }
 
-function adviceFor({ tx }: Context, { kind, task }: Fault, service: string): string {
+function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): string {
+  const { name } = serviceRef(service);
   switch (kind) {
     case 'not-listening':
       return portAdvice(task, service);
     case 'port-closed':
-      return `Restart the tasks: "swarmctl service update --force ${service}". With a health check, that is automatic.`;
+      return `Restart the tasks: "swarmctl service update --force ${name}". With a health check, that is automatic.`;
     case 'task-paused':
-      return `Replace the tasks with "swarmctl service update --force ${service}", or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
+      return `Replace the tasks with "swarmctl service update --force ${name}", or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
     case 'overlay-unreachable':
       return overlayAdvice(tx);
     case 'conntrack-full':

@@ -66,7 +66,7 @@ export function slotProblem(
 
 /** The failure of one task, whatever has become of its slot. */
 export function endedProblem(service: Service, task: Task): SlotProblem {
-  const cause = failureCause(task, serviceRef(service).name);
+  const cause = failureCause(task, service);
   return { ...cause, severity: 'error', task, since: stateSince(task) };
 }
 

@@ -59,7 +59,7 @@ function blame(
   const task = evidenceOf(context.tx, culprit);
   const stalled = culprit.nodeId ? 'did not start in time' : 'could not be scheduled';
   const { text, details } = endedByItself(culprit)
-    ? failureCause(culprit, serviceRef(service).name)
+    ? failureCause(culprit, service)
     : { text: stalled, details: task.error ? [task.error] : [] };
   const where = task.node ? ` on ${task.node}` : '';
   const obstacles = ROLLBACK_OBSTACLE.exec(service.updateStatus?.message ?? '')?.slice(1) ?? [];

@@ -1,4 +1,5 @@
 import { isListenWait } from '../../common/docker/task-errors.ts';
+import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { enlargeAdvice, findNetwork, isIngress } from '../model/networks.ts';
@@ -7,7 +8,7 @@ import { stateOf } from '../model/tasks.ts';
 import { holdAgainst } from '../model/volumes/holds.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
 import type { Context } from './context.ts';
-import { createdAt, serviceRef, splitRemedy, stateName } from './describe.ts';
+import { createdAt, splitRemedy, stateName } from './describe.ts';
 import { awaitedPortAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
@@ -69,7 +70,7 @@ export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
       since,
       text: `not running yet: ${message}`,
       details: [],
-      advice: awaitedPortAdvice(task, serviceRef(service).name),
+      advice: awaitedPortAdvice(task, service),
     };
   }
   const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
@@ -93,12 +94,13 @@ function startPhase(task: Task): { text: string; advice: string } {
     };
   }
   if (state === TaskState.STARTING) {
-    const publishesPorts = Boolean(task.endpoint?.spec?.ports.length);
+    const spec = task.endpoint?.spec;
     const container = task.status?.container?.containerId.slice(0, 12);
     return {
-      text: publishesPorts
-        ? 'waiting for the health check to pass, or for a published port to open'
-        : 'waiting for the health check to pass',
+      text:
+        spec?.ports.length || isRouted(spec)
+          ? `waiting for the health check to pass, or for a ${isRouted(spec) ? 'routed' : 'published'} port to open`
+          : 'waiting for the health check to pass',
       advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
     };
   }

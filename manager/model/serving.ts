@@ -63,8 +63,13 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
   return { serves: tasks.size > 0 && !dropsPackets, tasks, faults };
 }
 
-export function publishesPorts({ spec }: Service): boolean {
-  return (spec?.endpoint?.ports.length ?? 0) > 0;
+/** How clients outside the swarm reach the tasks, for messages; empty if they do not. */
+export function exposureOf({ spec }: Service): string {
+  const kinds = [
+    spec?.endpoint?.ports.length && 'published ports',
+    isRouted(spec?.endpoint) && 'routes',
+  ];
+  return kinds.filter(Boolean).join(' and ');
 }
 
 /** Follows the name of one task, or of several. */

@@ -13,14 +13,19 @@ interface WhyFlags {
 export function register(program: Command, context: Context): void {
   program
     .command('why')
-    .description('Explain what is wrong with a service, task or node, or with the whole swarm')
+    .description(
+      'Explain what is wrong with a service, task, node or host, or with the whole swarm',
+    )
     .argument(
-      '[service|task|node]',
-      'name or ID; a task also as SERVICE.SLOT (default: everything)',
+      '[service|task|node|host]',
+      'name or ID; a task also as SERVICE.SLOT, a host also as HOST/PATH or a URL (default: everything)',
     )
     .option('--format <format>', 'output format: "json" prints the structured findings')
     .option('-n, --tail <lines>', 'number of log lines to quote per failed task', '5')
-    .option('--type <type>', 'type of the object, if its name is ambiguous: service, task or node')
+    .option(
+      '--type <type>',
+      'type of the object, if its name is ambiguous: service, task, node or host',
+    )
     .action((object: string | undefined, flags: WhyFlags) => why(context, object, flags));
 }
 

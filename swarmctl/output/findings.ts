@@ -1,15 +1,17 @@
-import type { Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
+import type { Check, Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
+import { capitalize } from '../../common/text.ts';
 import { ago } from './human.ts';
 import { escapeLine } from './text-output.ts';
 import { wrapped } from './wrap.ts';
 
 export function diagnosisLines(
-  { object, status, serving, findings, omitted }: Diagnosis,
+  { object, status, serving, checks = [], findings, omitted }: Diagnosis,
   now: number,
 ): string[] {
   const verdict = findings.length === 0 && serving !== false ? ' is healthy' : '';
   const note = verdict || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
   const lines = [escapeLine(`${title(object)}${verdict}: ${status}${note}`)];
+  lines.push(...checks.flatMap(checkLines));
   for (const finding of findings) {
     const isOwn = finding.object.type === object.type && finding.object.id === object.id;
     lines.push('', ...findingLines(finding, now, { named: !isOwn }));
@@ -17,6 +19,12 @@ export function diagnosisLines(
   if (omitted > 0)
     lines.push('', `${omitted} more findings: ask about a service or node to see them.`);
   return lines;
+}
+
+function checkLines({ name, state, summary }: Check): string[] {
+  const label = name === 'dns' ? 'DNS' : capitalize(name);
+  const verdict = state === 'error' || state === 'warning' ? state.toUpperCase() : state;
+  return wrappedWithCommands(summary, escapeLine(`  ${label.padEnd(13)}${verdict.padEnd(9)}`));
 }
 
 /** Errors and logs come from containers, so no value may start a line of its own. */
@@ -33,15 +41,15 @@ export function findingLines(
     ...details.flatMap((detail) => text(detail, '  - ')),
     ...(since ? [`  Since: ${since.replace(/\.\d+/, '')} (${ago(since, now).toLowerCase()})`] : []),
     ...logLines(finding).map(escapeLine),
-    ...(advice ? adviceLines(advice) : []),
+    ...(advice ? wrappedWithCommands(advice, '  Next:  ') : []),
   ];
 }
 
 /** A quoted command stays on one line, so that it can be copied. */
-function adviceLines(advice: string): string[] {
+function wrappedWithCommands(text: string, lead: string): string[] {
   // After escaping, the text has no NUL of its own.
-  const glued = escapeLine(advice).replace(/"[^"]*"/g, (command) => command.replaceAll(' ', '\0'));
-  return wrapped(glued, '  Next:  ').map((line) => line.replaceAll('\0', ' '));
+  const glued = escapeLine(text).replace(/"[^"]*"/g, (command) => command.replaceAll(' ', '\0'));
+  return wrapped(glued, lead).map((line) => line.replaceAll('\0', ' '));
 }
 
 function logLines({ task, logs, logsError }: Finding): string[] {

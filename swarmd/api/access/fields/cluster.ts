@@ -106,6 +106,7 @@ export const CLUSTER_FIELDS = {
     $: 'serving omitted',
     object: objectRef,
     status: message,
+    checks: { $: 'name state', summary: message },
     findings: {
       [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
       $: 'kind severity serving since',

@@ -1,0 +1,25 @@
+import type { Node } from '../../proto/gen/swarm/objects.ts';
+import { type Key, keysFor } from '../controller/controller.ts';
+import { isDown } from '../model/nodes.ts';
+import { isEntryNode } from '../model/routes/config.ts';
+import { entryError } from '../model/routes/entry-status.ts';
+import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
+
+/** The hosts and entry nodes whose alerts a change may affect. A host passes it on to its services. */
+export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
+  const affectsAll = change.kind === 'routeConfig' || losesLastEntryNode(change, tx);
+  const hosts = affectsAll ? [...routedHosts(tx)] : changedHosts(change);
+  const keys = hosts.map((id) => ({ kind: 'host', id }));
+  const isNewlyRouted =
+    change.kind === 'service' && !(change.type === 'update' && change.old.spec?.routing);
+  if (hosts.length === 0 || !(affectsAll || isNewlyRouted)) return keys;
+  return [...keys, ...keysFor('node', [...tx.all('node')].filter(entryError))];
+}
+
+function losesLastEntryNode(change: StoreChange, tx: ReadTx): boolean {
+  if (change.kind !== 'node' || change.type === 'create') return false;
+  const serves = (node: Node) => !isDown(node) && !entryError(node) && isEntryNode(tx, node);
+  const isLost = change.type === 'remove' || (serves(change.old) && !serves(change.object));
+  return isLost && ![...tx.all('node')].some(serves);
+}

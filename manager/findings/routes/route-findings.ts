@@ -1,0 +1,108 @@
+// What the store says against routes, as findings of a service, a node or a host.
+import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
+import type { Finding, FindingKind, ObjectRef } from '../../../common/findings.ts';
+import { routeName } from '../../../common/routes/route.ts';
+import { shellWord } from '../../../common/text.ts';
+import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
+import { backendsOf } from '../../model/routes/backends.ts';
+import { acmeBlocker } from '../../model/routes/certificate-schedule.ts';
+import { certificateStatus } from '../../model/routes/certificate-status.ts';
+import { entryListenersOf, isEntryNode } from '../../model/routes/config.ts';
+import {
+  type EntryStatus,
+  entryError,
+  entryStatus,
+  exclusionAdvice,
+} from '../../model/routes/entry-status.ts';
+import type { RouteFault } from '../../model/routes/fault.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { certificateFault } from '../../model/routes/status.ts';
+import type { Serving } from '../../model/serving.ts';
+import type { ReadTx } from '../../store/types.ts';
+import type { Context } from '../context.ts';
+import { nodeRef, serviceRef, timestamp } from '../describe.ts';
+
+/** The findings that a service's tasks do not explain. One with `serving: false` stops a route. */
+export function routeFindings({ tx, now }: Context, service: Service, serving: Serving): Finding[] {
+  const routes = routesOf(service.spec);
+  if (routes.length === 0) return [];
+  const object = serviceRef(service);
+  const hosts = new Set(routes.filter(({ tls }) => tls !== 'off').map(({ host }) => host));
+  const certificates = [...hosts].flatMap(
+    (host) => certificateStatus(tx, host, new Date(now)) ?? [],
+  );
+  const unready = (serving.serves ? routes : []).flatMap((route) => {
+    const { fault } = backendsOf(tx, { route, service }, serving, now);
+    return fault
+      ? faultFinding('route-not-ready', object, fault, `route ${routeName(route)}: `)
+      : [];
+  });
+  return [
+    ...entryFindings(entryStatus(tx), object),
+    ...certificates.flatMap((certificate) => hostCertificateFinding(tx, certificate, object) ?? []),
+    ...unready,
+  ];
+}
+
+export function faultFinding(
+  kind: FindingKind,
+  object: ObjectRef,
+  { isPending, problem, advice }: RouteFault,
+  prefix = '',
+): Finding {
+  const severity = isPending ? 'info' : 'error';
+  return { kind, severity, object, serving: false, summary: prefix + problem, details: [], advice };
+}
+
+export function entryFindings({ fault, serving }: EntryStatus, object: ObjectRef): Finding[] {
+  if (!fault) return [];
+  return [faultFinding(serving.length > 0 ? 'entry-node-failed' : 'no-entry-node', object, fault)];
+}
+
+export function entryNodeFinding(tx: ReadTx, node: Node): Finding | undefined {
+  const error = entryError(node);
+  if (!error || !isEntryNode(tx, node) || tx.serviceTotals().routes === 0) return undefined;
+  return {
+    kind: 'entry-node-failed',
+    severity: 'error',
+    object: nodeRef(node),
+    summary: `the node cannot serve routes: ${error}`,
+    details: [],
+    advice: tx.count('node') > 1 ? exclusionAdvice(node) : '',
+  };
+}
+
+export function hostCertificateFinding(
+  tx: ReadTx,
+  certificate: ApiCertificate,
+  object: ObjectRef,
+): Finding | undefined {
+  const { Host, State, Message, RenewAt } = certificate;
+  if (State === 'valid') return undefined;
+  const kind = State === 'failing' ? 'certificate-failed' : (`certificate-${State}` as const);
+  const prefix = object.type === 'host' ? '' : `${Host}: `;
+  const fault = certificateFault(tx, certificate);
+  const summary = `${prefix}${State === 'failing' ? 'the certificate cannot be renewed: ' : ''}${Message}`;
+  const severity = State === 'pending' ? 'info' : 'warning';
+  const failure = State === 'failing' ? tx.get('certificate', Host)?.failure : undefined;
+  return {
+    ...(fault ? faultFinding(kind, object, fault, prefix) : { kind, severity, object, summary }),
+    since: timestamp(failure?.since?.getTime()),
+    details: failure && RenewAt ? [`The next attempt is at ${RenewAt}.`] : [],
+    advice: State === 'pending' ? '' : certificateAdvice(tx, certificate),
+  };
+}
+
+function certificateAdvice(tx: ReadTx, { Host, TLS, Source }: ApiCertificate): string {
+  if (TLS === 'secret') {
+    const series = Source.replace(/\.v\d+$/, '');
+    return `Put a new certificate and its key in a PEM file: "swarmctl secret rotate ${series} FILE".`;
+  }
+  const renew = `"swarmctl cert renew ${shellWord(Host)}"`;
+  if (TLS === 'internal') return `Run ${renew}.`;
+  if (acmeBlocker(tx, Host))
+    return 'For a host that needs no public certificate, give the route tls=internal.';
+  const { httpPort } = entryListenersOf(tx);
+  const forwarding = httpPort === 80 ? '' : `, forwarded to port ${httpPort}`;
+  return `The CA must reach an entry node at every address of ${Host} on port 80${forwarding}. After a fix, retry with ${renew}.`;
+}
