@@ -1,4 +1,5 @@
 /** The response of `GET /findings`: what is wrong in a swarm, since when, and what to do. */
+import { capitalize } from './text.ts';
 
 /** Stable: programs match on these. docs/reference/findings.md describes each. */
 export type FindingKind =
@@ -154,6 +155,10 @@ export interface Check {
   readonly state: 'ok' | 'skipped' | 'pending' | 'warning' | 'error';
   /** One line. */
   readonly summary: string;
+}
+
+export function checkLabel(name: Check['name']): string {
+  return name === 'dns' ? 'DNS' : capitalize(name);
 }
 
 export interface Diagnosis {

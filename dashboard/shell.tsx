@@ -1,4 +1,5 @@
 // The frame of a session: the state stream, navigation and routing.
+
 import type { FunctionComponent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Caller, isAllowed } from '../common/access.ts';
@@ -10,6 +11,7 @@ import { Jobs } from './pages/jobs.tsx';
 import { NetworkPage, Networks } from './pages/networks.tsx';
 import { NodePage, Nodes } from './pages/nodes.tsx';
 import { Overview } from './pages/overview.tsx';
+import { RoutePage, Routes } from './pages/routes.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Services } from './pages/services.tsx';
 import { StackPage, Stacks } from './pages/stacks.tsx';
@@ -35,6 +37,7 @@ const SECTIONS: readonly Section[] = [
   { path: 'stacks', title: 'Stacks', List: Stacks, Detail: StackPage },
   { path: 'services', title: 'Services', List: Services, Detail: ServicePage },
   { path: 'jobs', title: 'Jobs', List: Jobs, Detail: ServicePage },
+  { path: 'routes', title: 'Routes', List: Routes, Detail: RoutePage },
   { path: 'networks', title: 'Networks', List: Networks, Detail: NetworkPage },
   { path: 'volumes', title: 'Volumes', List: Volumes },
   { path: 'audit', title: 'Audit', List: Audit, isAdminOnly: true },

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { Resources, ServiceObject } from '../../common/docker/api-types.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
+import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import { Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
 import { Logs } from '../logs/index.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
@@ -27,6 +28,7 @@ import { StackLink } from '../ui/links.tsx';
 import { useResource } from '../ui/requests.ts';
 import { FindingsOf } from './findings.tsx';
 import { jobStatus, RunList, scheduleText } from './jobs.tsx';
+import { ServiceRoutes } from './routes.tsx';
 import { Replicas } from './services.tsx';
 import { TaskList } from './tasks.tsx';
 
@@ -126,6 +128,7 @@ function Summary({ service }: Props) {
           </Card>
         )}
       </div>
+      {value?.Spec.Labels?.[ROUTES_LABEL] && <ServiceRoutes id={id} />}
       {job && <RunList job={job} />}
       {(usage.service.cpu.length > 0 || service.running > 0) && (
         <UsageCharts series={usage.service} />

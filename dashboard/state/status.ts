@@ -15,11 +15,32 @@ export const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = {
   info: 'busy',
 };
 
-/** The API's states of tasks, stacks, job runs, volumes, drains and audit records. Others are transient. */
+/** The API's states of tasks, stacks, job runs, volumes, drains, routes and audit records. Others are transient. */
 const STATES: Readonly<Record<Exclude<Tone, 'busy'>, readonly string[]>> = {
-  ok: ['running', 'deployed', 'ready', 'succeeded', 'completed', 'owned', 'ok'],
-  warn: ['pending', 'rolled-back', 'skipped', 'stale', 'orphaned', 'refused', 'unknown'],
-  bad: ['failed', 'rejected', 'timed out', 'missing', 'unreachable', 'node removed', 'blocked'],
+  ok: ['running', 'deployed', 'ready', 'succeeded', 'completed', 'owned', 'ok', 'serving', 'valid'],
+  warn: [
+    'pending',
+    'rolled-back',
+    'skipped',
+    'stale',
+    'orphaned',
+    'refused',
+    'unknown',
+    'expiring',
+    'warning',
+  ],
+  bad: [
+    'failed',
+    'rejected',
+    'timed out',
+    'missing',
+    'unreachable',
+    'node removed',
+    'blocked',
+    'failing',
+    'expired',
+    'error',
+  ],
   idle: [
     'complete',
     'shutdown',

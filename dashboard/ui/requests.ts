@@ -2,6 +2,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { get } from '../api.ts';
 
+const POLL_MS = 5000;
+
 export interface Outcome<T> {
   readonly value?: T | undefined;
   readonly error?: string | undefined;
@@ -48,4 +50,14 @@ export function useResource<T>(path: string | undefined, version: unknown = ''):
     request.start((signal) => get<T>(path, signal));
   });
   return request;
+}
+
+/** For what the state stream lacks. A hidden tab does not poll. */
+export function usePolled<T>(path: string | undefined): Outcome<T> {
+  const [tick, setTick] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || setTick((count) => count + 1), POLL_MS);
+    return () => clearInterval(timer);
+  }, []);
+  return useResource<T>(path, tick);
 }

@@ -1,5 +1,10 @@
-import type { Check, Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
-import { capitalize } from '../../common/text.ts';
+import {
+  type Check,
+  checkLabel,
+  type Diagnosis,
+  type Finding,
+  type ObjectRef,
+} from '../../common/findings.ts';
 import { ago } from './human.ts';
 import { escapeLine } from './text-output.ts';
 import { wrapped } from './wrap.ts';
@@ -22,7 +27,7 @@ export function diagnosisLines(
 }
 
 function checkLines({ name, state, summary }: Check): string[] {
-  const label = name === 'dns' ? 'DNS' : capitalize(name);
+  const label = checkLabel(name);
   const verdict = state === 'error' || state === 'warning' ? state.toUpperCase() : state;
   return wrappedWithCommands(summary, escapeLine(`  ${label.padEnd(13)}${verdict.padEnd(9)}`));
 }

@@ -12,7 +12,16 @@ import { Tunnel } from '../dashboard/tunnel.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 
 const skip = noLab;
-const SECTIONS = ['Overview', 'Nodes', 'Stacks', 'Services', 'Jobs', 'Networks', 'Volumes'];
+const SECTIONS = [
+  'Overview',
+  'Nodes',
+  'Stacks',
+  'Services',
+  'Jobs',
+  'Routes',
+  'Networks',
+  'Volumes',
+];
 const CANARY = '<b id=canary>bold</b>';
 const SERVE = 'i=0; while :; do i=$((i+1)); echo "GET /orders/$i 200"; sleep 1; done';
 const CRASH = 'echo "api 2.0 starting"; echo "fatal: DATABASE_URL is not set"; exit 3';
@@ -119,6 +128,31 @@ test('a stack appears with its revisions, and rolls back', { skip }, async () =>
   await tab.confirm('Roll back');
   await tab.shows('.revision', /Revision 3\s*deployed\s*restores revision 1/);
   await tab.shows('tbody', /shop_web\s+healthy\s+2\/2/);
+});
+
+test('routes show their state, certificates, entry nodes and traffic', { skip }, async () => {
+  await tab.go('Routes');
+  await tab.shows('main', 'No routes', '--route-add');
+  const plain = 'status.customer-portal.localhost/api/v2';
+  await swarmctl(
+    `service update -d --route-add shop.localhost:80 --route-add ${plain}:81,tls=off shop_web`,
+  );
+  const routes = '[aria-label="Table of routes"]';
+  await tab.shows(routes, /shop\.localhost\s+serving/, /not listening on 81\/tcp.*failing/s);
+  await tab.shows('[aria-label="Table of certificates"]', /shop\.localhost\s+valid\s+internal/);
+  await inspect('broken-route-list');
+  await tab.go('Routes', plain);
+  await tab.shows('.finding', `--route-add ${plain}:80,tls=off`);
+  await tab.shows('.facts', /Listeners\s+ok/, /Tasks\s+error/);
+  await inspect('broken-route');
+
+  await swarmctl(`service update --route-add ${plain}:80,tls=off shop_web`);
+  await lab.exec(lab.manager, 'curl', '-fsS', '--noproxy', '*', `http://${plain}`);
+  await tab.shows('[aria-label="Table of entry nodes"]', /manager\s+serving\s+1\s/, 'worker-2');
+  await tab.go('Services', 'shop_web');
+  await tab.shows('.page-header', 'healthy');
+  await tab.shows(routes, /v2\s+serving\s+shop_web:80\s+2\s+off\s+1\s/);
+  await inspect('healthy-routed-service');
 });
 
 test('a job runs now', { skip }, async () => {
@@ -270,11 +304,13 @@ test('a viewer is offered no action, and the API refuses them', { skip }, async 
     ['Jobs', 'backup'],
     ['Nodes', 'worker-1'],
     ['Stacks', 'shop'],
+    ['Routes', 'shop.localhost'],
   ] as const;
   for (const [section, name] of pages) {
     await viewer.go(section, name);
     assert.deepEqual(await viewer.texts('main :is([aria-haspopup], .button, .tabs, pre)'), []);
   }
+  await viewer.shows('main', /Certificate\s+ok/, /worker-2\s+serving/);
 
   const { ID, Spec, Version } = await inspectService('shop_api');
   const update = `/services/${ID}/update?version=${Version.Index}`;

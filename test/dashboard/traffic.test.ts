@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ApiRouteNode } from '../../common/docker/api-routes.ts';
+import { entryNodeRows } from '../../dashboard/state/traffic.ts';
+
+function report(name: string, fields: Partial<ApiRouteNode> = {}): ApiRouteNode {
+  return {
+    NodeID: name,
+    NodeName: name,
+    Error: '',
+    Backends: 1,
+    Requests: 0,
+    Responses: {},
+    LatencyMs: 0,
+    ...fields,
+  };
+}
+
+test('entry nodes sum their routes, weight latency by requests, and list errors first', () => {
+  const [failed, busy] = entryNodeRows([
+    { Nodes: [report('a', { Requests: 9, LatencyMs: 10, Responses: { '5xx': 2 } }), report('b')] },
+    { Nodes: [report('a', { Requests: 1, LatencyMs: 110 }), report('b', { Error: 'refused' })] },
+  ]);
+  assert.deepEqual([failed?.error, failed?.traffic.latencyMs], ['refused', undefined]);
+  assert.deepEqual(busy?.traffic, {
+    requests: 10,
+    clientErrors: 0,
+    serverErrors: 2,
+    latencyMs: 20,
+  });
+});
