@@ -2,6 +2,7 @@ import type { Diagnosis } from '../../../common/findings.ts';
 import type { RaftView } from '../../../manager/findings/context.ts';
 import { diagnose } from '../../../manager/findings/diagnose.ts';
 import { resolveTarget } from '../../../manager/findings/resolve-target.ts';
+import type { HostProbes } from '../../../manager/findings/routes/diagnose-host.ts';
 import type { ReadTx, Store } from '../../../manager/store/types.ts';
 import { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -64,10 +65,10 @@ export class World {
     return this.task(service, { desiredState: TaskState.SHUTDOWN, status, ...fields });
   }
 
-  why(ref?: string): Promise<Diagnosis> {
+  why(ref?: string, probes?: HostProbes): Promise<Diagnosis> {
     const view = <T>(read: (tx: ReadTx) => T) => this.store.view(read);
     const target = ref === undefined ? undefined : view((tx) => resolveTarget(tx, ref));
-    return diagnose({ clock: this.clock, view, raft: this.raft }, target);
+    return diagnose({ clock: this.clock, view, raft: this.raft }, target, probes);
   }
 
   /** `severity kind: summary` of each finding. */
