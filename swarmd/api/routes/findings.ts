@@ -1,3 +1,4 @@
+import { isAllowed } from '../../../common/access.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { invalid, isSwarmError, SwarmError } from '../../../common/errors.ts';
@@ -11,9 +12,11 @@ import {
   type ReadTx,
   resolveTarget,
 } from '../../../manager/index.ts';
+import { callerOf, clientRequestOf } from '../access/caller.ts';
 import type { RouteGroup } from '../components.ts';
 import { withLogs } from '../finding-logs.ts';
 import { requireManager } from '../guards.ts';
+import { hostLookup } from '../host-lookup.ts';
 import { Query } from '../http/query.ts';
 
 /** Longer than an election, and shorter than other reads wait for a leader. */
@@ -23,6 +26,7 @@ function leaderTimeoutMs(manager: ManagerApi): number {
 
 export const findingRoutes: RouteGroup = (app, components) => {
   const { node, clock, yieldTurn } = components;
+  const lookUp = hostLookup(clock);
 
   // Not of Docker's API: what is wrong with one object or the whole swarm. Works without a quorum.
   app.get('/findings', async (request): Promise<Diagnosis> => {
@@ -32,7 +36,12 @@ export const findingRoutes: RouteGroup = (app, components) => {
     const raft = { hasLeader: await hasLeader(manager, clock), members: manager.members() };
     const view = <T>(read: (tx: ReadTx) => T) => manager.readLocal(read);
     const target = ref ? view((tx) => resolveTarget(tx, ref, type)) : undefined;
-    const diagnosis = await diagnose({ clock, yieldTurn, view, raft }, target);
+    const caller = callerOf(clientRequestOf(request.raw));
+    const diagnosis = await diagnose({ clock, yieldTurn, view, raft }, target, {
+      lookUp,
+      mayLookUpSubdomains: caller !== undefined && isAllowed(caller, 'admin', undefined),
+      liveRoutes: async () => [],
+    });
     // The leader relays logs.
     if (lines === 0 || !raft.hasLeader) return diagnosis;
     return {
