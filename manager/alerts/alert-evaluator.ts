@@ -22,7 +22,7 @@ import { allTargets, conditionsOf, type Target } from './conditions.ts';
 import { HoldDown } from './hold-down.ts';
 import { isFiring, lastSequence, subjectOf } from './outbox.ts';
 import { expiryCheckMs } from './route-conditions.ts';
-import { routeKeysOf } from './route-keys.ts';
+import { hostKey, routeKeysOf } from './route-keys.ts';
 
 export interface AlertEvaluatorComponents extends ControllerComponents {
   readonly random: Random;
@@ -65,13 +65,13 @@ export class AlertEvaluator implements Controller {
   async reconcile({ kind, id }: Key, { wakeIn, enqueue }: Attempt): Promise<void> {
     const { store, clock, alertTimeScale } = this.#components;
     if (store.view((tx) => tx.count('webhook') === 0)) return;
-    if (kind === 'host') {
+    if (kind === 'certificate') {
       wakeIn(store.view((tx) => expiryCheckMs(tx, id, clock.now())));
       enqueue(store.view((tx) => keysFor('service', tx.find('service', { routeHost: id }))));
     }
     const firing = this.#firing.get(id) ?? [];
     const kinds = firing.map((alert) => alert.kind as AlertKind);
-    const target = { type: kind as Target['type'], id };
+    const target = { type: (kind === 'certificate' ? 'host' : kind) as Target['type'], id };
     const conditions = store.view((tx) =>
       conditionsOf(tx, target, clock.now(), (each) => kinds.includes(each)),
     );
@@ -118,7 +118,7 @@ export class AlertEvaluator implements Controller {
 }
 
 function keyOf({ type, id }: Target): Key {
-  return { kind: type, id };
+  return type === 'host' ? hostKey(id) : { kind: type, id };
 }
 
 function affectedBy({ kind, object }: StoreChange, tx: ReadTx): Key[] {

@@ -10,11 +10,16 @@ import type { ReadTx, StoreChange } from '../store/types.ts';
 export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
   const affectsAll = change.kind === 'routeConfig' || losesLastEntryNode(change, tx);
   const hosts = affectsAll ? [...routedHosts(tx)] : changedHosts(change);
-  const keys = hosts.map((id) => ({ kind: 'host', id }));
+  const keys = hosts.map(hostKey);
   const isNewlyRouted =
     change.kind === 'service' && !(change.type === 'update' && change.old.spec?.routing);
   if (hosts.length === 0 || !(affectsAll || isNewlyRouted)) return keys;
   return [...keys, ...keysFor('node', [...tx.all('node')].filter(entryError))];
+}
+
+/** A host is not stored, but it is the ID of its certificate. */
+export function hostKey(host: string): Key {
+  return { kind: 'certificate', id: host };
 }
 
 function losesLastEntryNode(change: StoreChange, tx: ReadTx): boolean {

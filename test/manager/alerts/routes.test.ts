@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Secret } from '../../../proto/gen/swarm/objects.ts';
+import { pemFor } from '../../support/route-secrets.ts';
 import { constrain, failOrder, HOST, issue, routedWorld } from '../findings/route-world.ts';
 
 test('a failed renewal fires once, through retries and a failover, until it succeeds', async (t) => {
@@ -62,4 +64,16 @@ test('a wrong routed port is an outage', async (t) => {
     unpublished: ['81/tcp'],
   });
   assert.deepEqual(await world.after(190), ['firing not-serving web']);
+});
+
+test('the certificate in a secret fires in the last quarter of its lifetime', async (t) => {
+  const world = await routedWorld(t, `${HOST}:80,cert=tls.v2`);
+  const from = world.clock.now();
+  const data = Buffer.from(await pemFor(HOST, { from, to: from + 4_000_000 }));
+  await world.store.update((tx) =>
+    tx.create('secret', Secret.fromPartial({ id: 'tls.v2', spec: { data } })),
+  );
+  assert.deepEqual(await world.after(2_990), []);
+  assert.deepEqual(await world.after(70), [`firing certificate-expiring ${HOST}`]);
+  assert.match((await world.why('web')).findings[0]!.advice, /"swarmctl secret rotate tls FILE"/);
 });

@@ -1,5 +1,6 @@
 import type { TestContext } from 'node:test';
 import { parseRoutes } from '../../../common/routes/parse.ts';
+import { mapRouteSecrets } from '../../../common/routes/secrets.ts';
 import { withRoutes } from '../../../manager/admission/routes/derive.ts';
 import { settingsDigest } from '../../../manager/model/routes/certificate-schedule.ts';
 import { ROUTE_CONFIG_ID } from '../../../manager/model/routes/config.ts';
@@ -39,7 +40,7 @@ export async function routedWorld(
   const mode = { $case: 'replicated', replicated: { replicas: 1 } } as const;
   const spec = withRoutes(
     ServiceSpec.fromPartial({ annotations: { name: 'web' }, mode }),
-    parseRoutes(routes),
+    parseRoutes(routes).map((route) => mapRouteSecrets(route, ({ name }) => ({ name, id: name }))),
   );
   await world.service('web', { spec });
   await world.task('web', {
