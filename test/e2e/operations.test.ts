@@ -64,6 +64,7 @@ test("a stack's limits and the daemons' listeners refuse a service", { skip }, a
     '0 / 0.5',
     '0B / 1GiB',
     'none / 90,9000-9009',
+    'none',
   ]);
   await swarmctl('stack limits rm small');
 });

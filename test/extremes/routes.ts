@@ -39,7 +39,7 @@ export const OTHER_ROUTES = {
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
     ...['/volume-claims/adopt', '/volume-claims/release'],
   ],
-  'store only safe integers and parsed port ranges': ['/stacks/:name/limits'],
+  'store only safe integers, parsed port ranges and host names': ['/stacks/:name/limits'],
   'store only a bounded list of stack names': ['/owners/set', '/owners/share', '/owners/unshare'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),

@@ -170,7 +170,13 @@ async function createWebhook(node: RecordingClient): Promise<void> {
 }
 
 async function limitStack(node: RecordingClient): Promise<void> {
-  const limits = { Replicas: 4, NanoCPUs: 2e9, MemoryBytes: 2 ** 30, Ports: ['9000-9009'] };
+  const limits = {
+    Replicas: 4,
+    NanoCPUs: 2e9,
+    MemoryBytes: 2 ** 30,
+    Ports: ['9000-9009'],
+    Domains: ['a.test'],
+  };
   await node.must('POST /stacks/{limited}/limits', limits);
   await node.must('GET /stacks/{limited}/limits');
   await node.must('GET /stack-limits');
