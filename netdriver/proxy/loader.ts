@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { endsWithin } from '../../common/async/deadline.ts';
 import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
 import type { CompiledHost, HaproxyVersion, ProxyConfig } from './config/index.ts';
 import { Haproxy } from './haproxy.ts';
@@ -12,6 +13,7 @@ import type { WorkerPool } from './worker-pool.ts';
 
 /** The pause after a reload, per running worker: the more old ones linger, the more changes are coalesced. */
 const RELOAD_PAUSE_MS = 250;
+const RETIRE_TIMEOUT_MS = 2_000;
 
 interface Components extends WorkerComponents {
   readonly pool: WorkerPool;
@@ -101,7 +103,7 @@ export class Loader {
   }
 
   async #load(table: RouteTable, namespace: string): Promise<void> {
-    const { directory, logger, pool, tasks } = this.#components;
+    const { clock, directory, logger, pool, tasks } = this.#components;
     const haproxy = await this.#find();
     const sockets = this.#listen(table);
     const config = await haproxy.render(this.quarantine.apply(table), tasks);
@@ -119,9 +121,10 @@ export class Loader {
       );
       return this.#load(table, namespace);
     }
-    const retiring = pool.retireOld();
+    // A route counts as loaded only once the previous worker accepts no connections, unless that hangs.
+    await endsWithin(clock, RETIRE_TIMEOUT_MS, pool.retireOld());
     this.#follow(table, config.hosts, haproxy.environment.version);
-    await Promise.all([retiring, saveTable(this.#components, directory, table)]);
+    await saveTable(this.#components, directory, table);
   }
 
   async #updateInPlace(

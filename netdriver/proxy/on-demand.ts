@@ -8,6 +8,7 @@ import type {
   AccessLogEntry,
   AccessLogQuery,
   EntryProxy,
+  ProxyStatus,
   RouteStats,
   RouteTable,
 } from './types.ts';
@@ -64,6 +65,10 @@ export class OnDemandProxy implements EntryProxy {
 
   error(): string | undefined {
     return this.#error ?? this.#supervisor?.error;
+  }
+
+  status(): ProxyStatus | undefined {
+    return this.#supervisor?.status();
   }
 
   async stats(): Promise<readonly RouteStats[]> {

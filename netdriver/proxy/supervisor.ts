@@ -5,6 +5,7 @@ import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { formatRoute } from '../../common/routes/format.ts';
 import { parseAccessLog } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
 import { KnownTasks } from './known-tasks.ts';
@@ -15,6 +16,7 @@ import { loadTable } from './saved-state.ts';
 import type {
   AccessLogEntry,
   AccessLogQuery,
+  ProxyStatus,
   RoutedTasks,
   RouteStats,
   RouteTable,
@@ -121,6 +123,10 @@ export class Supervisor {
     this.#reconciling.fire();
   }
 
+  status(): ProxyStatus {
+    return { isUp: this.#pool.current?.pid !== undefined, reloads: this.#pool.reloads };
+  }
+
   async stats(): Promise<RouteStats[]> {
     const { loaded, quarantine } = this.#loader;
     if (!loaded || !this.#pool.current) return [];
@@ -133,6 +139,7 @@ export class Supervisor {
         const error = backend.error || (source.route?.tls === 'off' ? '' : certificateError);
         stats.push({
           route,
+          spec: source.route ? formatRoute(source.route) : '',
           serviceId: source.serviceId,
           serviceName: source.serviceName,
           error: quarantine.errorOf(loaded.table.hosts.get(host), route) ?? error,

@@ -33,6 +33,8 @@ export interface RoutedTasks {
 export interface RouteStats {
   /** See `routeName`. */
   readonly route: string;
+  /** The loaded route with its options: see `formatRoute`. */
+  readonly spec: string;
   readonly serviceId: string;
   readonly serviceName: string;
   /** Why the route is not served; empty if it is. */
@@ -45,6 +47,12 @@ export interface RouteStats {
   readonly responses: Readonly<Record<string, number>>;
   /** The mean response time of recent requests. */
   readonly latencyMs: number;
+}
+
+export interface ProxyStatus {
+  readonly isUp: boolean;
+  /** Since the daemon started. Restarts count too. */
+  readonly reloads: number;
 }
 
 export type AccessLogEntry = Omit<ApiAccessLogEntry, 'Node'>;
@@ -62,6 +70,8 @@ export interface EntryProxy {
   setRoutes(table: RouteTable | undefined): void;
   /** Why the node does not serve its routes, with the remedy. */
   error(): string | undefined;
+  /** Undefined without routes. */
+  status(): ProxyStatus | undefined;
   /** The routes that HAProxy has loaded or refused. */
   stats(): Promise<readonly RouteStats[]>;
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry>;

@@ -12,6 +12,7 @@ const DRAIN_POLL_MS = 100;
 
 /** The current worker, which accepts connections, and the old ones, which finish theirs. */
 export class WorkerPool {
+  reloads = 0;
   readonly #components: WorkerComponents;
   readonly #totalsFile: StateFile<Totals>;
   /** Oldest first. */
@@ -21,6 +22,7 @@ export class WorkerPool {
   #current: Worker | undefined;
   #totals: Totals['backends'] = {};
   #lastId = 0;
+  #hasRun = false;
 
   constructor(components: WorkerComponents) {
     this.#components = components;
@@ -61,7 +63,7 @@ export class WorkerPool {
   async add(record: WorkerRecord, launch: (id: string) => Promise<void>): Promise<void> {
     const { directory, logger } = this.#components;
     const id = String(++this.#lastId);
-    const previous = this.#current;
+    const isReload = this.#hasRun;
     try {
       await workerFile(directory, id).save(record);
       await launch(id);
@@ -70,7 +72,8 @@ export class WorkerPool {
       await directory.removeWorker(id);
       throw error;
     }
-    logger.info({ pid: directory.pidOf(id) }, previous ? 'reloaded HAProxy' : 'started HAProxy');
+    if (isReload) this.reloads++;
+    logger.info({ pid: directory.pidOf(id) }, isReload ? 'reloaded HAProxy' : 'started HAProxy');
   }
 
   /** Makes all workers follow the tasks of `backends`, and forgets the counters of other routes. */
@@ -93,11 +96,12 @@ export class WorkerPool {
     await this.#removeStrays();
     await this.retireOld();
     for (const worker of this.all) {
-      const { isRetired } = worker;
+      const { isRetired, needsReload: hadFailed } = worker;
       const connections = await worker.connections();
       if (!isRetired || connections) continue;
       if (connections === 0) await worker.sample();
-      await this.remove(worker);
+      // One timeout may be the daemon's own stall.
+      if (connections === 0 || hadFailed) await this.remove(worker);
     }
     if (this.#old().length > ROUTE_LIMITS.oldWorkers.max) await this.#evict();
   }
@@ -152,6 +156,7 @@ export class WorkerPool {
     await worker.servers.read();
     this.#workers.add(worker);
     this.#current = worker;
+    this.#hasRun = true;
     return worker;
   }
 

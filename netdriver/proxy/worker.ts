@@ -16,6 +16,9 @@ import { RuntimeApi } from './runtime-api.ts';
 import { type WorkerRecord, workerFile } from './saved-state.ts';
 import { ServerSync } from './server-sync.ts';
 
+/** A command must fit HAProxy's buffer. */
+const MAX_COMMAND_LENGTH = 15_000;
+
 export interface WorkerComponents extends Pacing {
   readonly logger: Logger;
   readonly directory: ProxyDirectory;
@@ -89,6 +92,7 @@ export class Worker {
       return (loaded.has(host) ? replaceCertificate : addCertificate)(certificate, configDirectory);
     });
     if (commands.length === 0) return true;
+    if (commands.some(({ text }) => text.length > MAX_COMMAND_LENGTH)) return false;
     await this.#api.run(commands).catch((error) => this.#fail(error));
     if (this.needsReload) return false;
     this.record = { ...this.record, certificates };
