@@ -27,6 +27,7 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
     advice: 'Change the constraint, or label a node with "swarmctl node update --label-add".',
   },
   Platform: { label: 'platform', advice: "Push the image for the nodes' platform." },
+  Routes: { label: 'release', advice: 'Upgrade swarmd on a node.' },
   HostPort: {
     label: 'host port',
     advice:
