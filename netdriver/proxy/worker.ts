@@ -16,7 +16,7 @@ import { RuntimeApi } from './runtime-api.ts';
 import { type WorkerRecord, workerFile } from './saved-state.ts';
 import { ServerSync } from './server-sync.ts';
 
-/** A command must fit HAProxy's buffer. */
+/** A command must fit HAProxy's buffer, which has at least 16 KiB. */
 const MAX_COMMAND_LENGTH = 15_000;
 
 export interface WorkerComponents extends Pacing {

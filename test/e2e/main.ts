@@ -37,6 +37,7 @@ const SLOWEST = [
 /** The programs of install-pinned.sh that each file needs. */
 const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'api-sockets': ['traefik'],
+  'proxy-lifecycle': ['haproxy'],
   'routes-clients': ['haproxy'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
   'routes-acme': ['pebble', 'pebble-challtestsrv'],

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { Agent } from 'node:http';
+import { describe, it } from 'node:test';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { fallbackCertificate } from '../../../netdriver/proxy/fallback-certificate.ts';
+import { route, tableOf } from '../../netdriver/proxy/config/tables.ts';
+import { EntryNode } from '../../netdriver/proxy/entry-node.ts';
+import { lifecycleCases } from '../../netdriver/proxy/lifecycle-cases.ts';
+import { noRoot } from '../../netdriver/support/hosts.ts';
+import { eventually } from '../../support/eventually.ts';
+import { PINNED, programPath } from '../../support/tools.ts';
+
+const hostNames = (count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `h${index}.test`);
+
+describe('the entry proxy with HAProxy 3.0', { skip: noRoot }, () =>
+  lifecycleCases(programPath('haproxy', PINNED)),
+);
+
+describe('the entry proxy at its limits', { skip: noRoot }, () => {
+  it('changes an endpoint among 1,000 routes without a reload, and restarts with them', async (t) => {
+    const node = await EntryNode.start(t, programPath('haproxy'));
+    const names = hostNames(1000);
+    const hosts = Object.fromEntries(
+      names.map((name) => [name, { certificate: fallbackCertificate() }]),
+    );
+    await node.serve(
+      tableOf(
+        names.map((name, index) => route(`${name}:80`, index < 100 ? 'a' : name)),
+        { hosts },
+      ),
+    );
+    const [pid] = node.pids();
+    node.setTasks(await node.task('two'));
+    await node.hasServers('two');
+    assert.deepEqual(node.pids(), [pid]);
+    const killedAt = performance.now();
+    process.kill(pid, 'SIGKILL');
+    await eventually(async () => assert.equal(await node.get('h99.test'), 'two'));
+    t.diagnostic(`restarted in ${Math.round(performance.now() - killedAt)} ms`);
+  });
+
+  it('bounds the old workers, and spares the one with an open stream', async (t) => {
+    const node = await EntryNode.start(t, programPath('haproxy'));
+    const { max } = ROUTE_LIMITS.oldWorkers;
+    const pids: number[] = [];
+    for (let count = 1; count <= max + 3; count++) {
+      await node.serve(tableOf(hostNames(count).map((name) => route(`${name}:80`))));
+      pids.push(...node.pids().slice(-1));
+      if (count === 1) await node.request('h0.test', { path: '/stream' });
+      else await node.get('h0.test', { agent: new Agent({ keepAlive: true }) });
+    }
+    await eventually(() => assert.ok(node.pids().length <= max + 1));
+    assert.equal(node.pids()[0], pids[0]);
+  });
+
+  it('replaces a worker that hangs', async (t) => {
+    const node = await EntryNode.start(t, programPath('haproxy'));
+    await node.serve(tableOf([route('x.test:80')]));
+    const [pid] = node.pids();
+    process.kill(pid, 'SIGSTOP');
+    await eventually(() => assert.ok(!node.pids().includes(pid)), 180_000);
+    assert.equal(await node.get('x.test'), 'one');
+  });
+});

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readlinkSync } from 'node:fs';
+import { Agent } from 'node:http';
+import { connect } from 'node:http2';
+import { text } from 'node:stream/consumers';
+import { it } from 'node:test';
+import { promisify } from 'node:util';
+import { fallbackCertificate } from '../../../netdriver/proxy/fallback-certificate.ts';
+import { onEnd } from '../../support/cleanup.ts';
+import { eventually } from '../../support/eventually.ts';
+import { route, tableOf } from './config/tables.ts';
+import { EntryNode } from './entry-node.ts';
+
+const [X, Y] = [route('x.test:80'), route('y.test:80')];
+
+export function lifecycleCases(program: string): void {
+  it('gives old workers new endpoints, and keeps their counters and logs', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const agent = new Agent({ keepAlive: true });
+    await node.serve(tableOf([X]));
+    assert.equal(await node.get('x.test', { agent, host: '::1' }), 'one');
+    await node.restartDaemon();
+    await node.serve(tableOf([X, Y]));
+    await node.restartDaemon();
+    node.setTasks(await node.task('two'));
+    await node.hasServers('two');
+    assert.equal(node.pids().length, 2);
+    assert.equal(await node.get('x.test', { agent, host: '::1' }), 'two');
+    await eventually(() => assert.equal(node.pids().length, 1));
+    await node.restartDaemon();
+    await node.get('x.test');
+    await eventually(async () => {
+      const [stats] = await node.proxy.stats();
+      assert.deepEqual([stats.requests, stats.responses['2xx'], stats.backends], [3, 3, 1]);
+    });
+    await node.get('y.test');
+    const logged: string[] = [];
+    for await (const entry of node.proxy.logs(
+      { routes: ['x.test'], tail: 9, follow: true },
+      t.signal,
+    )) {
+      if (logged.push(entry.TaskID) === 3) break;
+    }
+    assert.deepEqual(logged, ['one', 'two', 'two']);
+  });
+
+  it('answers on an HTTP/2 connection after a reload, and then closes it', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const session = connect('https://127.0.0.1', {
+      servername: 'x.test',
+      rejectUnauthorized: false,
+    });
+    const get = (): Promise<string> => text(session.request({ ':authority': 'x.test' }));
+    assert.equal(await get(), 'one');
+    await node.serve(tableOf([X, Y]));
+    assert.equal(await get(), 'one');
+    await eventually(() => assert.equal(node.pids().length, 1));
+  });
+
+  it('closes the idle connections of a draining task, and leaves its request open', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const task = await node.task('two');
+    node.setTasks(task);
+    await node.hasServers('two');
+    const stream = await node.request('x.test', { path: '/stream' });
+    const agent = new Agent({ keepAlive: true });
+    await Promise.all(Array.from({ length: 8 }, () => node.get('x.test', { agent })));
+    node.setTasks({ ...task, isReady: false });
+    await eventually(async () => assert.equal(await node.get('x.test', { agent }), 503));
+    const connections = promisify(task.server.getConnections.bind(task.server));
+    await eventually(async () => assert.equal(await connections(), 1));
+    assert.equal(stream.destroyed, false);
+    node.setTasks(task);
+    await eventually(async () => assert.equal(await node.get('x.test'), 'two'));
+  });
+
+  it('keeps adopted servers until gossip is complete, also if HAProxy is killed', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const [pid] = node.pids();
+    node.isComplete = false;
+    await node.restartDaemon();
+    const two = await node.task('two');
+    node.setTasks(two);
+    await node.hasServers('one', 'two');
+    assert.deepEqual(node.pids(), [pid]);
+    process.kill(pid, 'SIGKILL');
+    await eventually(() => assert.notEqual(node.pids()[0] ?? pid, pid));
+    await node.hasServers('one', 'two');
+    await eventually(() => assert.deepEqual(node.proxy.status(), { isUp: true, reloads: 1 }));
+    node.isComplete = true;
+    node.setTasks(two);
+    await node.hasServers('two');
+  });
+
+  it('adds and replaces a certificate without a reload, and reloads for a large one', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const [pid] = node.pids();
+    for (const length of [1, 1, 50]) {
+      const { chainPem, keyPem } = fallbackCertificate();
+      const certificate = { keyPem, chainPem: chainPem.repeat(length) };
+      node.proxy.setRoutes(tableOf([X], { hosts: { 'x.test': { certificate } } }));
+      await eventually(async () => assert.equal(await node.certificate('x.test'), chainPem));
+      await eventually(() => assert.equal(node.pids().includes(pid), length === 1));
+    }
+  });
+
+  it('reports a missing program and a busy port, and recovers', async (t) => {
+    const node = await EntryNode.start(t, program, { isInstalled: false });
+    const other = spawn(process.execPath, [
+      '-e',
+      "require('net').createServer().listen(81, console.log)",
+    ]);
+    onEnd(t, () => other.kill());
+    await once(other.stdout, 'data');
+    node.proxy.setRoutes(tableOf([X]));
+    await eventually(() => assert.match(node.proxy.error() ?? '', /apt install haproxy/));
+    node.install();
+    await eventually(() => assert.equal(node.proxy.error(), undefined));
+    await node.serve(tableOf([X, Y], { listeners: { httpPort: 81 } }));
+    const busy = new RegExp(`port 81: .*pid ${other.pid}.*--http-port`);
+    await eventually(() => assert.match(node.proxy.error() ?? '', busy));
+    assert.equal(await node.get('y.test'), 'one');
+    other.kill();
+    await eventually(() => assert.equal(node.proxy.error(), undefined));
+    assert.equal(await node.get('y.test', { port: 81 }), 'one');
+    await eventually(() =>
+      assert.rejects(node.get('y.test', { signal: AbortSignal.timeout(1000) }), /ECONNREFUSED/),
+    );
+  });
+
+  it('isolates a route that HAProxy refuses', async (t) => {
+    const node = await EntryNode.start(t, program);
+    node.install(`[ "$1" = -v ] || sed -i 's/cookie canary/canary/' "$2"`);
+    await node.serve(tableOf([X, route('x.test/bad:80,sticky=canary'), Y]));
+    const answers = [node.get('x.test'), node.get('x.test', { path: '/bad' }), node.get('y.test')];
+    assert.deepEqual(await Promise.all(answers), ['one', 503, 'one']);
+    const errors = (await node.proxy.stats()).flatMap((stats) =>
+      stats.error ? `${stats.route}: ${stats.error}` : [],
+    );
+    assert.match(errors.join('\n'), /^x.test\/bad: HAProxy refuses .*unknown keyword 'canary'.*$/);
+    assert.equal(node.proxy.error(), undefined);
+  });
+
+  it('moves to a recreated namespace, and leaves nothing without routes', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat']);
+    onEnd(t, () => holder.kill());
+    await once(holder.stdout, 'data');
+    node.namespace = `/proc/${holder.pid}/ns/net`;
+    const namespaces = (): string[] =>
+      node.pids().map((pid) => readlinkSync(`/proc/${pid}/ns/net`));
+    await eventually(() => assert.deepEqual(namespaces(), [readlinkSync(node.namespace)]));
+    assert.equal(await node.get('y.test'), 404);
+    node.proxy.setRoutes(undefined);
+    await eventually(() => assert.equal(node.directory.exists(), false));
+    await assert.rejects(node.get('y.test'), /ECONNREFUSED/);
+    await node.serve(tableOf([X]));
+  });
+}
