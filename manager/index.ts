@@ -73,6 +73,18 @@ export {
 } from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestart } from './model/restart-policy.ts';
+export { certificateStatus } from './model/routes/certificate-status.ts';
+export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
+export { entryStatus } from './model/routes/entry-status.ts';
+export {
+  hostTlsOf,
+  routedHosts,
+  routesOf,
+  routesOfHost,
+  type ServiceRoute,
+  tlsModeOf,
+} from './model/routes/hosts.ts';
+export { routeStatus } from './model/routes/status.ts';
 export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
 export {
   containerIn,
@@ -92,6 +104,7 @@ export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { loadNodes } from './orchestrator/placement.ts';
+export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';

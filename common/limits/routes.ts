@@ -31,6 +31,33 @@ export const ROUTE_LIMITS = {
     max: 100_000,
     hint: 'Every request computes the hash. Create it with "openssl passwd -6".',
   },
+  constraints: { subject: 'constraints of entry nodes', max: 64 },
+  trustedProxies: { subject: 'trusted proxies', max: 256 },
+  acmeSetting: {
+    subject: 'ACME directory, email, profile or EAB credential',
+    max: 1_024,
+    unit: 'characters',
+  },
+  acmeCa: {
+    subject: 'CA bundle of an ACME directory',
+    max: 32 * 1024,
+    unit: 'bytes',
+    hint: "Give only the root of the directory's TLS certificate.",
+  },
+  logTail: { subject: 'past access log entries in a response', max: 5_000 },
+  nodeRows: {
+    subject: 'routes multiplied by entry nodes, in a response',
+    max: 200_000,
+    hint: 'Filter by host, service or stack.',
+  },
+  nodeLine: {
+    subject: "one access log entry, or one route's counters, from a node",
+    max: 16 * 1024,
+    unit: 'bytes',
+  },
+  queriedNodes: { subject: 'entry nodes that a request queries concurrently', max: 32 },
+  nodeTimeout: { subject: 'query of one entry node', max: 5, unit: 'seconds' },
+  queryTimeout: { subject: 'query of all entry nodes', max: 20, unit: 'seconds' },
   domains: { subject: 'domains granted to a stack', max: 100 },
   unusedCertificates: { subject: 'certificates kept for removed routes', max: 1_000 },
   certificateRetention: {

@@ -16,6 +16,7 @@ import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
 import * as owners from '../owners/operations.ts';
+import * as routes from '../routes/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
@@ -65,6 +66,7 @@ const OPERATIONS = {
   unshareObject: { handler: owners.unshareObject, guard: guards.since(3) },
   createWebhook: { handler: alerts.createWebhook, guard: guards.since(2) },
   removeWebhook: { handler: alerts.removeWebhook, guard: guards.since(2) },
+  updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },
   drainNode: { handler: maintenance.drainNode, guard: guards.since(2) },

@@ -74,6 +74,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   unshareObject: adminOnly,
   createWebhook: adminOnly,
   removeWebhook: adminOnly,
+  updateRouteConfig: adminOnly,
   setStackLimits: adminOnly,
   removeStackLimits: adminOnly,
   drainNode: adminOnly,

@@ -6,7 +6,7 @@ import { satisfies } from '../satisfies.ts';
 export const ROUTE_CONFIG_ID = 'routes';
 
 const DEFAULT_LISTENERS = EntryListeners.fromPartial({ httpPort: 80, httpsPort: 443 });
-const DEFAULT_ACME = AcmeSpec.fromPartial({
+export const DEFAULT_ACME = AcmeSpec.fromPartial({
   directory: 'https://acme-v02.api.letsencrypt.org/directory',
 });
 const UNSTORED = RouteConfig.fromPartial({ id: ROUTE_CONFIG_ID });
