@@ -1,7 +1,7 @@
 // The API of routes and certificates. Times are RFC 3339.
 import type { TlsMode } from '../routes/route.ts';
 
-/** An element of `GET /routes`, which takes the filters `host`, `service` and `stack`. */
+/** An element of `GET /routes`, which takes the filters `host`, `service`, `stack`, `state` and `tls`. */
 export interface ApiRoute {
   readonly Name: string;
   readonly Host: string;

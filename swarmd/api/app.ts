@@ -19,6 +19,7 @@ import { checkVersion, withoutVersion } from './http/api-version.ts';
 import { httpErrorOf } from './http/errors.ts';
 import { urlLimitError } from './http/url-limits.ts';
 import { notFoundHandler } from './not-found.ts';
+import { accessLogRoutes } from './routes/access-logs.ts';
 import { alertRoutes } from './routes/alerts.ts';
 import { archiveRoutes } from './routes/archive.ts';
 import { auditRoutes } from './routes/audit.ts';
@@ -31,6 +32,7 @@ import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
 import { fileRotationRoutes } from './routes/file-rotation.ts';
 import { findingRoutes } from './routes/findings.ts';
+import { httpRoutes } from './routes/http-routes.ts';
 import { imageRoutes } from './routes/images.ts';
 import { jobRoutes } from './routes/jobs.ts';
 import { maintenanceRoutes } from './routes/maintenance.ts';
@@ -65,6 +67,8 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   maintenanceRoutes,
   serviceRoutes,
   serviceLogRoutes,
+  httpRoutes,
+  accessLogRoutes,
   jobRoutes,
   stackLimitRoutes,
   stackRoutes,

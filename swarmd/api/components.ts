@@ -8,6 +8,7 @@ import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
 import type { AuditQuery } from '../audit/query.ts';
+import type { FindProxies } from './entry/proxies.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 import type { PortsInUse } from './ports-in-use.ts';
@@ -35,6 +36,7 @@ export interface ApiComponents extends Pacing {
   readonly findHostListeners?:
     | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)
     | undefined;
+  readonly entryProxies?: FindProxies | undefined;
   /** The volumes of all nodes; undefined without the cluster API. */
   readonly clusterVolumes?:
     | ((request: FastifyRequest) => Promise<readonly KnownVolume[]> | undefined)

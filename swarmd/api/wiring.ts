@@ -18,6 +18,7 @@ export function createApi(
       warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
       userApiHost: () => parts.userApi?.host,
       findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),
+      entryProxies: (request) => parts.clusterApi?.entryProxies(request),
       clusterVolumes: (request) => parts.clusterApi?.volumes(request),
     },
     {

@@ -7,6 +7,7 @@ import type { Engines } from '../api/access/engines.ts';
 import { guardRoutes } from '../api/access/guard.ts';
 import { emptyApp } from '../api/app.ts';
 import { auditRequests } from '../api/audit/hook.ts';
+import type { EntryProxies } from '../api/entry/proxies.ts';
 import type { ListenAddress, PortsInUse, RequestListener } from '../api/index.ts';
 import { rootListener } from '../api/root-listener.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
@@ -16,6 +17,7 @@ import { findHostListeners } from '../diagnostics/host-listeners.ts';
 import { networkTraceRoutes } from '../diagnostics/trace/route.ts';
 import { NodeApiClient } from '../node-rpc/client.ts';
 import { ClusterCall } from '../node-rpc/cluster-call.ts';
+import { remoteProxies } from '../node-rpc/entry-proxies.ts';
 import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
 import { LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
@@ -59,6 +61,7 @@ export interface ClusterApi extends Startable {
   readonly volumes: Engines['volumes'];
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
+  entryProxies(request: FastifyRequest): EntryProxies;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
   readRemoteAudit(
     request: FastifyRequest,
@@ -92,6 +95,7 @@ export function createClusterApi(
     route: answer,
     volumes: allEngines.volumes,
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
+    entryProxies: (request) => remoteProxies(new ClusterCall(parts, request)),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),
     readRemoteAudit: (request, queryFor) =>

@@ -14,6 +14,10 @@ export const FACTS_PATH = '/cluster/facts';
 export const USAGE_PATH = '/cluster/usage';
 /** Returns the `AuditResult` for the `AuditQuery` in `?query=`. */
 export const AUDIT_PATH = '/cluster/audit';
+/** Takes `{hosts}` in the body. Returns JSON lines: `{error}`, then the `RouteStats` of those hosts. */
+export const PROXY_STATS_PATH = '/cluster/proxy-stats';
+/** Takes an `AccessLogQuery` in the body, and returns the entries as JSON lines. */
+export const PROXY_LOGS_PATH = '/cluster/proxy-logs';
 /** Checks the paths to all peers over `?network=ID` (default: the ingress network). */
 export const NETWORK_PATH = '/cluster/network';
 /** Calls the tracer: `?method=`, with a JSON array in `?args=`. Returns `TracerResponse`. */

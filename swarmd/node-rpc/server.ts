@@ -22,10 +22,13 @@ import {
   KEEP_ALIVE_MS,
   type KeepImage,
   NETWORK_PATH,
+  PROXY_LOGS_PATH,
+  PROXY_STATS_PATH,
   TRACER_PATH,
   TRANSFER_PATH,
   USAGE_PATH,
 } from './protocol.ts';
+import { serveProxy } from './serve-proxy.ts';
 import { serveTracer } from './serve-tracer.ts';
 import { serveTransfer } from './serve-transfer.ts';
 
@@ -112,8 +115,9 @@ export class NodeApiServer {
     const { logger, node, route, volumeTransfers } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
+    const isForProxy = path === PROXY_STATS_PATH || path === PROXY_LOGS_PATH;
     // These are polled every second or two.
-    const level = path === USAGE_PATH || path === AUDIT_PATH ? 'debug' : 'info';
+    const level = isForProxy || path === USAGE_PATH || path === AUDIT_PATH ? 'debug' : 'info';
     logger[level](
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'engine request from a manager',
@@ -125,6 +129,13 @@ export class NodeApiServer {
         request,
         response,
       );
+      return;
+    }
+    if (isForProxy) {
+      serveProxy(node.netdriver.proxy, path, request, response).catch((err: unknown) => {
+        logger.debug({ err }, 'a query of the proxy ended early');
+        response.destroy();
+      });
       return;
     }
     const handler = HANDLERS[path];

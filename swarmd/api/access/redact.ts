@@ -1,9 +1,11 @@
 // Applies the field tables to the responses of a caller who is not an admin.
+
 import type { ServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ResponseFilter } from '../http/response-filter.ts';
 import type { Access } from './access.ts';
 import { CLUSTER_FIELDS } from './fields/cluster.ts';
 import { ENGINE_FIELDS } from './fields/engine.ts';
+import { ROUTE_FIELDS } from './fields/routes.ts';
 import { serviceSpec } from './fields/specs.ts';
 import { compile, type Fields, type Reader, type Rule } from './fields/table.ts';
 import { WORKLOAD_FIELDS } from './fields/workloads.ts';
@@ -11,6 +13,7 @@ import { WORKLOAD_FIELDS } from './fields/workloads.ts';
 export const SHAPES = {
   ...WORKLOAD_FIELDS,
   ...CLUSTER_FIELDS,
+  ...ROUTE_FIELDS,
   ...ENGINE_FIELDS,
   /** A response without JSON fields. */
   none: '',

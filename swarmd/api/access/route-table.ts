@@ -94,6 +94,16 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /services/{id}': ['deploy', 'service.remove'],
   'POST /services/rebalance': ['admin', 'service.rebalance'],
 
+  'GET /routes': ['read', 'route.list', { redact: 'route' }],
+  // entry/log-scope.ts checks the stack of each route.
+  'GET /routes/logs': ['logs', 'route.logs', { anyStack: true }],
+  'GET /routes/config': ['read', 'route.inspect-config', { redact: 'routeConfig' }],
+  'POST /routes/config': ['admin', 'route.update-config'],
+  'GET /certificates': ['read', 'certificate.list', { redact: 'certificate' }],
+  'GET /certificates/root': ['read', 'certificate.root', { redact: 'certificateRoot' }],
+  // The leader checks the stacks that have a route on the host.
+  'POST /certificates/{id}/renew': ['deploy', 'certificate.renew', { anyStack: true }],
+
   'GET /jobs': ['read', 'job.list', { redact: 'job' }],
   'GET /jobs/{id}': ['read', 'job.inspect', { redact: 'job' }],
   'POST /jobs/{id}/run': ['operate', 'job.run', { redact: 'jobRun' }],

@@ -1,0 +1,29 @@
+import type {
+  ApiCertificate,
+  ApiCertificateRoot,
+  ApiRoute,
+  ApiRouteConfig,
+} from '../../../../common/docker/api-routes.ts';
+import { hide, message, omit } from './rules.ts';
+import { fieldsOf, STACK } from './table.ts';
+
+export const ROUTE_FIELDS = {
+  route: fieldsOf<ApiRoute>()({
+    [STACK]: ({ Stack }: ApiRoute) => Stack || undefined,
+    $: 'Name Host Path Port URL TLS Spec ServiceID ServiceName Stack ReadyTasks State',
+    Message: message,
+    Nodes: { $: 'NodeID NodeName Backends Requests Responses LatencyMs', Error: message },
+  }),
+  routeConfig: fieldsOf<ApiRouteConfig>()({
+    $: `Constraints HTTPPort HTTPSPort TrustedProxies ProxyProtocol
+      ACMEDirectory ACMETermsAgreed ACMECA ACMEProfile`,
+    ACMEEmail: hide,
+    ACMEEABKeyID: hide,
+    ACMEEABHMACKey: omit,
+  }),
+  certificate: fieldsOf<ApiCertificate>()({
+    $: 'Host TLS Source State Serial NotBefore NotAfter RenewAt',
+    Message: message,
+  }),
+  certificateRoot: fieldsOf<ApiCertificateRoot>()('PEM'),
+} as const;

@@ -1,0 +1,65 @@
+import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
+import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { invalid } from '../../../common/errors.ts';
+import { quoted } from '../../../common/routes/address.ts';
+import { type RouteSettings, routeConfigSpec } from '../../../manager/index.ts';
+import type { UpdateRouteConfigRequest } from '../../../proto/gen/swarm/routes.ts';
+
+type Key = keyof ApiRouteConfig;
+type Read = (body: JsonReader, key: string) => unknown;
+
+const list: Read = (body, key) => body.strings(key);
+const flag: Read = (body, key) => body.boolean(key);
+const port: Read = (body, key) => {
+  const value = body.integer(key);
+  return value >= 1 && value <= 65_535 ? value : body.fail(key, 'a port from 1 to 65535');
+};
+/** The reader's own error would quote the value, which may be a key. */
+const text: Read = (body, key) => {
+  if (typeof body.value(key) === 'string') return body.value(key);
+  throw invalid(`invalid JSON: ${key} must be a string`);
+};
+
+const FIELDS: Readonly<Record<Key, readonly [keyof RouteSettings, Read]>> = {
+  Constraints: ['constraints', list],
+  HTTPPort: ['httpPort', port],
+  HTTPSPort: ['httpsPort', port],
+  TrustedProxies: ['trustedProxies', list],
+  ProxyProtocol: ['proxyProtocol', flag],
+  ACMEDirectory: ['directory', text],
+  ACMETermsAgreed: ['termsAgreed', flag],
+  ACMEEmail: ['email', text],
+  ACMECA: ['caPem', text],
+  ACMEProfile: ['profile', text],
+  ACMEEABKeyID: ['eabKeyId', text],
+  ACMEEABHMACKey: ['eabHmacKey', text],
+};
+const KEYS = Object.keys(FIELDS) as Key[];
+
+export function routeConfigToApi(settings: RouteSettings): ApiRouteConfig {
+  const returned = KEYS.filter((key) => key !== 'ACMEEABHMACKey');
+  return Object.fromEntries(returned.map((key) => [key, settings[FIELDS[key][0]]])) as never;
+}
+
+export function routeConfigFromApi(body: JsonReader): UpdateRouteConfigRequest {
+  const unknown = body.names.find(
+    (name) => !KEYS.some((key) => key.toLowerCase() === name.toLowerCase()),
+  );
+  if (unknown !== undefined)
+    throw invalid(`unknown setting ${quoted(unknown)}: expected ${KEYS.join(', ')}`);
+  const given = Object.entries(FIELDS).filter(([key]) => body.has(key));
+  const patch = Object.fromEntries(given.map(([key, [field, read]]) => [field, read(body, key)]));
+  return { spec: routeConfigSpec(patch), fields: Object.keys(patch) };
+}
+
+/** For the audit record. Texts may hold credentials, so only the directory's host is recorded. */
+export function describeRouteConfig(body: JsonReader): string {
+  const describe = (key: Key): string => {
+    const value = String(body.value(key));
+    if (key === 'ACMEDirectory' && URL.canParse(value)) return `${key} ${new URL(value).host}`;
+    return FIELDS[key][1] === text ? key : `${key} ${value || 'none'}`;
+  };
+  return KEYS.filter((key) => body.has(key))
+    .map(describe)
+    .join(', ');
+}

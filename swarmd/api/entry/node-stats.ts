@@ -1,0 +1,97 @@
+import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
+import type { ApiRoute, ApiRouteNode } from '../../../common/docker/api-routes.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { certificateStatus, type ReadTx } from '../../../manager/index.ts';
+import type { RouteStats } from '../../../netdriver/index.ts';
+import { type EntryNode, type EntryProxies, listEntryNodes, queryNodes } from './proxies.ts';
+
+interface Components extends Pacing {
+  readonly proxies: EntryProxies;
+  readonly signal?: AbortSignal;
+}
+
+/** A node that cannot be queried has no state, and leaves that of the route as it is. */
+interface NodeState {
+  readonly state?: ApiRoute['State'];
+  readonly error: string;
+}
+
+interface NodeRoute extends NodeState {
+  readonly node: EntryNode;
+  readonly stats: RouteStats | undefined;
+}
+
+/** Adds what the entry nodes report of each route. */
+export async function withNodes(
+  components: Components,
+  tx: ReadTx,
+  routes: readonly ApiRoute[],
+): Promise<ApiRoute[]> {
+  if (routes.length === 0) return [];
+  const nodes = listEntryNodes(tx);
+  checkLimit(ROUTE_LIMITS.nodeRows, 'nodes', nodes.length * routes.length);
+  const hosts = [...new Set(routes.map(({ Host }) => Host))];
+  const reports = new Map<EntryNode, { error: string; stats: Map<string, RouteStats> }>();
+  const failures = await queryNodes(components, nodes, async (node, signal) => {
+    const report = await components.proxies.report(node.id, hosts, signal);
+    reports.set(node, {
+      error: report.error,
+      stats: new Map(report.routes.map((stats) => [stats.route, stats])),
+    });
+  });
+  const slices = new TimeSlices(components, 'api: routes of entry nodes');
+  const now = new Date(components.clock.now());
+  const result: ApiRoute[] = [];
+  for (const route of routes) {
+    const serial = certificateStatus(tx, route.Host, now)?.Serial ?? '';
+    const rows = nodes.map((node): NodeRoute => {
+      const report = reports.get(node);
+      const stats = report?.stats.get(route.Name);
+      if (!report) return { node, stats, error: `cannot query the node: ${failures.get(node)}` };
+      if (report.error) return { node, stats, state: 'failing', error: report.error };
+      return { node, stats, ...loadedState(route, serial, stats) };
+    });
+    result.push({ ...route, ...overallState(route, rows), Nodes: rows.map(nodeToApi) });
+    if (slices.isUsedUp) await slices.next();
+  }
+  return result;
+}
+
+function loadedState(route: ApiRoute, serial: string, stats: RouteStats | undefined): NodeState {
+  const pending = (error: string): NodeState => ({ state: 'pending', error });
+  if (stats?.serviceId !== route.ServiceID) return pending('the route is not loaded yet');
+  if (stats.error) return { state: 'failing', error: stats.error };
+  // A node has the resolved TLS mode, which the stored route may omit.
+  const options = (spec: string) => spec.replace(`,tls=${route.TLS}`, '');
+  if (options(stats.spec) !== options(route.Spec))
+    return pending('the changed route is not loaded yet');
+  const digits = (hex: string) => hex.toLowerCase().replace(/^0+/, '');
+  if (route.TLS !== 'off' && (!serial || digits(serial) !== digits(stats.certificateSerial)))
+    return pending('the current certificate is not loaded yet');
+  // A redirect has no port, and needs no backend.
+  if (route.Port !== 0 && stats.backends === 0) return pending('the route has no backend yet');
+  return { state: 'serving', error: '' };
+}
+
+/** The worst state wins. Among equals the store's does, because it knows the cause. */
+function overallState(route: ApiRoute, rows: readonly NodeRoute[]): Partial<ApiRoute> {
+  for (const State of ['failing', 'pending'] as const) {
+    if (route.State === State) break;
+    const row = rows.find(({ state }) => state === State);
+    if (row) return { State, Message: `entry node ${row.node.name}: ${row.error}` };
+  }
+  return {};
+}
+
+function nodeToApi({ node, error, stats }: NodeRoute): ApiRouteNode {
+  return {
+    NodeID: node.id,
+    NodeName: node.name,
+    Error: error,
+    Backends: stats?.backends ?? 0,
+    Requests: stats?.requests ?? 0,
+    Responses: stats?.responses ?? {},
+    LatencyMs: stats?.latencyMs ?? 0,
+  };
+}
