@@ -84,6 +84,18 @@ const PROGRAM: Table = {
       'rm remove down': () => import('./commands/stack/remove.ts'),
     },
   },
+  route: {
+    description: 'Inspect HTTP routes and configure entry nodes',
+    commands: {
+      'ls list inspect': () => import('./commands/route/list.ts'),
+      logs: () => import('./commands/route/logs.ts'),
+      config: () => import('./commands/route/config.ts'),
+    },
+  },
+  cert: {
+    description: 'Manage the HTTPS certificates of routes',
+    commands: { 'ls list renew root': () => import('./commands/cert.ts') },
+  },
   user: {
     description: 'Manage users and their credentials',
     commands: {

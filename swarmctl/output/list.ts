@@ -3,6 +3,7 @@ import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { renderTable } from './table.ts';
+import { escapeLine } from './text-output.ts';
 
 /** One thing that a list can show of its rows; `key` is its name in templates and JSON. */
 export interface Column<T> {
@@ -60,6 +61,17 @@ export function printList<T>(
     const template = compile(format);
     for (const row of rows) print(context, render(template, record(row, columns)));
   }
+}
+
+/** Formats an object by a template, as JSON, or without a format as one line. */
+export function linePrinter<T>(
+  format: string | undefined,
+  describe: (item: T) => string,
+): (item: T) => string {
+  if (!format) return (item) => escapeLine(describe(item));
+  if (format === 'json') return (item) => JSON.stringify(item);
+  const template = compile(format);
+  return (item) => render(template, item);
 }
 
 /** Text of `--format`, with the escapes that shells leave alone. */

@@ -5,8 +5,7 @@ import { filtersQuery } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, toTimestamp } from '../../options/parse.ts';
 import { jsonLines } from '../../output/json-lines.ts';
-import { compile, render } from '../../output/list.ts';
-import { escapeLine } from '../../output/text-output.ts';
+import { linePrinter } from '../../output/list.ts';
 
 interface ApiEvent {
   readonly Type: string;
@@ -44,7 +43,7 @@ export function register(parent: Command, context: Context): void {
 
 async function events(context: Context, flags: EventFlags): Promise<void> {
   const now = Date.now();
-  const show = printer(flags.format);
+  const show = linePrinter(flags.format, describeEvent);
   const answer = await context.api.stream('GET', '/events', {
     query: {
       since: toTimestamp(flags.since, now),
@@ -59,13 +58,6 @@ async function events(context: Context, flags: EventFlags): Promise<void> {
       `the daemon ended the event stream: ${reason}. Later events are missing; read the output faster, or narrow it with --filter`,
     );
   }
-}
-
-function printer(format: string | undefined): (event: ApiEvent) => string {
-  if (!format) return (event) => escapeLine(describeEvent(event));
-  if (format === 'json') return (event) => JSON.stringify(event);
-  const template = compile(format);
-  return (event) => render(template, event);
 }
 
 /** 2026-11-21T23:44:00.123456789Z container start 4f6a… (image=nginx, name=web) */

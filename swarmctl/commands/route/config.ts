@@ -1,0 +1,160 @@
+import { readFile } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import type { Command } from 'commander';
+import { splitPemBundle } from '../../../common/crypto/pem.ts';
+import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
+import { sourceRangeOf } from '../../../common/routes/values.ts';
+import { plural } from '../../../common/text.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { collect, collectCsv, parseBoolean, parseCount } from '../../options/parse.ts';
+import { linePrinter } from '../../output/list.ts';
+import { changeList, constraintKey } from '../../service/list-changes.ts';
+
+const PATH = '/routes/config';
+
+interface ConfigFlags {
+  readonly constraintAdd: string[];
+  readonly constraintRm: string[];
+  readonly httpPort?: number;
+  readonly httpsPort?: number;
+  readonly trustedProxyAdd: string[];
+  readonly trustedProxyRm: string[];
+  readonly proxyProtocol?: boolean;
+  readonly acmeAgreeTerms?: boolean;
+  readonly acmeEmail?: string;
+  readonly acmeDirectory?: string;
+  readonly acmeCa?: string;
+  readonly acmeProfile?: string;
+  readonly acmeEabKeyId?: string;
+  readonly acmeEabHmacKeyFile?: string;
+  readonly format?: string;
+}
+
+export function register(parent: Command, context: Context): void {
+  parent
+    .command('config')
+    .description(
+      'Show or change the settings of entry nodes and ACME; an empty value resets an ACME setting',
+    )
+    .option(
+      '--constraint-add <constraint>',
+      'add a constraint that entry nodes must satisfy',
+      collect,
+      [],
+    )
+    .option('--constraint-rm <constraint>', 'remove a constraint', collect, [])
+    .option('--http-port <port>', 'HTTP port of the entry nodes', parseCount)
+    .option('--https-port <port>', 'HTTPS port of the entry nodes', parseCount)
+    .option(
+      '--trusted-proxy-add <cidr>',
+      'keep the forwarding headers from this address or range',
+      collectCsv,
+      [],
+    )
+    .option('--trusted-proxy-rm <cidr>', 'remove a trusted proxy', collectCsv, [])
+    .option('--proxy-protocol [bool]', 'require a PROXY header from trusted proxies', parseBoolean)
+    .option('--acme-agree-terms [bool]', "agree to the ACME CA's terms of service", parseBoolean)
+    .option('--acme-email <address>', 'contact address of the ACME account')
+    .option(
+      '--acme-directory <url>',
+      'ACME directory; a change resets the agreement and the external account binding',
+    )
+    .option(
+      '--acme-ca <file>',
+      "PEM file of the CA that signed the directory's own TLS certificate",
+    )
+    .option('--acme-profile <name>', 'certificate profile, such as shortlived')
+    .option('--acme-eab-key-id <id>', 'key ID for external account binding')
+    .option(
+      '--acme-eab-hmac-key-file <file>',
+      'file with the HMAC key for external account binding, or - for standard input',
+    )
+    .option('--format <template>', 'output format: a Go template or "json"')
+    .action(async (flags: ConfigFlags) => {
+      // An invalid template fails before anything changes.
+      const show = flags.format ? linePrinter(flags.format, describe) : describe;
+      const stored = await context.api.get<ApiRouteConfig>(PATH);
+      const body = await patchOf(context, stored, flags);
+      const isChange = Object.values(body).some((value) => value !== undefined);
+      print(
+        context,
+        show(isChange ? await context.api.post<ApiRouteConfig>(PATH, { body }) : stored),
+      );
+    });
+}
+
+async function patchOf(
+  context: Context,
+  stored: ApiRouteConfig,
+  flags: ConfigFlags,
+): Promise<Record<keyof ApiRouteConfig, unknown>> {
+  const range = (value: string) => sourceRangeOf('a trusted proxy', value.trim());
+  return {
+    Constraints: changed(
+      'constraint',
+      stored.Constraints,
+      flags.constraintAdd,
+      flags.constraintRm.map(constraintKey),
+    ),
+    HTTPPort: flags.httpPort,
+    HTTPSPort: flags.httpsPort,
+    TrustedProxies: changed(
+      'trusted proxy',
+      stored.TrustedProxies,
+      flags.trustedProxyAdd.map(range),
+      flags.trustedProxyRm.map(range),
+    ),
+    ProxyProtocol: flags.proxyProtocol,
+    ACMEDirectory: flags.acmeDirectory,
+    ACMETermsAgreed: flags.acmeAgreeTerms,
+    ACMEEmail: flags.acmeEmail,
+    ACMECA: flags.acmeCa && (await readText(context, flags.acmeCa)),
+    ACMEProfile: flags.acmeProfile,
+    ACMEEABKeyID: flags.acmeEabKeyId,
+    ACMEEABHMACKey: flags.acmeEabHmacKeyFile && (await readText(context, flags.acmeEabHmacKeyFile)),
+  };
+}
+
+function changed(
+  subject: string,
+  stored: readonly string[],
+  add: readonly string[],
+  remove: readonly string[],
+): string[] | undefined {
+  const missing = remove.find((value) => !stored.includes(value));
+  if (missing !== undefined)
+    throw new CliError(
+      `no such ${subject}: ${missing} (configured: ${stored.join(', ') || 'none'})`,
+    );
+  return add.length + remove.length > 0 ? changeList(stored, add, remove) : undefined;
+}
+
+async function readText(context: Context, file: string): Promise<string> {
+  const content = (await (file === '-' ? text(context.input) : readFile(file, 'utf8'))).trim();
+  const name = file === '-' ? 'standard input' : file;
+  if (content === '') throw new CliError(`${name} is empty`);
+  if (content.includes('\0')) throw new CliError(`${name} is not UTF-8 text`);
+  return content;
+}
+
+function describe(config: ApiRouteConfig): string {
+  const rows = {
+    'Entry nodes': config.Constraints.join(', ') || 'all',
+    'HTTP port': config.HTTPPort,
+    'HTTPS port': config.HTTPSPort,
+    'Trusted proxies': config.TrustedProxies.join(', '),
+    'PROXY protocol': config.ProxyProtocol ? 'on' : 'off',
+    'ACME directory': config.ACMEDirectory,
+    'ACME terms': config.ACMETermsAgreed ? 'agreed' : 'not agreed',
+    'ACME email': config.ACMEEmail,
+    'ACME CA': config.ACMECA
+      ? plural(splitPemBundle(config.ACMECA).length, 'certificate')
+      : 'default',
+    'ACME profile': config.ACMEProfile || 'default',
+    'ACME EAB key ID': config.ACMEEABKeyID,
+  };
+  return Object.entries(rows)
+    .map(([label, value]) => `${`${label}:`.padEnd(18)}${value || 'none'}`)
+    .join('\n');
+}
