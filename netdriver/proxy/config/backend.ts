@@ -71,6 +71,8 @@ function proxyRules(name: string, route: Route, version: HaproxyVersion): string
     `http-request set-timeout server ${idleTimeoutMs} if { req.hdr(accept) -m beg text/event-stream }`,
     // A task may have acted on a request that it did not answer.
     'http-request disable-l7-retry unless { method GET HEAD OPTIONS }',
+    // On a shared HTTP/2 connection, a client that stops reading would block the others.
+    ...when(route.h2c, 'http-reuse safe'),
     ...maxBodyRules(route.maxBodyBytes, version),
     ...when(route.stickyCookie, ...stickyRules(name, route)),
   ];

@@ -25,7 +25,8 @@ function MaxBody:http_payload(txn, message)
   self.left = self.left - #(message:body() or "")
   if self.left >= 0 then return end
   txn:set_var("txn.too_large", true)
-  return filter.ERROR
+  -- HAProxy ignores filter.ERROR here, and loses the reply of txn:done.
+  error("the request exceeds max-body", 0)
 end
 
 core.register_filter("max_body", MaxBody, function(class) return class end)

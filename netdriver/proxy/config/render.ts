@@ -71,7 +71,7 @@ export function renderConfig(
     [FILES.maxBody, MAX_BODY_FILTER],
     [CONFIG_FILE, shared + sections.join('')],
   ]);
-  const structure = backends.map((backend) => `${backend.section}${backend.source.route?.h2c}`);
+  const structure = backends.map((backend) => backend.section);
   return {
     files,
     hosts,
@@ -108,6 +108,8 @@ function sharedSections(
       // The headers must fit, and single sign-on cookies exceed the default 16 KiB.
       'tune.bufsize 32768',
       'tune.http.maxhdr 200',
+      // An HTTP/2 upload sends one window per round trip.
+      'tune.h2.initial-window-size 262144',
       'tune.ssl.cachesize 2000',
       // The cache of pattern matches costs more memory and CPU than the patterns here do.
       'tune.pattern.cache-size 0',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestOptions } from 'node:http';
 import { connect } from 'node:net';
+import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
 import { LOOPBACK } from '../../../support/loopback.ts';
@@ -145,6 +146,23 @@ export function optionCases(open: OpenSite): void {
     }
     assert.equal((await site.h2('x.test')).status, 200);
     await assertEchoes(await site.webSocket('x.test'), 'a'.repeat(50_000));
+  });
+
+  it('aborts an upload as soon as it exceeds max-body', async (t) => {
+    const site = await open(t);
+    const server = createServer();
+    await site.addTask('sink', 'sink', server);
+    await site.serve([route('x.test:80,max-body=5', 'sink')]);
+    for (const start of [
+      () => site.request('x.test', '/', { method: 'POST' }),
+      () => site.stream('x.test', '/', 'POST'),
+    ]) {
+      const upload: Writable = start();
+      upload.write('12345');
+      const [request] = await once(server, 'request');
+      upload.end('6');
+      await assert.rejects(text(request), /aborted/);
+    }
   });
 
   it('times out responses, and leaves event streams and WebSockets to idle-timeout', async (t) => {

@@ -56,6 +56,32 @@ export function trafficCases(open: OpenSite): void {
     }
   });
 
+  it('gives each client its own h2c connection, and closes it when idle', async (t) => {
+    const site = await open(t);
+    const sessions = new Set<http2.Http2Session>();
+    const server = http2.createServer((request, response) => request.pipe(response).write('a'));
+    await site.addTask(
+      'h2',
+      'h2',
+      server.on('stream', ({ session }) => session && sessions.add(session)),
+    );
+    await site.serve([route('x.test:80,protocol=grpc', 'h2')]);
+    const streams: http2.ClientHttp2Stream[] = [];
+    while (streams.length < 2) {
+      const stream = site.stream('x.test', '/', 'POST');
+      await once(stream, 'data');
+      streams.push(stream);
+    }
+    assert.equal(sessions.size, 2);
+    for (const stream of streams) stream.end();
+    await eventually(() =>
+      assert.deepEqual(
+        [...sessions].map(({ destroyed }) => destroyed),
+        [true, true],
+      ),
+    );
+  });
+
   it('fails no keep-alive request or WebSocket while tasks change and it reloads', async (t) => {
     const site = await open(t);
     const { version } = site.proxy.environment;
