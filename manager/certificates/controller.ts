@@ -1,4 +1,4 @@
-import { Semaphore } from '../../common/async/semaphore.ts';
+import { Mutex } from '../../common/async/semaphore.ts';
 import type { HostCertificate } from '../../proto/gen/swarm/routes.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
 import {
@@ -18,9 +18,6 @@ import type { AcmeNetwork, IssuerComponents, Pki } from './ports.ts';
 import { patchCertificate } from './records.ts';
 import { x509Pki } from './x509-pki.ts';
 
-/** Encoding a certificate occupies the event loop for several milliseconds. */
-const CONCURRENT_SIGNATURES = 2;
-
 export interface CertificatePorts {
   /** Without it, this manager obtains no ACME certificates. */
   readonly acmeNetwork?: AcmeNetwork | undefined;
@@ -33,7 +30,8 @@ export interface CertificatePorts {
 export class CertificateController implements Controller {
   readonly name = 'certificates';
   readonly #components: IssuerComponents & CertificatePorts;
-  readonly #signatures = new Semaphore(CONCURRENT_SIGNATURES);
+  /** Encoding a certificate occupies the event loop for several milliseconds. */
+  readonly #signatures = new Mutex();
   /** The inputs of each running attempt, by host. */
   readonly #running = new Map<string, string>();
   #acme: AcmeIssuer | undefined;

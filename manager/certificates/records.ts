@@ -59,7 +59,7 @@ function earlyRenewalsAfter(
   record: HostCertificate | undefined,
   directory: string,
   now: Date,
-): Date[] {
+): readonly Date[] {
   if (record?.issued?.source !== directory) return [];
   if (!isEarlyRenewal(record.issued, now.getTime())) return record.earlyRenewals;
   return [...record.earlyRenewals, now].slice(-ROUTE_LIMITS.earlyRenewals.max);
