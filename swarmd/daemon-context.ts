@@ -60,6 +60,7 @@ export class DaemonContext {
     this.metrics = new Metrics({
       clock: systemClock,
       manager: () => this.parts.node?.manager,
+      proxy: () => this.parts.node?.netdriver.proxy,
       process: processFacts,
       certificateExpiry: () => this.parts.node?.certificateExpiry,
       usage: () => this.parts.engine?.usage(),

@@ -13,10 +13,11 @@ import { JobRun_State as RunState, type Service } from '../../proto/gen/swarm/ob
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
 import { updateStateOf } from '../api/convert/service.ts';
+import { listCertificates } from '../api/entry/route-list.ts';
 import { countTasks } from '../api/service-counts.ts';
 import { RestartCounter } from './restart-counter.ts';
+import { type AddSample, Samples } from './samples.ts';
 
-/** Help texts by metric. Names that end in `_total` are counters, the others gauges. */
 const HELP = {
   swarm_service_replicas_desired: 'Number of tasks that a service should have running.',
   swarm_service_replicas_running: 'Number of running tasks of a service.',
@@ -29,6 +30,9 @@ const HELP = {
   swarm_stack_state: '1 for the state of a stack.',
   swarm_node_state: '1 for the state of a node.',
   swarm_ca_expiry_timestamp_seconds: 'Expiry of the root CA certificate, in Unix seconds.',
+  swarm_certificate_expiry_timestamp_seconds:
+    "Expiry of a routed host's certificate, in Unix seconds.",
+  swarm_certificate_state: "1 for the state of a routed host's certificate.",
   swarm_webhook_failures: 'Consecutive failed attempts to notify a webhook.',
   swarm_controller_queue_depth: 'Keys of a controller that are due and have not started.',
   swarm_controller_failing_keys: 'Keys of a controller whose last attempt failed.',
@@ -38,12 +42,11 @@ const HELP = {
   swarm_controller_errors_total: 'Failed attempts of a controller.',
 } as const;
 
-type Name = keyof typeof HELP;
-type Add = (name: Name, labels: Readonly<Record<string, string>>, value: number) => void;
+type Add = AddSample<keyof typeof HELP>;
 
 /**
  * The metrics of the swarm's objects and controllers. Only the leader has samples, so sums over managers count
- * nothing twice. They are formatted here because prom-client cannot do that in time slices.
+ * nothing twice.
  */
 export class ClusterMetrics {
   readonly #pacing: Pacing;
@@ -55,10 +58,8 @@ export class ClusterMetrics {
 
   async scrape(manager: ManagerApi | undefined): Promise<string> {
     this.#restarts.follow(manager);
-    const samples: Partial<Record<Name, string>> = {};
-    const add: Add = (name, labels, value) => {
-      samples[name] = `${samples[name] ?? ''}${name}${formatLabels(labels)} ${value}\n`;
-    };
+    const samples = new Samples(HELP);
+    const { add } = samples;
     if (manager?.isLeader) {
       for (const stats of manager.stats()?.controllers ?? []) collectController(stats, add);
       // A view of the committed state may be kept across time slices.
@@ -68,11 +69,7 @@ export class ClusterMetrics {
       );
       await new TimeSlices(this.#pacing, 'metrics: cluster objects').run(steps);
     }
-    const families = Object.entries(HELP).map(([name, help]) => {
-      const type = name.endsWith('_total') ? 'counter' : 'gauge';
-      return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${samples[name as Name] ?? ''}`;
-    });
-    return families.join('\n');
+    return samples.format();
   }
 
   *#collect(tx: ReadTx, add: Add): Generator<void> {
@@ -91,6 +88,7 @@ export class ClusterMetrics {
       add('swarm_node_state', labels, 1);
       yield;
     }
+    yield* collectCertificates(tx, new Date(this.#pacing.clock.now()), add);
     for (const stack of tx.all('stack')) {
       add(
         'swarm_stack_state',
@@ -136,6 +134,19 @@ export class ClusterMetrics {
   }
 }
 
+function* collectCertificates(tx: ReadTx, now: Date, add: Add): Generator<void> {
+  for (const { Host: host, TLS: tls, State: state, NotAfter } of yield* listCertificates(tx, now)) {
+    add('swarm_certificate_state', { host, tls, state }, 1);
+    if (NotAfter)
+      add(
+        'swarm_certificate_expiry_timestamp_seconds',
+        { host, tls },
+        Date.parse(NotAfter) / 1_000,
+      );
+    yield;
+  }
+}
+
 function collectController(stats: ControllerStats, add: Add): void {
   const labels = { controller: stats.name };
   add('swarm_controller_queue_depth', labels, stats.queueDepth);
@@ -143,11 +154,4 @@ function collectController(stats: ControllerStats, add: Add): void {
   add('swarm_controller_reconciles_total', labels, stats.attempts);
   add('swarm_controller_reconcile_duration_seconds_total', labels, stats.durationMs / 1_000);
   add('swarm_controller_errors_total', labels, stats.errors);
-}
-
-function formatLabels(labels: Readonly<Record<string, string>>): string {
-  const pairs = Object.entries(labels).map(
-    ([key, value]) => `${key}="${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`,
-  );
-  return pairs.length > 0 ? `{${pairs.join(',')}}` : '';
 }

@@ -2,12 +2,14 @@ import { Registry } from 'prom-client';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ManagerApi } from '../../manager/index.ts';
+import type { EntryProxy } from '../../netdriver/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { EngineEvent } from '../../worker/index.ts';
 import { ClusterMetrics } from './cluster-metrics.ts';
 import type { LoopPeriod } from './event-loop-watch.ts';
 import { createInstruments, type Instruments } from './instruments.ts';
 import type { LoopReading } from './loop-probe.ts';
+import { proxyMetrics } from './proxy-metrics.ts';
 
 /** Of the process. */
 export interface ProcessFacts {
@@ -23,6 +25,7 @@ export interface ProcessFacts {
 export interface MetricsComponents extends Pacing {
   /** While this node is a manager. */
   readonly manager: () => ManagerApi | undefined;
+  readonly proxy?: () => EntryProxy | undefined;
   readonly process: () => ProcessFacts;
   /** When this node's certificate expires, in milliseconds; undefined outside a swarm. */
   readonly certificateExpiry?: () => number | undefined;
@@ -90,7 +93,11 @@ export class Metrics {
     this.#setManager(manager);
     await this.#setTasks(manager);
     this.#setCertificate();
-    return `${await this.#registry.metrics()}\n${await this.#cluster.scrape(manager)}`;
+    return [
+      await this.#registry.metrics(),
+      await this.#cluster.scrape(manager),
+      await proxyMetrics(this.#components, this.#components.proxy?.()),
+    ].join('\n');
   }
 
   #setCertificate(): void {
