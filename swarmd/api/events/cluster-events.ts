@@ -6,6 +6,7 @@ import { nodeWords } from '../convert/node.ts';
 import { updateStateOf } from '../convert/service.ts';
 import type { ApiEvent, EventType } from './event-hub.ts';
 import { moveEvents } from './move-events.ts';
+import { certificateEvents, routeConfigEvents } from './route-events.ts';
 import { taskEvents } from './task-events.ts';
 
 const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
@@ -28,6 +29,8 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
   return commit.changes.flatMap((change): ApiEvent[] => {
     if (change.kind === 'move') return moveEvents(change, now);
     if (change.kind === 'task') return taskEvents(change, now);
+    if (change.kind === 'certificate') return certificateEvents(change, now);
+    if (change.kind === 'routeConfig') return routeConfigEvents(change, now);
     const type = KINDS[change.kind];
     const changed = change.type === 'update' ? differences(change) : {};
     if (!type || !changed) return [];

@@ -9,6 +9,8 @@ export type EventType =
   | 'service'
   | 'stack'
   | 'user'
+  | 'route'
+  | 'certificate'
   | 'task'
   | 'node'
   | 'secret'
