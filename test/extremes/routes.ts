@@ -34,7 +34,7 @@ export const OTHER_ROUTES = {
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
-    '/webhooks/:id/test',
+    ...['/webhooks/:id/test', '/certificates/:name/renew'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
     ...['/volume-claims/adopt', '/volume-claims/release'],
@@ -51,6 +51,8 @@ export const OTHER_ROUTES = {
     '/users/:id/certificates',
   ],
   'would make the daemon send requests to the mutated URL': ['/webhooks/create'],
+  'could agree to the terms of an ACME directory; test/swarmd/api/route-config.test.ts has its extreme values':
+    ['/routes/config'],
   'take an archive': [
     '/containers/:name/archive',
     '/images/load',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
-import { converges, image, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
+import { converges, image, inUrl, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
 import { imageArchive, layerWith } from '../../support/image-archive.ts';
 import { RecordingClient } from './client.ts';
 import { blockHeartbeats, diagnoseFaults, diagnoseHealthy } from './diagnostics.ts';
@@ -30,6 +30,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
     if (node.hasRoute('GET /stacks')) await deployStack(node);
     if (node.hasRoute('GET /stack-limits')) await limitStack(node);
+    if (node.hasRoute('GET /routes')) await serveRoute(lab, node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     if (node.hasRoute('GET /users')) await createUser(node);
     if (node.hasRoute('GET /owners')) await handOver(node);
@@ -43,7 +44,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
       await fetchFromWorker(lab);
       await blockHeartbeats(lab);
     }
-    entries.push(...(await formatKeys(lab)), ...(await metrics(lab, node)));
+    entries.push(...(await formatKeys(lab, node)), ...(await metrics(lab, node)));
     if (hasClusterApi) entries.push(...(await diagnoseFaults(lab, cluster)));
     if (node.hasRoute('POST /networks/:id/enlarge')) {
       await node.must('POST /networks/{ingress}/enlarge', { Subnet: '10.200.0.0/24' });
@@ -183,6 +184,27 @@ async function limitStack(node: RecordingClient): Promise<void> {
   await node.must('DELETE /stacks/{limited}/limits');
 }
 
+/** A redirect needs no task. */
+async function serveRoute(lab: Lab, node: RecordingClient): Promise<void> {
+  await node.must('POST /routes/config', { HTTPPort: 8780, TrustedProxies: ['192.0.2.0/24'] });
+  await node.must('POST /services/create', {
+    ...workload.pendingService('routed', { Replicated: { Replicas: 0 } }),
+    Labels: { 'swarm.routes': 'host=www.shop.test,redirect=shop.test' },
+  });
+  await waitFor(node.api, '/routes?nodes=1', /"State":"serving"/);
+  await lab.client(
+    'curl',
+    '-gs',
+    '-H',
+    'Host: www.shop.test',
+    `http://${inUrl(lab.address('worker-1'))}:8780/`,
+  );
+  await waitFor(node.api, '/routes/logs', /www\.shop\.test/);
+  await node.must('POST /certificates/{www.shop.test}/renew');
+  for (const path of ['?nodes=1', '/config', '/logs?tail=1']) await node.must(`GET /routes${path}`);
+  for (const path of ['', '/root']) await node.must(`GET /certificates${path}`);
+}
+
 async function createUser(node: RecordingClient): Promise<void> {
   await node.must('POST /users/create', { Name: 'ci', Role: 'deployer', Stacks: ['shop'] });
   await node.must('POST /users/{ci}/tokens', { Description: 'pipeline' });
@@ -242,8 +264,9 @@ const LISTS = [
 ];
 
 /** The keys that `--format` templates can use. */
-async function formatKeys(lab: Lab): Promise<string[]> {
-  const entries = LISTS.map(async (command) => {
+async function formatKeys(lab: Lab, node: RecordingClient): Promise<string[]> {
+  const lists = node.hasRoute('GET /routes') ? [...LISTS, 'route ls', 'cert ls'] : LISTS;
+  const entries = lists.map(async (command) => {
     const rows = await lab.swarmctl(lab.manager, ...command.split(' '), '--format', '{{json .}}');
     return lines(rows).flatMap((row) => fieldEntries(`format ${command}`, JSON.parse(row)));
   });

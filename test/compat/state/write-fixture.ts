@@ -6,7 +6,13 @@ import { checkoutOf } from '../checkout.ts';
 import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
 import { deployLevel2Features, LEVEL_2_PATHS } from './level-2-workload.ts';
-import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
+import {
+  deployLaterFeatures,
+  deployRoutes,
+  deployWorkload,
+  unlock,
+  WORKLOAD_PATHS,
+} from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
 async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
@@ -18,7 +24,7 @@ async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<R
   if (!RELEASES.slice(0, 3).some((release) => release.commit === commit)) {
     const set = 'stack limits set limited --replicas 4 --cpus 2 --memory 1g --ports 9000-9009';
     await lab.swarmctl(lab.manager, ...set.split(' '));
-    laterPaths.push('/stacks/limited/limits');
+    laterPaths.push('/stacks/limited/limits', ...(await deployRoutes(lab)));
   }
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
