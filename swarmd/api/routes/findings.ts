@@ -1,10 +1,14 @@
+import type { FastifyReply } from 'fastify';
 import { isAllowed } from '../../../common/access.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
+import { TimeSlices } from '../../../common/async/time-slices.ts';
+import type { ApiRoute } from '../../../common/docker/api-routes.ts';
 import { invalid, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { type Diagnosis, OBJECT_TYPES, type ObjectType } from '../../../common/findings.ts';
 import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import {
   diagnose,
   electionMultiplier,
@@ -13,11 +17,15 @@ import {
   resolveTarget,
 } from '../../../manager/index.ts';
 import { callerOf, clientRequestOf } from '../access/caller.ts';
-import type { RouteGroup } from '../components.ts';
+import type { ApiComponents, RouteGroup } from '../components.ts';
+import { withNodes } from '../entry/node-stats.ts';
+import { localProxies } from '../entry/proxies.ts';
+import { listRoutes } from '../entry/route-list.ts';
 import { withLogs } from '../finding-logs.ts';
 import { requireManager } from '../guards.ts';
 import { hostLookup } from '../host-lookup.ts';
 import { Query } from '../http/query.ts';
+import { clientSignal } from '../http/stream-reply.ts';
 
 /** Longer than an election, and shorter than other reads wait for a leader. */
 function leaderTimeoutMs(manager: ManagerApi): number {
@@ -29,7 +37,7 @@ export const findingRoutes: RouteGroup = (app, components) => {
   const lookUp = hostLookup(clock);
 
   // Not of Docker's API: what is wrong with one object or the whole swarm. Works without a quorum.
-  app.get('/findings', async (request): Promise<Diagnosis> => {
+  app.get('/findings', async (request, reply): Promise<Diagnosis> => {
     const manager = requireManager(node);
     const query = new Query(request);
     const [ref, type, lines] = [query.string('object'), readType(query), readLogLines(query)];
@@ -40,7 +48,7 @@ export const findingRoutes: RouteGroup = (app, components) => {
     const diagnosis = await diagnose({ clock, yieldTurn, view, raft }, target, {
       lookUp,
       mayLookUpSubdomains: caller !== undefined && isAllowed(caller, 'admin', undefined),
-      liveRoutes: async () => [],
+      liveRoutes: (host) => liveRoutes(components, reply, host),
     });
     // The leader relays logs.
     if (lines === 0 || !raft.hasLeader) return diagnosis;
@@ -62,6 +70,21 @@ async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {
     if (isSwarmError(error, 'SWM_NO_LEADER')) return false;
     throw error;
   }
+}
+
+/** As `GET /routes?nodes=1`, with as many of the host's routes as its limit allows. */
+async function liveRoutes(
+  components: ApiComponents,
+  reply: FastifyReply,
+  host: string,
+): Promise<ApiRoute[]> {
+  const { node, clock } = components;
+  const tx = requireManager(node).readLocal((committed) => committed);
+  const steps = listRoutes(tx, new Date(clock.now()), ({ route }) => route.host === host);
+  const routes = await new TimeSlices(components, 'findings: routes').run(steps);
+  const queried = routes.slice(0, ROUTE_LIMITS.nodeRows.max / tx.count('node'));
+  const proxies = components.entryProxies?.(reply.request) ?? localProxies(node);
+  return withNodes({ ...components, proxies, signal: clientSignal(reply) }, tx, queried);
 }
 
 function readType(query: Query): ObjectType | undefined {
