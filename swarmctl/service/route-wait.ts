@@ -1,6 +1,6 @@
 import type { ApiRoute } from '../../common/docker/api-routes.ts';
 import { CliError } from '../cli-error.ts';
-import { filtersQuery, ignoreNotFound } from '../client.ts';
+import { ApiError, filtersQuery, ignoreNotFound } from '../client.ts';
 import { type Context, print } from '../context.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
@@ -38,9 +38,7 @@ export async function waitForRoutes(context: Context, wait: RouteWait): Promise<
 }
 
 async function settledRoutes(context: Context, wait: RouteWait): Promise<readonly ApiRoute[]> {
-  const query = { ...filtersQuery([`${wait.kind}=${wait.id}`]), nodes: 1 };
-  // Earlier releases lack the endpoint.
-  const answers = poll(() => context.api.get<ApiRoute[]>('/routes', query).catch(ignoreNotFound));
+  const answers = poll(() => fetchRoutes(context, wait));
   const screen = new Lines(context, wait);
   const began = performance.now();
   for (;;) {
@@ -52,6 +50,21 @@ async function settledRoutes(context: Context, wait: RouteWait): Promise<readonl
     });
     screen.show(awaited?.State === 'pending' ? [problemOf(awaited)] : []);
     if (!awaited) return routes;
+  }
+}
+
+/** Undefined from a release that lacks the endpoint. */
+async function fetchRoutes(
+  { api }: Context,
+  { id, kind }: RouteWait,
+): Promise<ApiRoute[] | undefined> {
+  const query = filtersQuery([`${kind}=${id}`]);
+  try {
+    return await api.get('/routes', { ...query, nodes: 1 });
+  } catch (error) {
+    // Too many routes and entry nodes for one response: the managers' view has to do.
+    if (error instanceof ApiError && error.status === 400) return api.get('/routes', query);
+    return ignoreNotFound(error);
   }
 }
 

@@ -146,6 +146,12 @@ test('create waits for a pending route, and prints its URL unless it is quiet', 
   assert.equal((await swarmctl(`${CREATE} -q --route a.test:80 nginx`)).stdout, 'svc1\n');
 });
 
+test('the wait does without the entry nodes when their answers exceed a limit', async () => {
+  const json = [{ State: 'serving', URL: 'https://a.test/' }];
+  serve([], { 'GET /routes': ({ query }) => (query['nodes'] ? { status: 400 } : { json }) });
+  assert.match((await swarmctl(`${CREATE} --route a.test:80 nginx`)).stdout, /https:.*\n$/);
+});
+
 test('only a failing route that the command changed fails it', async (t) => {
   skipTimeouts(t);
   const failure = /^route a\.test is failing: the cause\nThe service stays deployed/;
