@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
 
 /** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
 const skip = noLab;
@@ -115,6 +115,40 @@ test("a stack's relative bind is copied, and container_name resolves", { skip },
   project.write('page.html', 'edited later');
   const page = await converges(() => inTask('keys_app', 'timeout 5 wget -qO- http://site/'));
   assert.equal(page, 'deployed');
+});
+
+test('routes serve HTTPS on every node, and roll back with their service', { skip }, async (t) => {
+  const project = new ProjectDirectory();
+  t.after(() => project.remove());
+  const deploy = { update_config: { monitor: '100ms' } };
+  const routes = [{ host: 'shop.test', path: '/api', port: 80, strip_prefix: true }];
+  project.compose({ services: { api: { image: image('whoami'), 'x-routes': routes, deploy } } });
+  const flags = '--name shop --update-monitor 100ms --rollback-monitor 100ms --route shop.test:80';
+  t.after(() => Promise.all([swarmctl('service rm shop'), swarmctl('stack rm routed')]));
+  const [created, deployed] = await Promise.all([
+    swarmctl(`service create ${flags} ${image('nginx')}`),
+    swarmctl(`stack deploy -f ${project.file} routed`),
+  ]);
+  assert.match(created, /https:\/\/shop\.test\/? -> shop:80$/);
+  assert.match(deployed, /Route\[shop\.test\/api\].* -> routed_api:80\nStack routed is healthy/s);
+  project.write('root.pem', await swarmctl('cert root'));
+
+  const assertResponse = async (url: string, expected: RegExp) => {
+    const curl = `curl -isS --max-time 30 --noproxy * --cacert ${project.path}/root.pem ${url}`;
+    for (const host of lab.hosts) {
+      const node = ['--connect-to', `::${inUrl(lab.address(host))}:`];
+      assert.match(await lab.verb('client', ...curl.split(' '), ...node), expected);
+    }
+  };
+  await assertResponse('https://shop.test/', /Welcome/);
+  await assertResponse('https://shop.test/api/', /^host=/m);
+  await assertResponse('http://shop.test/a?b=c', /^location: https:\/\/shop\.test\/a\?b=c\r?$/im);
+
+  await swarmctl('service update --route-rm shop.test --route-add store.test:80 shop');
+  await assertResponse('https://store.test/', /Welcome/);
+  await converges(() => assertResponse('https://shop.test/', /^HTTP\S+ 404/));
+  await swarmctl('service rollback shop');
+  await assertResponse('https://shop.test/', /Welcome/);
 });
 
 test('a drain empties a node, and a rebalance uses it again', { skip }, async (t) => {
