@@ -1,3 +1,4 @@
+import { crtListLine } from './certificates.ts';
 import { serverArguments } from './servers.ts';
 import { FILES } from './syntax.ts';
 import type { Backend, CertificateFile, HaproxyVersion, RuntimeCommand, Server } from './types.ts';
@@ -64,9 +65,4 @@ export function addCertificate(certificate: CertificateFile, directory: string):
     ...replaceCertificate(certificate, directory),
     command(`add ssl crt-list ${list} <<\n${crtListLine(certificate, directory)}\n`, /Success!/),
   ];
-}
-
-/** The SNI filter keeps a certificate from being presented for its other names. */
-export function crtListLine({ file, host }: CertificateFile, directory: string): string {
-  return `${directory}/${file} ${host} ${host}.`;
 }

@@ -1,13 +1,12 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
 import { errorMessage } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
-import type { HostRoute, KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import type { HostRoute, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { backendSection } from './backend.ts';
 import { userlistSection } from './basic-auth.ts';
+import { compileCertificate } from './certificates.ts';
 import { pathKey, pathsKey } from './matching.ts';
 import { digest, respond, section, when } from './syntax.ts';
-import type { Backend, CertificateFile, CompiledHost, HaproxyVersion } from './types.ts';
+import type { Backend, CompiledHost, HaproxyVersion } from './types.ts';
 import { invalidOption, isHost } from './validate.ts';
 
 const cache = new WeakMap<VirtualHost, { version: HaproxyVersion; compiled: CompiledHost }>();
@@ -87,40 +86,5 @@ function refused(backend: Pick<Backend, 'name' | 'route' | 'source'>, error: str
     error,
     userlist: '',
     section: section(`backend ${backend.name}`, [respond(503)]),
-  };
-}
-
-function compileCertificate({
-  host,
-  certificate,
-}: VirtualHost): Pick<CompiledHost, 'certificate' | 'certificateError'> {
-  try {
-    const isUsed = certificate && isHost(host);
-    return {
-      certificate: isUsed ? certificateFile(host, certificate) : undefined,
-      certificateError: '',
-    };
-  } catch (error) {
-    return {
-      certificate: undefined,
-      certificateError: `its certificate is invalid: ${errorMessage(error)}`,
-    };
-  }
-}
-
-/** Encodes the pair anew, since an empty line would end the payload of a runtime command. */
-function certificateFile(host: string, { chainPem, keyPem }: KeyPair): CertificateFile {
-  const blocks = chainPem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  const chain = blocks.map((block) => new X509Certificate(block));
-  const key = createPrivateKey(keyPem);
-  if (!chain[0]?.checkPrivateKey(key)) throw new Error('no certificate matches the key');
-  const cert = chain.join('');
-  // The distributions' OpenSSL refuses short keys and SHA-1, and HAProxy would then not start.
-  createSecureContext({ cert, ca: [], ciphers: 'DEFAULT:@SECLEVEL=2' });
-  return {
-    host,
-    file: `${digest(host)}.pem`,
-    pem: `${cert}${key.export({ type: 'pkcs8', format: 'pem' })}`,
-    serial: chain[0].serialNumber.toLowerCase(),
   };
 }

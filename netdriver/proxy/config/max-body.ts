@@ -1,9 +1,9 @@
-import { respond } from './syntax.ts';
+import { respond, when } from './syntax.ts';
 import type { HaproxyVersion } from './types.ts';
 import { supports } from './version.ts';
 
 /** HAProxy's rules see only the first buffer of a body. This filter counts one of unknown length. */
-export const MAX_BODY_FILTER = `local MaxBody = { id = "max-body", flags = filter.FLT_CFG_FL_HTX }
+export const MAX_BODY_SCRIPT = `local MaxBody = { id = "max-body", flags = filter.FLT_CFG_FL_HTX }
 MaxBody.__index = MaxBody
 
 function MaxBody:new()
@@ -11,17 +11,17 @@ function MaxBody:new()
 end
 
 function MaxBody:http_headers(txn, message)
-  if message:is_resp() then
-    -- What follows a WebSocket handshake is not a body.
-    if txn.f:status() == 101 then self.left = nil end
-    return
+  if not message:is_resp() and not (message:eom() and txn.f:req_body_len() == 0) then
+    self.left = txn:get_var("txn.max_body")
   end
-  self.left = txn:get_var("txn.max_body")
+  -- Also for the response, which HAProxy 3.0 stalls if only the request is filtered.
   if self.left then filter.register_data_filter(self, message.channel) end
+  -- What follows a WebSocket handshake is not a body.
+  if message:is_resp() and txn.f:status() == 101 then self.left = nil end
 end
 
 function MaxBody:http_payload(txn, message)
-  if not self.left then return end
+  if not self.left or message:is_resp() then return end
   self.left = self.left - #(message:body() or "")
   if self.left >= 0 then return end
   txn:set_var("txn.too_large", true)
@@ -30,14 +30,32 @@ function MaxBody:http_payload(txn, message)
 end
 
 core.register_filter("max_body", MaxBody, function(class) return class end)
+
+core.register_service("too_large", "http", function(applet)
+  local body = "413 Content Too Large\\n"
+  applet:set_status(413)
+  applet:add_header("content-type", "text/plain")
+  applet:add_header("content-length", #body)
+  applet:start_response()
+  applet:send(body)
+  for _ = 1, 1024 do
+    if #applet:receive(16384) == 0 then break end
+  end
+end)
 `;
 
 export function maxBodyRules(maxBytes: number, version: HaproxyVersion): string[] {
   if (maxBytes === 0) return [];
   const hasLength = '{ req.hdr(content-length) -m found }';
-  const declared = `${respond(413)} if { req.hdr_val(content-length) gt ${maxBytes} }`;
+  const isTooLarge = `{ req.hdr_val(content-length) gt ${maxBytes} }`;
+  const declared = `${respond(413)} if ${isTooLarge}`;
   if (supports(version, 'luaFilters')) {
     return [
+      // Older versions reset an unread upload, and the client misses the reply: discard up to 16 MiB.
+      ...when(
+        !supports(version, 'requestDraining'),
+        `http-request use-service lua.too_large if ${isTooLarge} !{ req.hdr(expect) -m found }`,
+      ),
       declared,
       'filter lua.max_body',
       // A filter's error is a 400, whose default page would contradict the corrected status.

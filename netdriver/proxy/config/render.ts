@@ -1,13 +1,13 @@
 import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
 import { CREDENTIAL_CACHE } from './basic-auth.ts';
-import { crtListLine } from './commands.ts';
+import { certificateFiles, wildcardExclusions } from './certificates.ts';
 import { frontendSection } from './frontend.ts';
 import { compileHost } from './host.ts';
-import { MAX_BODY_FILTER } from './max-body.ts';
+import { MAX_BODY_SCRIPT } from './max-body.ts';
 import { serverArguments, serversOf } from './servers.ts';
-import { CONFIG_FILE, digest, FILES, indented, respond, section, when } from './syntax.ts';
-import type { Backend, CompiledHost, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
+import { CONFIG_FILE, digest, FILES, fileOf, indented, respond, section, when } from './syntax.ts';
+import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
 import { supports } from './version.ts';
 
 const CLIENT_TIMEOUT_MS = 300_000;
@@ -68,7 +68,7 @@ export function renderConfig(
   const files = new Map([
     ...certificateFiles(hosts, environment),
     ...lookups,
-    [FILES.maxBody, MAX_BODY_FILTER],
+    [FILES.maxBody, MAX_BODY_SCRIPT],
     [CONFIG_FILE, shared + sections.join('')],
   ]);
   const structure = backends.map((backend) => backend.section);
@@ -76,7 +76,9 @@ export function renderConfig(
     files,
     hosts,
     servers,
-    reloadKey: digest([shared, ...lookups.flat(), ...structure].join('\n')),
+    reloadKey: digest(
+      [shared, ...lookups.flat(), ...structure, ...wildcardExclusions(hosts).values()].join('\n'),
+    ),
   };
 }
 
@@ -121,25 +123,4 @@ function sharedSections(
     CREDENTIAL_CACHE,
     ...new Set(backends.map((backend) => backend.userlist)),
   ].join('');
-}
-
-function certificateFiles(
-  hosts: readonly CompiledHost[],
-  { directory, fallbackCertificate }: ProxyEnvironment,
-): [string, string][] {
-  const certificates = hosts.flatMap((host) => host.certificate ?? []);
-  const list = [
-    // HAProxy presents the first certificate when no filter matches.
-    `${directory}/${FILES.fallbackCertificate} fallback.invalid`,
-    ...certificates.map((certificate) => crtListLine(certificate, directory)),
-  ];
-  return [
-    [FILES.fallbackCertificate, fileOf([fallbackCertificate.chainPem, fallbackCertificate.keyPem])],
-    ...certificates.map(({ file, pem }): [string, string] => [file, pem]),
-    [FILES.certificates, fileOf(list)],
-  ];
-}
-
-function fileOf(lines: readonly string[]): string {
-  return lines.map((line) => `${line}\n`).join('');
 }

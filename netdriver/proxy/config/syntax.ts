@@ -76,3 +76,7 @@ export function rangeAcl(name: string, sample: string, ranges: readonly string[]
     return `acl ${name} '${sample},regsub("${otherFamily}",-)' -m ip ${formatSubnet(subnet)}`;
   });
 }
+
+export function fileOf(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
+}

@@ -47,6 +47,7 @@ export interface CertificateFile {
   /** Relative to the directory. Depends on the host only. */
   readonly file: string;
   readonly pem: string;
+  readonly isEcdsa: boolean;
   /** In lower-case hexadecimal. */
   readonly serial: string;
 }

@@ -5,6 +5,7 @@ const SINCE = {
   httpClient: [2, 6],
   luaFilters: [2, 6],
   handshakeTimeout: [2, 9],
+  requestDraining: [3, 0],
 } as const;
 
 export function supports(version: HaproxyVersion, feature: keyof typeof SINCE): boolean {

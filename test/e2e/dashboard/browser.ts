@@ -11,11 +11,12 @@ const SCREENSHOTS = process.env['SWARM_E2E_SCREENSHOTS'];
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 800 };
 
-export function launch(): Promise<Browser> {
+export function launch(hostRules: readonly string[] = []): Promise<Browser> {
   // Chromium's sandbox does not run as root, which the lab requires.
   const args = ['--no-sandbox', '--disable-gpu', '--no-proxy-server'];
   // Chromium's background services must not reach the internet.
-  args.push('--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost');
+  const rules = [...hostRules, 'MAP * ~NOTFOUND', 'EXCLUDE 127.0.0.1', 'EXCLUDE localhost'];
+  args.push(`--host-resolver-rules=${rules.join(', ')}`);
   return puppeteer.launch({
     executablePath: programPath('chromium'),
     args,

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, createServer } from 'node:http';
 import http2 from 'node:http2';
@@ -29,6 +30,13 @@ async function keyPair(): Promise<KeyPair> {
   return { chainPem: cert.trim(), keyPem: key };
 }
 
+function rsaKeyPair(bits: number): KeyPair {
+  const args = `req -x509 -newkey rsa:${bits} -nodes -subj /CN=rsa -keyout -`.split(' ');
+  const pem = execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' });
+  const [keyPem = '', chainPem = ''] = pem.trim().split(/(?=-----BEGIN CERTIFICATE)/);
+  return { chainPem, keyPem };
+}
+
 export function trafficCases(open: OpenSite): void {
   it('streams in both directions, with trailers over h2c', async (t) => {
     const site = await open(t);
@@ -47,7 +55,7 @@ export function trafficCases(open: OpenSite): void {
     ]);
     for (const path of ['/h1', '/h2']) {
       const stream = site.stream('x.test', path, 'POST');
-      for (const message of ['one', 'two']) {
+      for (const message of ['one', 'two', 'three']) {
         stream.write(message);
         assert.equal(String(await once(stream, 'data')), message);
       }
@@ -180,6 +188,21 @@ export function trafficCases(open: OpenSite): void {
       await two.proxy.run(disableServer(backend.name, server.name));
       assert.equal(await visit(), 'second /app');
     }
+  });
+
+  it("prefers a host's RSA certificate to a wildcard, and skips a weak one", async (t) => {
+    const site = await open(t);
+    const hosts = {
+      '*.x.test': { certificate: await keyPair() },
+      'own.x.test': { certificate: rsaKeyPair(2048) },
+      'weak.x.test': { certificate: rsaKeyPair(1024) },
+    };
+    await site.serve(
+      Object.keys(hosts).map((host) => route(`${host}:80`)),
+      { hosts },
+    );
+    assert.equal(await site.certificateFor('own.x.test'), hosts['own.x.test'].certificate.chainPem);
+    assert.equal(await site.certificateFor('weak.x.test'), hosts['*.x.test'].certificate.chainPem);
   });
 
   it('presents a certificate for its host only, and changes it without a reload', async (t) => {
