@@ -10,9 +10,11 @@ import {
   restoreBackup,
   SecurityConfig,
 } from '../../manager/index.ts';
-import { ClusterSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
+import { RouteConfigSpec } from '../../proto/gen/swarm/routes.ts';
+import { ClusterSpec, SecretSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { tempDir } from '../support/cleanup.ts';
 import { eventually } from '../support/eventually.ts';
+import { DIRECTORY, FakeAcme } from '../support/fake-acme.ts';
 import { freeAddr } from '../support/loopback.ts';
 import {
   BOOTSTRAP,
@@ -82,6 +84,38 @@ for (const locked of [false, true]) {
     );
   });
 }
+
+test('a backup keeps the ACME account, the internal CA and the keys of hosts', async (t) => {
+  const founder = await bootstrapNode(t);
+  await founder.manager.stop();
+  const certificatePorts = new FakeAcme().portsFor(components.clock);
+  const node = await startNode(t, { ...founder, certificatePorts }, { type: 'restart' });
+  const stateOf = ({ manager }: TestNode) =>
+    manager.read((tx) => {
+      const { account, internalCa } = tx.get('routeConfig', 'routes') ?? {};
+      return { account, internalCa, issued: tx.get('certificate', 'shop.test')?.issued };
+    });
+  await node.manager.control.createService({
+    spec: ServiceSpec.fromPartial({
+      annotations: { name: 'shop', labels: { 'swarm.routes': 'shop.test:80 shop.example.com:80' } },
+      mode: { $case: 'replicated', replicated: { replicas: 0 } },
+      task: { runtime: { $case: 'container', container: { image: 'busybox' } } },
+    }),
+  });
+  await node.manager.control.updateRouteConfig({
+    spec: RouteConfigSpec.fromPartial({ acme: { directory: DIRECTORY, termsAgreed: true } }),
+    fields: ['directory', 'termsAgreed'],
+  });
+  await eventually(async () => {
+    const { issued, account } = await stateOf(node);
+    assert.ok(issued && account?.url);
+  });
+  const before = await stateOf(node);
+  const archive = await collect(await node.manager.backup({ local: false }));
+  await node.manager.stop();
+  assert.ok(before.account?.keyPem && before.internalCa?.keyPem && before.issued?.pair?.keyPem);
+  assert.deepEqual(await stateOf(await restore(t, archive, undefined)), before);
+});
 
 test('a backup that is not whole is told from one that is', async (t) => {
   const node = await bootstrapNode(t);

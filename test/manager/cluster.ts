@@ -3,6 +3,7 @@ import type { TestContext } from 'node:test';
 import { type Clock, systemClock } from '../../common/async/clock.ts';
 import { createLogger, silentLogger } from '../../common/logger.ts';
 import { systemRandom } from '../../common/random.ts';
+import type { CertificatePorts } from '../../manager/certificates/controller.ts';
 import { type KeyFile, Manager, type ManagerMode, SecurityConfig } from '../../manager/index.ts';
 import type { JoinTokens } from '../../proto/gen/swarm/objects.ts';
 import { ClusterSpec, NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
@@ -24,6 +25,7 @@ export interface TestNode {
   readonly securityConfig: SecurityConfig;
   /** Of the manager. */
   readonly clock?: Clock;
+  readonly certificatePorts?: CertificatePorts;
   manager: Manager;
 }
 
@@ -99,7 +101,7 @@ export function newManager(
 ): Manager {
   const { stateDir, addr, securityConfig, clock = systemClock } = node;
   return new Manager(
-    { ...components, clock, securityConfig, keys },
+    { ...components, ...node.certificatePorts, clock, securityConfig, keys },
     { stateDir, listenAddr: addr, advertiseAddr: addr, mode, ...(onRemoved ? { onRemoved } : {}) },
   );
 }
