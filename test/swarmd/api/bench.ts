@@ -167,7 +167,9 @@ export interface Answer {
   readonly json: any;
 }
 
-type ExtraComponents = Partial<Pick<ApiComponents, 'audit' | 'clock' | 'readRemoteAudit'>>;
+type ExtraComponents = Partial<
+  Pick<ApiComponents, 'audit' | 'clock' | 'entryProxies' | 'readRemoteAudit'>
+>;
 
 /** `app.inject` has no listener to set a caller. */
 export function injectAsRoot(app: FastifyInstance): void {

@@ -5,9 +5,11 @@ import type {
   NetworkConfig,
   NetworkView,
 } from '../../../netdriver/index.ts';
+import { FakeProxy } from './fake-proxy.ts';
 
 /** The networks of a node, as lists: what the API reads and changes, and no more. */
 export class FakeNetDriver {
+  readonly proxy = new FakeProxy();
   readonly views = new Map<string, NetworkView>();
   readonly present: NetworkConfig[] = [];
   readonly networks: LocalNetwork[] = ['bridge', 'host', 'none'].map((name, i) => ({

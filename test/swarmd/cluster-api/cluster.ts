@@ -40,13 +40,14 @@ export async function testCluster(
   clock = systemClock,
   audit?: AuditLogs,
 ): Promise<TestCluster> {
-  const manager: ApiBench = await apiBench(
-    audit && {
+  const manager: ApiBench = await apiBench({
+    entryProxies: (request) => api.entryProxies(request),
+    ...(audit && {
       audit: audit.manager,
       clock,
       readRemoteAudit: (...args) => api.readRemoteAudit(...args),
-    },
-  );
+    }),
+  });
   const worker = await apiBench({ swarm: false, audit: audit?.worker });
   await addNode(manager.control, WORKER_ID, 'host2', NodeRole.WORKER);
   await Promise.all([manager.app.ready(), worker.app.ready()]);

@@ -27,11 +27,13 @@ const SENSITIVE = ['canary', btoa(CANARY), btoa('{"username":'), 'SWMTKN', 's3cr
 const PLANTED =
   `/info /swarm /events /findings /alerts /system/df /stacks /stacks/{id}/revisions /services
   /jobs/{id} /tasks /configs /volumes /volume-moves /containers/{id}/json /containers/{id}/wait
-  /images/{id}/json /images/{id}/history rows findings`.split(/\s+/);
+  /images/{id}/json /images/{id}/history /routes/config rows findings`.split(/\s+/);
 const VARIANTS = [
   '/findings?object=a_web',
   '/findings?object=host1',
   '/services/a_db?insertDefaults=1',
+  '/routes?nodes=1',
+  '/routes/logs',
   '/stacks/a?watch=1',
   '/v1.52/system/df?verbose=1',
   '/v1.44/system/df',

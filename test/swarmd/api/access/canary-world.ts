@@ -12,6 +12,7 @@ import { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { Stack, Stack_State, StackRevision_State } from '../../../../proto/gen/swarm/stacks.ts';
 import { TaskState, UpdateStatus_UpdateState } from '../../../../proto/gen/swarm/types.ts';
 import { NODE_ID } from '../bench.ts';
+import { addRoutes } from '../route-fixture.ts';
 import { CANARY, serviceSpec, type World, world } from './world.ts';
 
 const Env = [`KEY=${CANARY}`];
@@ -30,7 +31,7 @@ export async function canaryWorld(t: TestContext, error: string) {
   return { ...base, named };
 }
 
-async function requestCanaries({ root, workload }: World): Promise<void> {
+async function requestCanaries({ manager, root, workload }: World): Promise<void> {
   const LogDriver = { Name: 'json-file', Options: { tag: CANARY } };
   await workload(serviceSpec('a', 'db', { Mounts }, { LogDriver }));
   const db = {
@@ -48,6 +49,13 @@ async function requestCanaries({ root, workload }: World): Promise<void> {
   });
   const Secret = CANARY.repeat(3);
   await root('/webhooks/create', { Name: 'chat', URL: `http://127.0.0.1/${CANARY}`, Secret });
+  await addRoutes(manager, 'a', 'shop.test:80');
+  await root('/routes/config', {
+    ACMEEmail: `${CANARY}@shop.test`,
+    ACMEEABKeyID: CANARY,
+    ACMEEABHMACKey: btoa(CANARY),
+  });
+  manager.node.drivers.proxy.log('shop.test', `/${CANARY}`, 0);
 }
 
 async function storeCanaries({ manager }: World, error: string): Promise<void> {
@@ -98,6 +106,7 @@ async function reportCanaries(
     HostConfig: { ...(container['HostConfig'] as object), Mounts },
   }));
   t.mock.method(engine, 'wait', async () => ({ exitCode: 1, error }));
+  manager.node.drivers.proxy.failure = error;
   engine.logWarnings = () => [error];
   const image = await engine.images.inspect('alpine');
   const history = image.history.map((step) => ({ ...step, createdBy: `ENV ${Env}` }));
