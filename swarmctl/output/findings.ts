@@ -40,7 +40,8 @@ export function findingLines(
 ): string[] {
   const { severity, object, summary, details, since, advice } = finding;
   const subject = named && object.type !== 'swarm' ? `${title(object)}: ` : '';
-  const text = (value: string, lead: string) => wrapped(escapeLine(value), lead);
+  const text = (value: string, lead: string) =>
+    wrappedWithCommands(value, lead, /"swarmctl [^"]*"/g);
   return [
     ...text(`${subject}${summary}`, `${severity.toUpperCase()}: `),
     ...details.flatMap((detail) => text(detail, '  - ')),
@@ -51,9 +52,9 @@ export function findingLines(
 }
 
 /** A quoted command stays on one line, so that it can be copied. */
-function wrappedWithCommands(text: string, lead: string): string[] {
+function wrappedWithCommands(text: string, lead: string, commands = /"[^"]*"/g): string[] {
   // After escaping, the text has no NUL of its own.
-  const glued = escapeLine(text).replace(/"[^"]*"/g, (command) => command.replaceAll(' ', '\0'));
+  const glued = escapeLine(text).replace(commands, (command) => command.replaceAll(' ', '\0'));
   return wrapped(glued, lead).map((line) => line.replaceAll('\0', ' '));
 }
 

@@ -5,9 +5,8 @@ import { routeName } from '../../../common/routes/route.ts';
 import { shellWord } from '../../../common/text.ts';
 import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import { backendsOf } from '../../model/routes/backends.ts';
-import { acmeBlocker } from '../../model/routes/certificate-schedule.ts';
 import { certificateStatus } from '../../model/routes/certificate-status.ts';
-import { entryListenersOf, isEntryNode } from '../../model/routes/config.ts';
+import { acmeSpecOf, entryListenersOf, isEntryNode } from '../../model/routes/config.ts';
 import {
   type EntryStatus,
   entryError,
@@ -100,8 +99,8 @@ function certificateAdvice(tx: ReadTx, { Host, TLS, Source }: ApiCertificate): s
   }
   const renew = `"swarmctl cert renew ${shellWord(Host)}"`;
   if (TLS === 'internal') return `Run ${renew}.`;
-  if (acmeBlocker(tx, Host))
-    return 'For a host that needs no public certificate, give the route tls=internal.';
+  if (!acmeSpecOf(tx).termsAgreed)
+    return 'Agree with "swarmctl route config --acme-agree-terms", or give the route tls=internal.';
   const { httpPort } = entryListenersOf(tx);
   const forwarding = httpPort === 80 ? '' : `, forwarded to port ${httpPort}`;
   return `The CA must reach an entry node at every address of ${Host} on port 80${forwarding}. After a fix, retry with ${renew}.`;

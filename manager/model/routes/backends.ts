@@ -63,7 +63,7 @@ function noTaskFault(tx: ReadTx, service: Service, now: number): RouteFault {
   const name = nameOf(service.spec);
   if (replicasOf(service.spec) === 0) {
     return failing(
-      `service ${name} is scaled to 0`,
+      'the service is scaled to 0',
       `To start it: "swarmctl service scale ${name}=1".`,
     );
   }
