@@ -28,7 +28,8 @@ export function RouteList({ routes, title }: Props & { title?: string }) {
               <a class="wrap" href={href('routes', Name)}>
                 {Name}
               </a>
-              <Note text={Message} />
+              {/* The remedy follows the first sentence, and is on the route's page. */}
+              <Note text={Message.replace(/\. .*/, '')} />
             </>
           ),
         },

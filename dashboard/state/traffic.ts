@@ -14,7 +14,7 @@ export interface Traffic {
 export interface EntryNodeRow {
   readonly id: string;
   readonly name: string;
-  /** The first of its routes' errors. */
+  /** Empty if it serves any of the routes: one broken route is not the node's fault. */
   readonly error: string;
   readonly traffic: Traffic;
 }
@@ -40,7 +40,7 @@ export function entryNodeRows(routes: readonly Pick<ApiRoute, 'Nodes'>[]): Entry
   return Array.from(byNode, ([id, reports]) => ({
     id,
     name: reports[0]?.NodeName ?? id,
-    error: reports.find((report) => report.Error)?.Error ?? '',
+    error: reports.every((report) => report.Error) ? (reports[0]?.Error ?? '') : '',
     traffic: trafficOf(reports),
   })).sort((a, b) => Number(!a.error) - Number(!b.error) || compareNames(a.name, b.name));
 }

@@ -18,10 +18,21 @@ function report(name: string, fields: Partial<ApiRouteNode> = {}): ApiRouteNode 
 
 test('entry nodes sum their routes, weight latency by requests, and list errors first', () => {
   const [failed, busy] = entryNodeRows([
-    { Nodes: [report('a', { Requests: 9, LatencyMs: 10, Responses: { '5xx': 2 } }), report('b')] },
-    { Nodes: [report('a', { Requests: 1, LatencyMs: 110 }), report('b', { Error: 'refused' })] },
+    {
+      Nodes: [
+        report('a', { Requests: 9, LatencyMs: 10, Responses: { '5xx': 2 } }),
+        report('b', { Error: 'refused' }),
+      ],
+    },
+    {
+      Nodes: [
+        report('a', { Requests: 1, LatencyMs: 110, Error: 'no backend' }),
+        report('b', { Error: 'refused' }),
+      ],
+    },
   ]);
   assert.deepEqual([failed?.error, failed?.traffic.latencyMs], ['refused', undefined]);
+  assert.equal(busy?.error, '');
   assert.deepEqual(busy?.traffic, {
     requests: 10,
     clientErrors: 0,

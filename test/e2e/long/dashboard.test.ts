@@ -146,7 +146,7 @@ test('routes show their state, certificates, entry nodes and traffic', { skip },
   await tab.shows('.facts', /Listeners\s+ok/, /Tasks\s+error/);
   await inspect('broken-route');
 
-  await swarmctl(`service update --route-add ${plain}:80,tls=off shop_web`);
+  await swarmctl(`service update --route-add ${plain}:80,tls=off,strip-prefix shop_web`);
   await lab.exec(lab.manager, 'curl', '-fsS', '--noproxy', '*', `http://${plain}`);
   await tab.shows('[aria-label="Table of entry nodes"]', /manager\s+serving\s+1\s/, 'worker-2');
   await tab.go('Services', 'shop_web');
