@@ -99,7 +99,8 @@ test("only the deployers of a host's stack renew it, and refusals name their cau
     );
   await world.route(`${HOST}:80`, 'off.test:80,tls=off', 'own.test:80,cert=pem');
   await world.after();
-  await assert.rejects(renew(HOST, 'operator'), { code: 'SWM_PERMISSION_DENIED' });
+  for (const role of ['viewer', 'operator'])
+    await assert.rejects(renew(HOST, role), { code: 'SWM_PERMISSION_DENIED' });
   await assert.rejects(renew(HOST, 'deployer', 'blog'), { code: 'SWM_PERMISSION_DENIED' });
   await assert.rejects(renew('none.test'), { code: 'SWM_NOT_FOUND' });
   await assert.rejects(renew('off.test'), /tls=off/);

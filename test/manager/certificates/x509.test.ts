@@ -5,6 +5,7 @@ import { parseRoute } from '../../../common/routes/parse.ts';
 import { x509 } from '../../../manager/ca/x509.ts';
 import { x509Pki as pki } from '../../../manager/certificates/x509-pki.ts';
 import { Secret } from '../../../proto/gen/swarm/objects.ts';
+import { originOf } from '../policy/fixture.ts';
 import { CertificateWorld, DAY, HOST } from './certificate-world.ts';
 
 const LONG_HOST = `${'a'.repeat(63)}.${'b'.repeat(63)}.test`;
@@ -26,7 +27,10 @@ for (const host of ['localhost', '*.shop.test', LONG_HOST]) {
 
 test('concurrent first requests for the root get the same one, without its key', async () => {
   const { control } = new CertificateWorld();
-  const [first, second] = await Promise.all([control.internalRoot({}), control.internalRoot({})]);
+  const [first, second] = await Promise.all([
+    control.internalRoot({}),
+    control.internalRoot({}, originOf('viewer')),
+  ]);
   assert.deepEqual(first, second);
   assert.match(first.pem, /^-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+\n$/);
 });

@@ -24,7 +24,11 @@ import { deployOf, service } from '../stacks/models.ts';
 import { DENIED, fileSpec, inStack, originOf, takeOver } from './fixture.ts';
 
 const DEPLOYER = originOf('deployer');
-const NAMES = Object.keys(ControlService) as OperationName[];
+/** These require feature level 3, so test/manager/certificates checks their policies. */
+const CERTIFICATE_OPERATIONS = ['renewCertificate', 'internalRoot'];
+const NAMES = Object.keys(ControlService).filter(
+  (name) => !CERTIFICATE_OPERATIONS.includes(name),
+) as OperationName[];
 
 function updateOf({ id, meta }: Service, spec: ServiceSpec | undefined) {
   return { serviceId: id, version: meta?.version, spec, rollback: Rollback.NONE };
