@@ -60,7 +60,7 @@
 # proxy for plain HTTP registries (default: $HTTP_PROXY) (reload)
 #http-proxy: http://proxy.example:3128
 
-# proxy for HTTPS registries (default: $HTTPS_PROXY) (reload)
+# proxy for HTTPS registries and ACME (default: $HTTPS_PROXY) (reload)
 #https-proxy: http://proxy.example:3128
 
 # domain, address or CIDR to reach without the proxy (default: $NO_PROXY) (reload)

@@ -42,11 +42,15 @@ export const registryOptions: readonly DaemonOption[] = [
     check: checkProxy,
     example: 'http://proxy.example:3128',
   }),
-  new DaemonOption('--https-proxy <url>', 'proxy for HTTPS registries (default: $HTTPS_PROXY)', {
-    isLive: true,
-    check: checkProxy,
-    example: 'http://proxy.example:3128',
-  }),
+  new DaemonOption(
+    '--https-proxy <url>',
+    'proxy for HTTPS registries and ACME (default: $HTTPS_PROXY)',
+    {
+      isLive: true,
+      check: checkProxy,
+      example: 'http://proxy.example:3128',
+    },
+  ),
   new DaemonOption(
     '--no-proxy <host>',
     'domain, address or CIDR to reach without the proxy (default: $NO_PROXY)',
