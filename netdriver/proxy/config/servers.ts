@@ -6,8 +6,9 @@ import { isPort } from './validate.ts';
 /**
  * A POST cannot be retried if the task closes an idle connection just as it is reused. So HAProxy
  * closes first: this half-life is far below the keep-alive timeouts of common servers.
+ * HAProxy 2.6 gives a server that is added at runtime no pool by default.
  */
-const POOL = 'pool-purge-delay 50ms';
+const POOL = 'pool-max-conn -1 pool-purge-delay 50ms';
 
 /** Passive: every entry node has every task, so frequent checks start only after a failed connection. */
 const HEALTH_CHECK =

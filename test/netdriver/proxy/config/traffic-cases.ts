@@ -145,6 +145,22 @@ export function trafficCases(open: OpenSite): void {
     assert.deepEqual([seen?.task, headers.connection], ['web', 'close']);
   });
 
+  it('reuses connections to a server that was added at runtime', async (t) => {
+    const site = await open(t);
+    const [backend] = await site.serve([route('x.test:80', 'web')]);
+    const sockets: unknown[] = [];
+    const task = await site.addTask(
+      'web',
+      'web',
+      echoServer('web').on('request', ({ socket }) => sockets.push(socket)),
+    );
+    await site.proxy.run(
+      ...addServer(backend, serverOf(backend, task), site.proxy.environment.version),
+    );
+    for (let count = 0; count < 20; count++) await site.http('x.test');
+    assert.notEqual(new Set(sockets).size, sockets.length);
+  });
+
   it('avoids a dead task until it listens again', async (t) => {
     const site = await open(t);
     const server = echoServer('dead');
