@@ -1,13 +1,16 @@
-import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
 import type { Command } from 'commander';
+import { readAtMost } from '../../../common/async/read-at-most.ts';
 import { splitPemBundle } from '../../../common/crypto/pem.ts';
 import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
-import { sourceRangeOf } from '../../../common/routes/values.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import type { Limit } from '../../../common/limits/limit.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { portOf, sourceRangeOf } from '../../../common/routes/values.ts';
 import { plural } from '../../../common/text.ts';
+import { decodeText, PEM, readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { collect, collectCsv, parseBoolean, parseCount } from '../../options/parse.ts';
+import { collect, collectCsv, parseBoolean } from '../../options/parse.ts';
 import { linePrinter } from '../../output/list.ts';
 import { changeList, constraintKey } from '../../service/list-changes.ts';
 
@@ -44,8 +47,8 @@ export function register(parent: Command, context: Context): void {
       [],
     )
     .option('--constraint-rm <constraint>', 'remove a constraint', collect, [])
-    .option('--http-port <port>', 'HTTP port of the entry nodes', parseCount)
-    .option('--https-port <port>', 'HTTPS port of the entry nodes', parseCount)
+    .option('--http-port <port>', 'HTTP port of the entry nodes', portOf)
+    .option('--https-port <port>', 'HTTPS port of the entry nodes', portOf)
     .option(
       '--trusted-proxy-add <cidr>',
       'keep the forwarding headers from this address or range',
@@ -109,10 +112,12 @@ async function patchOf(
     ACMEDirectory: flags.acmeDirectory,
     ACMETermsAgreed: flags.acmeAgreeTerms,
     ACMEEmail: flags.acmeEmail,
-    ACMECA: flags.acmeCa && (await readText(context, flags.acmeCa)),
+    ACMECA: flags.acmeCa && (await readText(context, flags.acmeCa, ROUTE_LIMITS.acmeCa)),
     ACMEProfile: flags.acmeProfile,
     ACMEEABKeyID: flags.acmeEabKeyId,
-    ACMEEABHMACKey: flags.acmeEabHmacKeyFile && (await readText(context, flags.acmeEabHmacKeyFile)),
+    ACMEEABHMACKey:
+      flags.acmeEabHmacKeyFile &&
+      (await readText(context, flags.acmeEabHmacKeyFile, ROUTE_LIMITS.acmeSetting)),
   };
 }
 
@@ -130,12 +135,20 @@ function changed(
   return add.length + remove.length > 0 ? changeList(stored, add, remove) : undefined;
 }
 
-async function readText(context: Context, file: string): Promise<string> {
-  const content = (await (file === '-' ? text(context.input) : readFile(file, 'utf8'))).trim();
-  const name = file === '-' ? 'standard input' : file;
-  if (content === '') throw new CliError(`${name} is empty`);
-  if (content.includes('\0')) throw new CliError(`${name} is not UTF-8 text`);
-  return content;
+async function readText({ input }: Context, file: string, limit: Limit): Promise<string> {
+  try {
+    const tooLong = () => new Error(`it is larger than ${limit.max} bytes`);
+    const text =
+      file === '-'
+        ? decodeText(await readAtMost(input, limit.max, tooLong), PEM)
+        : readTextFile(file, limit, PEM);
+    if (text.trim() === '') throw new Error('it is empty');
+    return text.trim();
+  } catch (error) {
+    throw new CliError(
+      `cannot read ${file === '-' ? 'standard input' : file}: ${errorMessage(error)}`,
+    );
+  }
 }
 
 function describe(config: ApiRouteConfig): string {

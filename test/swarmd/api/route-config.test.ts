@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../../../common/async/clock.ts';
 import { routeSettingsOf } from '../../../manager/index.ts';
 import { HostCertificate } from '../../../proto/gen/swarm/routes.ts';
+import { tempDir } from '../../support/cleanup.ts';
 import { BCRYPT_HASH, issue } from '../../support/route-secrets.ts';
 import { testLog } from '../audit/log.ts';
 import { testCluster } from '../cluster-api/cluster.ts';
@@ -63,6 +66,17 @@ test('a new directory drops the agreement and the EAB; posting the settings back
     /--acme-agree-terms\n.*binding .* was removed/,
   );
   assert.deepEqual([stored().termsAgreed, stored().eabKeyId, stored().eabHmacKey], [false, '', '']);
+});
+
+test('a CA file may be UTF-16 with CRLF; an unreadable file or a wrong port names the cause', async (t) => {
+  const { config, stored } = await setUp(t);
+  const file = join(await tempDir(t), 'ca.pem');
+  assert.match((await config(`--acme-ca ${file}`)).stderr, /^cannot read .*no such file/);
+  assert.match((await config('--http-port 0')).stderr, /^port must be a number from 1 to 65535/);
+  const { cert } = await issue('ca.test');
+  await writeFile(file, `\ufeff${cert.replaceAll('\n', '\r\n')}`, 'utf16le');
+  await config(`--acme-ca ${file}`);
+  assert.equal(stored().caPem, cert);
 });
 
 test('a published port or no entry node is a warning, and with routes an error', async (t) => {
