@@ -41,7 +41,7 @@ export function findingLines(
   const { severity, object, summary, details, since, advice } = finding;
   const subject = named && object.type !== 'swarm' ? `${title(object)}: ` : '';
   const text = (value: string, lead: string) =>
-    wrappedWithCommands(value, lead, /"swarmctl [^"]*"/g);
+    wrappedWithCommands(value, lead, /"swarmctl\s[^"]*"/g);
   return [
     ...text(`${subject}${summary}`, `${severity.toUpperCase()}: `),
     ...details.flatMap((detail) => text(detail, '  - ')),

@@ -49,8 +49,8 @@ export function exclusionAdvice({ id }: Node): string {
 
 function noEntryNode(tx: ReadTx, nodes: readonly Node[]): RouteFault {
   const constraints = routeConfigOf(tx).spec?.constraints ?? [];
-  const flags = constraints.map((one) => `--constraint-rm ${shellWord(one)}`).join(' ');
-  const useAll = flags && `, or use all nodes: "swarmctl route config ${flags}"`;
+  const all = constraints.map(shellWord).join(' --constraint-rm ');
+  const useAll = all && `, or use all nodes: "swarmctl route config --constraint-rm ${all}"`;
   return nodes.length > 0
     ? failing('all entry nodes are down', `Start an entry node${useAll}.`)
     : failing(
