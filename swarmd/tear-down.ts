@@ -31,11 +31,12 @@ export async function tearDown(options: DaemonOptions): Promise<void> {
   if (!existsSync(runDir)) return;
   const components = { clock: systemClock, random: systemRandom, logger: createLogger('warn') };
   const address = containerd ? { containerdAddress: containerd } : {};
+  // First, because `endContainers` unmounts the tmpfs with HAProxy's PID files.
+  await new ProxyDirectory(runDir).remove();
   await endContainers(components, { stateDir, runDir, cgroupParent, ...address });
   new ResolverStandby(components, { runDir }).endPredecessor();
   const nothing = { netns: '', scheduler: 'rr', ports: [] } as const;
   await new RelayProcess(components, { runDir }).apply(nothing);
-  await new ProxyDirectory(runDir).remove();
   await clearKernel(new LinuxKernel(), { stateDir: join(stateDir, 'network') });
   await rm(runDir, { recursive: true, force: true });
 }
