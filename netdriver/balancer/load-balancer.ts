@@ -22,6 +22,8 @@ const SYSCTLS = {
   'net.ipv4.ip_early_demux': '0',
   'net.ipv6.conf.default.disable_ipv6': '1',
   'net.ipv6.conf.all.forwarding': '1',
+  // The entry proxy's connections to a dead node then fail in 25 s, not 15 min.
+  'net.ipv4.tcp_retries2': '6',
 } as const;
 
 /** For so long an answer of a backend that drains is waited for. Its container stays for longer (`drained`). */
