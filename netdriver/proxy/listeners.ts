@@ -10,6 +10,10 @@ import type { WorkerRecord } from './saved-state.ts';
 
 /** Finding a port's owner reads the descriptors of all processes. */
 const OWNER_CACHE_MS = 60_000;
+const CHANGE_PORT = {
+  http: '"swarmctl route config --http-port 8080"',
+  https: '"swarmctl route config --https-port 8443"',
+} as const;
 
 export interface HostListener {
   readonly port: number;
@@ -37,8 +41,8 @@ export class HostListeners {
     }
   }
 
-  /** Throws the cause and the remedy, which names `flag`. */
-  open(port: number, flag: string): HostListener {
+  /** Throws the cause and the remedy. */
+  open(port: number, scheme: keyof typeof CHANGE_PORT): HostListener {
     try {
       const fd = this.#byPort.get(port)?.fd ?? listenExclusively(port);
       const listener = { port, fd, inode: fstatSync(fd).ino };
@@ -47,7 +51,7 @@ export class HostListeners {
       return listener;
     } catch (error) {
       const cause = isKernelError(error, 'EADDRINUSE')
-        ? `it is in use by ${this.#ownerOf(port)}; stop that, or choose another port with "swarmctl route config ${flag} PORT"`
+        ? `it is in use by ${this.#ownerOf(port)}; stop that, or choose another port, as in ${CHANGE_PORT[scheme]}`
         : errorMessage(error);
       throw new Error(`cannot listen on port ${port}: ${cause}`);
     }

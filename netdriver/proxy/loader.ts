@@ -99,7 +99,7 @@ export class Loader {
   #listen({ settings }: RouteTable): HostListener[] {
     const { listeners } = this.#components;
     const { httpPort, httpsPort } = settings.listeners ?? EntryListeners.create();
-    return [listeners.open(httpPort, '--http-port'), listeners.open(httpsPort, '--https-port')];
+    return [listeners.open(httpPort, 'http'), listeners.open(httpsPort, 'https')];
   }
 
   async #load(table: RouteTable, namespace: string): Promise<void> {

@@ -30,7 +30,7 @@ describe('the entry proxy at its limits', { skip: noRoot }, () => {
         { hosts },
       ),
     );
-    const [pid] = node.pids();
+    const pid = node.currentPid();
     node.setTasks(await node.task('two'));
     await node.hasServers('two');
     assert.deepEqual(node.pids(), [pid]);
@@ -46,7 +46,7 @@ describe('the entry proxy at its limits', { skip: noRoot }, () => {
     const pids: number[] = [];
     for (let count = 1; count <= max + 3; count++) {
       await node.serve(tableOf(hostNames(count).map((name) => route(`${name}:80`))));
-      pids.push(...node.pids().slice(-1));
+      pids.push(node.currentPid());
       if (count === 1) await node.request('h0.test', { path: '/stream' });
       else await node.get('h0.test', { agent: new Agent({ keepAlive: true }) });
     }
@@ -57,7 +57,7 @@ describe('the entry proxy at its limits', { skip: noRoot }, () => {
   it('replaces a worker that hangs', async (t) => {
     const node = await EntryNode.start(t, programPath('haproxy'));
     await node.serve(tableOf([route('x.test:80')]));
-    const [pid] = node.pids();
+    const pid = node.currentPid();
     process.kill(pid, 'SIGSTOP');
     await eventually(() => assert.ok(!node.pids().includes(pid)), 180_000);
     assert.equal(await node.get('x.test'), 'one');

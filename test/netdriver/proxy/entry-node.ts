@@ -115,6 +115,10 @@ export class EntryNode {
     });
   }
 
+  currentPid(): number {
+    return this.pids().at(-1) ?? assert.fail('HAProxy does not run');
+  }
+
   pids(): number[] {
     const ids = this.directory.exists() ? this.directory.workerIds() : [];
     return ids.flatMap((id) => this.directory.pidOf(id) ?? []);

@@ -33,7 +33,7 @@ export function lifecycleCases(program: string): void {
     await node.get('x.test');
     await eventually(async () => {
       const [stats] = await node.proxy.stats();
-      assert.deepEqual([stats.requests, stats.responses['2xx'], stats.backends], [3, 3, 1]);
+      assert.deepEqual([stats?.requests, stats?.responses['2xx'], stats?.backends], [3, 3, 1]);
     });
     await node.get('y.test');
     const logged: string[] = [];
@@ -81,7 +81,7 @@ export function lifecycleCases(program: string): void {
   it('keeps adopted servers until gossip is complete, also if HAProxy is killed', async (t) => {
     const node = await EntryNode.start(t, program);
     await node.serve(tableOf([X]));
-    const [pid] = node.pids();
+    const pid = node.currentPid();
     node.isComplete = false;
     await node.restartDaemon();
     const two = await node.task('two');
@@ -100,7 +100,7 @@ export function lifecycleCases(program: string): void {
   it('adds and replaces a certificate without a reload, and reloads for a large one', async (t) => {
     const node = await EntryNode.start(t, program);
     await node.serve(tableOf([X]));
-    const [pid] = node.pids();
+    const pid = node.currentPid();
     for (const length of [1, 1, 50]) {
       const { chainPem, keyPem } = fallbackCertificate();
       const certificate = { keyPem, chainPem: chainPem.repeat(length) };
