@@ -44,6 +44,7 @@ DIR=${SWARM_LAB_DIR:-/var/tmp/$LAB-lab}
 SWITCH=$LAB-lab-net
 IPV4_PREFIX=192.168.77.
 IPV6_PREFIX=fd77:: # of hosts and client, each with the last number of its IPv4 address
+DEMO_HOST=web.localhost
 DEADLINE=${SWARM_LAB_DEADLINE:-60}
 PAUSE=0.1
 [ "$DEADLINE" -lt 600 ] || PAUSE=$((DEADLINE / 600)) # Poll less often under emulation.
@@ -353,14 +354,30 @@ host_names() { # host_names ROLE COUNT: manager, or manager-1 manager-2 …; wor
 }
 
 deploy_demo() {
-  local leader image name url; leader=$(first_manager); image=$(registry)/whoami
-  say "deploying the demo: swarmctl service create --name web --replicas 2 --publish 8080:80 $image"
-  swarmctl_on "$leader" service create --name web --replicas 2 --publish 8080:80 "$image"
+  local leader name url create route=(); leader=$(first_manager)
+  # The lab may run a release without routes.
+  [[ $(swarmctl_on "$leader" service create --help) != *--route* ]] || route=(--route "$DEMO_HOST:80")
+  create=(service create --name web --replicas 2 --publish 8080:80 "${route[@]}" "$(registry)/whoami")
+  say "deploying the demo: swarmctl ${create[*]}"
+  swarmctl_on "$leader" "${create[@]}"
   say "asking port 8080 of every host, from $(address 1)"
   for name in $(hosts | sort -V); do
     url=http://$(in_url "$(cat "$DIR/hosts/$name/address")"):8080/
     wait_for "$name to answer on 8080" client curl -gfs --max-time 2 "$url"
     echo "$name: $(client curl -gfs --max-time 2 "$url" | xargs)"
+  done
+  [ ${#route[@]} = 0 ] || request_demo_route
+}
+
+request_demo_route() {
+  local name request
+  swarmctl_on "$(first_manager)" cert root >"$DIR/root.pem"
+  say "requesting https://$DEMO_HOST/ from every host, trusting $DIR/root.pem"
+  for name in $(hosts | sort -V); do
+    request=(client curl -fs --max-time 15 --noproxy '*' --cacert "$DIR/root.pem" -o /dev/null
+      --connect-to "::$(in_url "$(cat "$DIR/hosts/$name/address")"):" "https://$DEMO_HOST/")
+    wait_for "$name to answer on 443" "${request[@]}"
+    echo "$name: $("${request[@]}" -w 'HTTP/%{http_version} %{http_code}')"
   done
 }
 

@@ -8,6 +8,8 @@ services:
       PGHOST: db
       PGUSER: notes
     secrets: [db_password, api_token]
+    x-routes:
+      - notes.localhost:80
     ports:
       - ${PORT}:80
     depends_on:

@@ -76,6 +76,7 @@ test('up makes a swarm of three hosts whose demo answers on each, seeing its cli
   assert.equal(code, 0, stderr + stdout);
   for (const host of ['manager', 'worker-1', 'worker-2']) {
     assert.match(stdout, new RegExp(`^${host}: host=\\S+ client=192\\.168\\.77\\.1$`, 'm'));
+    assert.match(stdout, new RegExp(`^${host}: HTTP/2 200$`, 'm'));
   }
   const status = lines((await script('status')).stdout);
   assert.deepEqual(
