@@ -1,5 +1,5 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
-import type { ServiceSpec, Info } from '../../common/docker/api-types.ts';
+import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
 import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
