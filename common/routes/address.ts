@@ -8,7 +8,8 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 /** `domainToASCII` would decode, drop or stop at other ASCII characters. */
 const WRITTEN_HOST = /^[a-zA-Z0-9.\-\P{ASCII}]+$/u;
 const WRITTEN_PATH = /^([\w\-.~@:+=!$&'()*/\P{ASCII}]|%[0-9a-fA-F]{2})*$/u;
-const UNRESERVED = /^[\w\-.~]$/;
+/** The proxy matches decoded paths, so a character must have only one spelling. */
+const UNESCAPED = /^[\w\-.~@:+=!$&'()]$/;
 const SCHEME = /^https?:\/\//i;
 
 export function quoted(text: string): string {
@@ -37,7 +38,7 @@ export function normalizeHost(text: string): string {
   return wildcard + name;
 }
 
-/** The normal form of RFC 3986, without empty segments or a trailing slash. */
+/** Minimally percent-encoded, without empty segments or a trailing slash. */
 export function normalizePath(text: string): string {
   checkLimit(ROUTE_LIMITS.path, 'path', text.length);
   const refuse = (problem: string, hint: string) =>
@@ -49,8 +50,11 @@ export function normalizePath(text: string): string {
   if (!WRITTEN_PATH.test(text) || /\p{Surrogate}/u.test(text)) {
     throw refuse('has an invalid character', 'Percent-encode it: a space is %20.');
   }
-  if (/%(2f|5c|[01][0-9a-f]|7f)/i.test(text)) {
-    throw refuse('has an encoded slash or control character', 'End the prefix before it.');
+  if (/%(2f|3b|5c|[01][0-9a-f]|7f)/i.test(text)) {
+    throw refuse(
+      'has an encoded slash, semicolon or control character',
+      'End the prefix before it.',
+    );
   }
   const segments = text
     .replace(/\P{ASCII}+/gu, encodeURIComponent)
@@ -74,5 +78,5 @@ export function parseRouteName(text: string): { host: string; path?: string } {
 
 function normalizeEscape(sequence: string): string {
   const character = String.fromCharCode(Number.parseInt(sequence.slice(1), 16));
-  return UNRESERVED.test(character) ? character : sequence.toUpperCase();
+  return UNESCAPED.test(character) ? character : sequence.toUpperCase();
 }
