@@ -1,4 +1,3 @@
-import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import {
@@ -9,6 +8,7 @@ import {
   type ServiceRoute,
   tlsModeOf,
 } from '../../model/routes/hosts.ts';
+import { certificateIn } from '../../model/routes/secret-certificate.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -44,12 +44,8 @@ function keyPairOf(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): K
 }
 
 function keyPairIn(tx: ReadTx, cert: RouteSecret): KeyPair | undefined {
-  try {
-    return readKeyPair(textOf(tx.get('secret', cert.id)));
-  } catch {
-    // The certificate's status reports the cause.
-    return undefined;
-  }
+  const secret = tx.get('secret', cert.id);
+  return secret && certificateIn(secret).pair;
 }
 
 function textOf(secret: Secret | undefined): string {

@@ -1,8 +1,4 @@
-import { X509Certificate } from 'node:crypto';
 import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import { readKeyPair } from '../../../common/routes/pem.ts';
-import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { IssuedCertificate, RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
@@ -18,14 +14,11 @@ import {
 } from './certificate-schedule.ts';
 import { acmeSpecOf } from './config.ts';
 import { hostTlsOf, routesOfHost } from './hosts.ts';
+import { certificateIn, type Validity } from './secret-certificate.ts';
 
 const SECRET_WARNING_MS = 21 * DAY_MS;
 
-type Validity = Pick<IssuedCertificate, 'serial' | 'notBefore' | 'notAfter'>;
 type Status = Omit<ApiCertificate, 'Host' | 'TLS' | 'Source'>;
-
-/** Parsing takes a millisecond, and many hosts may share a secret. A string is an error. */
-const parsedSecrets = new WeakMap<Secret, Validity | string>();
 
 /** Undefined for a host without routes, or with `tls=off` on all of them. */
 export function certificateStatus(tx: ReadTx, host: string, now: Date): ApiCertificate | undefined {
@@ -76,28 +69,12 @@ function acmeProblem(tx: ReadTx, host: string, directory: string, now: number): 
 function secretStatus(tx: ReadTx, reference: RouteSecret | undefined, now: number): Status {
   const secret = reference && tx.get('secret', reference.id);
   if (!secret) return { State: 'failing', Message: `secret ${reference?.name} not found` };
-  const validity = parsedSecrets.get(secret) ?? parseSecret(secret);
-  parsedSecrets.set(secret, validity);
-  if (typeof validity === 'string')
-    return { State: 'failing', Message: `secret ${reference.name}: ${validity}` };
+  const validity = certificateIn(secret);
+  if ('error' in validity)
+    return { State: 'failing', Message: `secret ${reference.name}: ${validity.error}` };
   const warningMs = Math.min(SECRET_WARNING_MS, lifetimeOf(validity) / 4);
   const expiry = expiryStatus(validity, now, warningMs, `rotate secret ${reference.name}`);
   return { ...validityFields(validity), State: 'valid', Message: '', ...expiry };
-}
-
-function parseSecret({ spec }: Secret): Validity | string {
-  try {
-    const leaf = new X509Certificate(
-      readKeyPair(Buffer.from(spec?.data ?? []).toString()).chainPem,
-    );
-    return {
-      serial: leaf.serialNumber.toLowerCase(),
-      notBefore: new Date(leaf.validFrom),
-      notAfter: new Date(leaf.validTo),
-    };
-  } catch (error) {
-    return errorMessage(error);
-  }
 }
 
 function expiryStatus(
