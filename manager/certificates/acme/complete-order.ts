@@ -32,12 +32,13 @@ export async function completeOrder(
   // An invalid order has its cause in the authorization.
   if (order.json.status === 'pending' || order.json.status === 'invalid') {
     await authorize(context, order.json);
-    order = await pollWhile(context, 'pending', pending.url, await post(context, pending.url));
+    order = await pollWhile(context, ['pending'], pending.url, await post(context, pending.url));
   }
   if (order.json.status === 'ready')
     order = await post(context, order.json.finalize, { csr: pending.csr });
+  // A lagging replica may still report an earlier status.
   const { status, error, certificate } = (
-    await pollWhile(context, 'processing', pending.url, order)
+    await pollWhile(context, ['pending', 'ready', 'processing'], pending.url, order)
   ).json;
   if (status !== 'valid')
     throw rejection(
@@ -52,6 +53,7 @@ export async function completeOrder(
 async function authorize(context: OrderContext, order: Json): Promise<void> {
   const { host, signer, signal } = context;
   const [url] = listOf(order.authorizations);
+  if (url === undefined) return;
   let authorization = await post(context, url);
   let silent: string[] = [];
   if (authorization.json.status === 'pending') {
@@ -66,7 +68,7 @@ async function authorize(context: OrderContext, order: Json): Promise<void> {
       authorization = { ...authorization, retryAfterMs };
     }
   }
-  const { json } = await pollWhile(context, 'pending', url, authorization);
+  const { json } = await pollWhile(context, ['pending'], url, authorization);
   if (json.status !== 'valid') throw rejection(validationFailure(host, json, silent));
 }
 
@@ -95,21 +97,21 @@ function validationFailure(host: string, authorization: Json, silent: readonly s
 
 async function pollWhile(
   context: OrderContext,
-  status: string,
+  statuses: readonly unknown[],
   url: unknown,
   first: Reply,
 ): Promise<Reply> {
   const { clock, signal, host } = context;
   const end = clock.monotonic() + POLL_TIMEOUT_MS;
   let reply = first;
-  for (let polls = 1; reply.json.status === status; polls++) {
+  for (let polls = 1; statuses.includes(reply.json.status); polls++) {
     const { retryAfterMs, json } = reply;
     const delayMs = Math.max(retryAfterMs ?? 0, backoffMs(POLL, polls));
     if (clock.monotonic() + delayMs > end) {
       // Some CAs retry a failed validation, and keep the authorization pending meanwhile.
       const message = httpChallengeOf(json).error
         ? validationFailure(host, json, [])
-        : `the order for ${host} is still ${status} at the CA`;
+        : `the order for ${host} is still ${json.status} at the CA`;
       throw new AcmeError(message, { retryAfterMs });
     }
     await sleep(clock, delayMs, signal);

@@ -1,3 +1,4 @@
+import { type BackoffPolicy, backoffMs } from '../../../common/async/backoff.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { shuffled } from '../../../common/random.ts';
@@ -11,7 +12,8 @@ import { AcmeError, textOf } from './problem.ts';
 
 const WAIT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 2_000;
-const INTERVAL_MS = 500;
+/** Every order in progress probes the silent nodes. */
+const RETRY: BackoffPolicy = { initialMs: 500, maxMs: 4_000 };
 /** All entry nodes are assigned a host at the same time, so a sample stands for a large cluster. */
 const SAMPLE_SIZE = 32;
 
@@ -39,7 +41,7 @@ export async function awaitEntryNodes(
       'no entry node is ready to answer the challenge; check the constraints in `swarmctl route config`',
     );
   let silent = sample;
-  for (;;) {
+  for (let round = 1; ; round++) {
     const answers = await Promise.all(
       silent.map((node) => answersChallenge(components, node, challenge, signal)),
     );
@@ -49,7 +51,7 @@ export async function awaitEntryNodes(
       )
       .filter(mayServe);
     if (silent.length === 0 || clock.monotonic() >= end) break;
-    await sleep(clock, INTERVAL_MS, signal);
+    await sleep(clock, backoffMs(RETRY, round), signal);
   }
   const names = store.view((tx) => silent.map(({ id }) => nodeName(tx, id)));
   if (silent.filter(({ proxyError }) => proxyError).length === sample.length)

@@ -53,8 +53,8 @@ async function resume(
     return isObsolete || (isStale && status !== 'valid') ? undefined : { pending, reply };
   } catch (error) {
     // The CA has deleted or lost the order, or does not list orders.
-    const { isRejection, status, retryAfterMs } = factsOf(error);
-    const isLost = isRejection || (status !== undefined && (isStale || !pending.url));
+    const { isRejection, retryAfterMs } = factsOf(error);
+    const isLost = error instanceof AcmeError && (isRejection || isStale || !pending.url);
     if (isLost && retryAfterMs === undefined) return undefined;
     throw error;
   }

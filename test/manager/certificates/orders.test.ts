@@ -167,11 +167,12 @@ for (const [step, response, message] of [
   });
 }
 
-for (const response of [
-  reply({ status: 'processing' }, { 'retry-after': '3600' }),
-  problem(500, 'serverInternal'),
-]) {
-  test(`an order that is stuck with HTTP ${response.status} is replaced within a day`, async (t) => {
+for (const [cause, response] of [
+  ['in processing', reply({ status: 'processing' }, { 'retry-after': '3600' })],
+  ['with HTTP 500', problem(500, 'serverInternal')],
+  ['with timeouts', 'hang'],
+] as const) {
+  test(`an order that is stuck ${cause} is replaced within a day`, async (t) => {
     const world = await CertificateWorld.start(t);
     world.ca.intercept = ({ step }) =>
       step === 'order' && world.ca.orders.length === 1 ? response : undefined;
@@ -179,3 +180,35 @@ for (const response of [
     assert.equal((await world.after(DAY)).Serial, 's1');
   });
 }
+
+for (const [step, stale] of [
+  ['authorization', problem(404, 'malformed')],
+  ['finalize', problem(404, 'malformed')],
+  ['certificate', problem(404, 'malformed')],
+  ['order', reply({ status: 'ready' })],
+] as const) {
+  test(`a lagging replica's response to ${step} does not discard the order`, async (t) => {
+    const world = await CertificateWorld.start(t);
+    // The second read of an order follows its finalization.
+    const nth = step === 'order' ? 2 : 1;
+    world.ca.intercept = (request) =>
+      request.step === step && world.ca.count(step) === nth ? stale : undefined;
+    assert.equal((await world.serve()).Serial, 's0');
+  });
+}
+
+test('an unreadable order list does not block the host', async (t) => {
+  const world = await CertificateWorld.start(t);
+  world.ca.intercept = ({ host }) => (host ? problem(500, 'serverInternal') : undefined);
+  await world.serve();
+  world.ca.intercept = ({ step }) => (step === 'orders' ? 'hang' : undefined);
+  assert.equal((await world.after(MINUTE)).State, 'valid');
+});
+
+test('an invalid order without authorizations is reported with its own error', async (t) => {
+  const world = await CertificateWorld.start(t);
+  const order = { status: 'invalid', error: { detail: 'denied by policy' } };
+  world.ca.intercept = ({ step }) =>
+    /order$/.test(step) ? reply(order, { location: 'https://ca.invalid/order/0' }) : undefined;
+  assert.match((await world.serve()).Message, /the order failed: denied by policy/);
+});
