@@ -55,6 +55,8 @@ export interface ApiAccessLogEntry {
 
 /** `GET /routes/config`. `POST` takes any subset, and keeps the other fields. */
 export interface ApiRouteConfig {
+  /** A `POST` that has it is refused if the settings have changed since. */
+  readonly Version: number;
   readonly Constraints: readonly string[];
   readonly HTTPPort: number;
   readonly HTTPSPort: number;

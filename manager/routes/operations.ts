@@ -3,7 +3,7 @@ import type {
   UpdateRouteConfigRequest,
   UpdateRouteConfigResponse,
 } from '../../proto/gen/swarm/routes.ts';
-import { type ControlContext, writeObject } from '../admission/write.ts';
+import { type ControlContext, refuseStale, writeObject } from '../admission/write.ts';
 import { entryNodes, routeConfigOf } from '../model/routes/config.ts';
 import { type EntryPortClash, entryPortClashes } from '../model/routes/entry-ports.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -23,6 +23,7 @@ export async function updateRouteConfig(
   const patch = patchOf(request);
   const previous = context.store.view(routeSettingsOf);
   await writeObject(context, 'routeConfig', (tx) => {
+    if (request.version !== undefined) refuseStale(routeConfigOf(tx), request.version);
     const [clashes, hadEntryNode] = [entryPortClashes(tx), entryNodes(tx).length > 0];
     const config = {
       ...routeConfigOf(tx),

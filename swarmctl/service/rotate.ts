@@ -9,8 +9,9 @@ import { storedRoutes } from '../../common/routes/label.ts';
 import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import { mapRouteSecrets, routeSecrets } from '../../common/routes/secrets.ts';
 import { CliError } from '../cli-error.ts';
-import { ApiError, ignoreNotFound } from '../client.ts';
+import { ignoreNotFound } from '../client.ts';
 import { type Context, describeError, print } from '../context.ts';
+import { retryStale } from '../retry-stale.ts';
 import {
   type FileKind,
   fetchVersions,
@@ -21,8 +22,6 @@ import {
 } from './file-versions.ts';
 import { waitUntilConverged } from './progress.ts';
 import { printWarnings, type Warned } from './warnings.ts';
-
-const UPDATE_ATTEMPTS = 5;
 
 export interface RotateFlags {
   readonly detach?: boolean;
@@ -58,7 +57,8 @@ export async function rotate(
     context,
     outdated.filter(({ Spec }) => !runsOnUpdate(Spec)),
     async (service) => {
-      if (await updateService(context, service.ID, rotation)) updated.push(service);
+      if (await retryStale(() => updateService(context, service.ID, rotation)))
+        updated.push(service);
     },
   );
   if (!flags.detach) {
@@ -106,21 +106,14 @@ async function forEachService(
 
 /** False if the service no longer uses an older version. */
 async function updateService(context: Context, id: string, rotation: Rotation): Promise<boolean> {
-  for (let attempt = 1; ; attempt++) {
-    const { Spec, Version } = await context.api.get<ServiceObject>(`/services/${id}`);
-    if (!uses(Spec, rotation.kind, rotation.older)) return false;
-    try {
-      const answer = await context.api.post<Warned>(`/services/${id}/update`, {
-        query: { version: Version.Index, registryAuthFrom: 'spec' },
-        body: withLatestInRoutes(withLatest(Spec, rotation), rotation),
-      });
-      printWarnings(context, answer);
-      return true;
-    } catch (error) {
-      const isStale = error instanceof ApiError && error.code === 'SWM_OUT_OF_SEQUENCE';
-      if (!isStale || attempt === UPDATE_ATTEMPTS) throw error;
-    }
-  }
+  const { Spec, Version } = await context.api.get<ServiceObject>(`/services/${id}`);
+  if (!uses(Spec, rotation.kind, rotation.older)) return false;
+  const answer = await context.api.post<Warned>(`/services/${id}/update`, {
+    query: { version: Version.Index, registryAuthFrom: 'spec' },
+    body: withLatestInRoutes(withLatest(Spec, rotation), rotation),
+  });
+  printWarnings(context, answer);
+  return true;
 }
 
 async function waitForRollout(

@@ -12,9 +12,12 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, collectCsv, parseBoolean } from '../../options/parse.ts';
 import { linePrinter } from '../../output/list.ts';
+import { retryStale } from '../../retry-stale.ts';
 import { changeList, constraintKey } from '../../service/list-changes.ts';
 
 const PATH = '/routes/config';
+
+type Patch = Partial<Record<keyof ApiRouteConfig, unknown>>;
 
 interface ConfigFlags {
   readonly constraintAdd: string[];
@@ -77,21 +80,23 @@ export function register(parent: Command, context: Context): void {
     .action(async (flags: ConfigFlags) => {
       // An invalid template fails before anything changes.
       const show = flags.format ? linePrinter(flags.format, describe) : describe;
-      const stored = await context.api.get<ApiRouteConfig>(PATH);
-      const body = await patchOf(context, stored, flags);
-      const isChange = Object.values(body).some((value) => value !== undefined);
-      print(
-        context,
-        show(isChange ? await context.api.post<ApiRouteConfig>(PATH, { body }) : stored),
-      );
+      const values = await valuesOf(context, flags);
+      print(context, show(await retryStale(() => update(context, flags, values))));
     });
 }
 
-async function patchOf(
-  context: Context,
-  stored: ApiRouteConfig,
+async function update(
+  { api }: Context,
   flags: ConfigFlags,
-): Promise<Record<keyof ApiRouteConfig, unknown>> {
+  values: Patch,
+): Promise<ApiRouteConfig> {
+  const stored = await api.get<ApiRouteConfig>(PATH);
+  const patch = { ...values, ...listsOf(stored, flags) };
+  if (Object.values(patch).every((value) => value === undefined)) return stored;
+  return api.post<ApiRouteConfig>(PATH, { body: { ...patch, Version: stored.Version } });
+}
+
+function listsOf(stored: ApiRouteConfig, flags: ConfigFlags): Patch {
   const range = (value: string) => sourceRangeOf('a trusted proxy', value.trim());
   return {
     Constraints: changed(
@@ -100,14 +105,19 @@ async function patchOf(
       flags.constraintAdd,
       flags.constraintRm.map(constraintKey),
     ),
-    HTTPPort: flags.httpPort,
-    HTTPSPort: flags.httpsPort,
     TrustedProxies: changed(
       'trusted proxy',
       stored.TrustedProxies,
       flags.trustedProxyAdd.map(range),
       flags.trustedProxyRm.map(range),
     ),
+  };
+}
+
+async function valuesOf(context: Context, flags: ConfigFlags): Promise<Patch> {
+  return {
+    HTTPPort: flags.httpPort,
+    HTTPSPort: flags.httpsPort,
     ProxyProtocol: flags.proxyProtocol,
     ACMEDirectory: flags.acmeDirectory,
     ACMETermsAgreed: flags.acmeAgreeTerms,

@@ -2,10 +2,16 @@ import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { quoted } from '../../../common/routes/address.ts';
-import { type RouteSettings, routeConfigSpec } from '../../../manager/index.ts';
+import {
+  type ReadTx,
+  type RouteSettings,
+  routeConfigOf,
+  routeConfigSpec,
+  routeSettingsOf,
+} from '../../../manager/index.ts';
 import type { UpdateRouteConfigRequest } from '../../../proto/gen/swarm/routes.ts';
 
-type Key = keyof ApiRouteConfig;
+type Key = Exclude<keyof ApiRouteConfig, 'Version'>;
 type Read = (body: JsonReader, key: string) => unknown;
 
 const list: Read = (body, key) => body.strings(key);
@@ -36,20 +42,25 @@ const FIELDS: Readonly<Record<Key, readonly [keyof RouteSettings, Read]>> = {
 };
 const KEYS = Object.keys(FIELDS) as Key[];
 
-export function routeConfigToApi(settings: RouteSettings): ApiRouteConfig {
+export function routeConfigToApi(tx: ReadTx): ApiRouteConfig {
+  const settings = routeSettingsOf(tx);
   const returned = KEYS.filter((key) => key !== 'ACMEEABHMACKey');
-  return Object.fromEntries(returned.map((key) => [key, settings[FIELDS[key][0]]])) as never;
+  return {
+    Version: routeConfigOf(tx).meta?.specVersion?.index ?? 0,
+    ...Object.fromEntries(returned.map((key) => [key, settings[FIELDS[key][0]]])),
+  } as ApiRouteConfig;
 }
 
 export function routeConfigFromApi(body: JsonReader): UpdateRouteConfigRequest {
   const unknown = body.names.find(
-    (name) => !KEYS.some((key) => key.toLowerCase() === name.toLowerCase()),
+    (name) => ![...KEYS, 'Version'].some((key) => key.toLowerCase() === name.toLowerCase()),
   );
   if (unknown !== undefined)
     throw invalid(`unknown setting ${quoted(unknown)}: expected ${KEYS.join(', ')}`);
   const given = Object.entries(FIELDS).filter(([key]) => body.has(key));
   const patch = Object.fromEntries(given.map(([key, [field, read]]) => [field, read(body, key)]));
-  return { spec: routeConfigSpec(patch), fields: Object.keys(patch) };
+  const version = body.has('Version') ? body.count('Version') : undefined;
+  return { spec: routeConfigSpec(patch), fields: Object.keys(patch), version };
 }
 
 /** For the audit record. Texts may hold credentials, so only the directory's host is recorded. */

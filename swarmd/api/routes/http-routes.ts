@@ -7,7 +7,6 @@ import {
   owningStack,
   type ReadTx,
   routeConfigOf,
-  routeSettingsOf,
   type ServiceRoute,
 } from '../../../manager/index.ts';
 import { annotate } from '../audit/annotations.ts';
@@ -54,10 +53,7 @@ export const httpRoutes: RouteGroup = (app, components) => {
     return sendList(reply, components, routes, matching(filters));
   });
 
-  app.get(
-    '/routes/config',
-    async (): Promise<ApiRouteConfig> => routeConfigToApi(routeSettingsOf(await view())),
-  );
+  app.get('/routes/config', async (): Promise<ApiRouteConfig> => routeConfigToApi(await view()));
 
   app.post('/routes/config', async (request, reply): Promise<ApiRouteConfig> => {
     const manager = requireManager(node);
@@ -65,7 +61,7 @@ export const httpRoutes: RouteGroup = (app, components) => {
     const update = routeConfigFromApi(body);
     annotate(request, { Detail: describeRouteConfig(body) });
     setWarnings(reply, (await control(request).updateRouteConfig(update)).warnings);
-    return routeConfigToApi(manager.readLocal(routeSettingsOf));
+    return manager.readLocal(routeConfigToApi);
   });
 
   app.get('/certificates', async (request, reply) => {

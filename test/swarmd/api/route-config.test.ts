@@ -179,3 +179,12 @@ test('not even an admin reads a key or a password hash in responses, events or a
   for (const secret of ['PRIVATE KEY', key.split('\n')[2] ?? '', HMAC_KEY, BCRYPT_HASH])
     assert.ok(!seen.includes(secret), secret);
 });
+
+test('concurrent changes of a list all take effect, and a stale version is refused', async (t) => {
+  const { manager, config, stored } = await setUp(t);
+  const stale = (await manager.call('GET', PATH)).json;
+  const ranges = ['10.1.0.0/16', '10.2.0.0/16', '10.3.0.0/16'];
+  await Promise.all(ranges.map((range) => config(`--trusted-proxy-add ${range}`)));
+  assert.deepEqual(stored().trustedProxies.toSorted(), ranges);
+  assert.match((await manager.call('POST', PATH, stale)).text, /out of sequence/);
+});

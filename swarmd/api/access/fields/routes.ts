@@ -15,7 +15,7 @@ export const ROUTE_FIELDS = {
     Nodes: { $: 'NodeID NodeName Backends Requests Responses LatencyMs', Error: message },
   }),
   routeConfig: fieldsOf<ApiRouteConfig>()({
-    $: `Constraints HTTPPort HTTPSPort TrustedProxies ProxyProtocol
+    $: `Version Constraints HTTPPort HTTPSPort TrustedProxies ProxyProtocol
       ACMEDirectory ACMETermsAgreed ACMECA ACMEProfile`,
     ACMEEmail: hide,
     ACMEEABKeyID: hide,
