@@ -1,12 +1,14 @@
 import { hasSchedule } from '../../../common/cron/labels.ts';
 import { isIngressPort, mayConflict } from '../../../common/net/published-ports.ts';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
   StackChange,
   type StackEntry,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { isDirty } from '../../model/dirty.ts';
 import { isJob } from '../../model/modes.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
@@ -48,7 +50,7 @@ export function planService(
   const runsPreStart = !isRollback && wanted.preStartHash !== '' && wanted.preStartHash !== passed;
   const { action, change } = current
     ? planUpdate(context, wanted, current, mustRestart)
-    : { action: Action.WRITE, change: changeOf('service', name, 'create') };
+    : { action: Action.WRITE, change: creationOf(wanted.service?.spec) };
   const entry = {
     ...wanted,
     action: action === Action.NONE && wanted.preStartHash !== passed ? Action.WRITE : action,
@@ -93,6 +95,15 @@ export function changeOf(kind: string, name: string, action: string): StackChang
 
 export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
   return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
+}
+
+/** A stored plan omits the spec of a new service, for its size, except for the routes. */
+function creationOf(spec: ServiceSpec | undefined): StackChange {
+  const change = changeOf('service', nameOf(spec), 'create');
+  if (!spec?.routing) return change;
+  const labelled = (label: string) =>
+    ServiceSpec.fromPartial({ annotations: { labels: { [ROUTES_LABEL]: label } } });
+  return { ...change, before: labelled(''), after: labelled(routesLabelOf(spec)) };
 }
 
 /** Records the replicas and credentials that an update would keep, since `current` is gone by the write. */

@@ -50,7 +50,7 @@ export function stackDataToApi(data: StackData): Api.StackData {
   };
 }
 
-/** Adds the specs of new services, for a dry run or their routes. A stored plan omits them, for its size. */
+/** Adds the specs of new services, which a dry run shows. A stored plan omits them, for its size. */
 export function withNewSpecs(
   changes: readonly StackChange[],
   services: readonly StackService[],
@@ -58,7 +58,7 @@ export function withNewSpecs(
   const specs = new Map(services.map(({ spec }) => [spec?.annotations?.name, spec]));
   return changes.map((change) =>
     change.kind === 'service' && change.action === 'create'
-      ? { ...change, after: specs.get(change.name) }
+      ? { ...change, before: undefined, after: specs.get(change.name) }
       : change,
   );
 }

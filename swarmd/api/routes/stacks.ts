@@ -1,7 +1,6 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
-import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import {
   contentOf,
   findStack,
@@ -90,10 +89,9 @@ export const stackRoutes: RouteGroup = (app, components) => {
       deployedWorkloads(decoded),
     );
     const plan = await control.deployStack(decoded);
-    const shown = (decoded.model?.services ?? []).filter(
-      ({ spec }) => decoded.options?.dryRun || spec?.annotations?.labels[ROUTES_LABEL],
-    );
-    return planToApi(components, { ...plan, changes: withNewSpecs(plan.changes, shown) });
+    if (!decoded.options?.dryRun) return planToApi(components, plan);
+    const changes = withNewSpecs(plan.changes, decoded.model?.services ?? []);
+    return planToApi(components, { ...plan, changes });
   });
 
   app.post<ByName>('/stacks/:name/rollback', async (request) => {
