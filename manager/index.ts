@@ -77,6 +77,7 @@ export { certificateStatus } from './model/routes/certificate-status.ts';
 export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
 export { entryStatus } from './model/routes/entry-status.ts';
 export {
+  claimOf,
   hostTlsOf,
   routedHosts,
   routesOf,

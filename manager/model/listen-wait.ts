@@ -11,6 +11,7 @@ import { routedPortsOf } from '../../common/net/routed-ports.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ListenStatus } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from './dirty.ts';
+import { claimOf, routesOf } from './routes/hosts.ts';
 import { isRunnable, isRunning } from './tasks.ts';
 
 const DEFAULT_TIMEOUT_MS = 150_000;
@@ -81,21 +82,32 @@ function hasListened(task: Task): boolean {
 }
 
 /** Follows `targets` of an old task by their published ports and routes too, so that a wrong new target counts. */
-function currentTargets({ spec }: Service, old: Task, targets: readonly string[]): string[] {
+function currentTargets(service: Service, old: Task, targets: readonly string[]): string[] {
+  const { spec } = service;
   const served = watchedPorts(old.endpoint?.spec).filter(
     (port) => port.publishedPort !== 0 && targets.includes(targetOf(port)),
   );
-  const [before, after] = [routedPortsOf(old.endpoint?.spec), routedPortsOf(spec?.endpoint)];
-  const isRerouted = before.some(
-    (port) => targets.includes(`${port}/tcp`) && !after.includes(port),
-  );
+  const rerouted = reroutedPorts(service, old, targets);
   const ports = watchedPorts(spec?.endpoint).filter(
     (port) =>
       targets.includes(targetOf(port)) ||
-      (isRerouted && isRoutedPort(port) && !before.includes(port.targetPort)) ||
+      (isRoutedPort(port) && rerouted.includes(port.targetPort)) ||
       served.some(
         (was) => was.publishedPort === port.publishedPort && was.protocol === port.protocol,
       ),
   );
   return [...new Set(ports.map(targetOf))];
+}
+
+/** The new routed ports that replace one of `targets`, for the whole service or for one route. */
+function reroutedPorts(service: Service, old: Task, targets: readonly string[]): number[] {
+  const before = routedPortsOf(old.endpoint?.spec);
+  const after = routedPortsOf(service.spec?.endpoint);
+  const served = before.filter((port) => targets.includes(`${port}/tcp`));
+  const added = after.filter((port) => !before.includes(port));
+  if (served.some((port) => !after.includes(port))) return added;
+  return routesOf(service.spec)
+    .filter((route) => added.includes(route.port))
+    .filter((route) => served.includes(claimOf({ route, service }).previousPort))
+    .map(({ port }) => port);
 }

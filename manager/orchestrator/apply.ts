@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
+import { withRouteClaims } from '../model/routes/claims.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { Action } from './plan.ts';
 
@@ -34,9 +35,11 @@ export function applyAction(tx: WriteTx, action: Action): void {
     case 'service': {
       const service = tx.get('service', action.base.id);
       if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
+      const { spec, updateStatus } = action.change;
       // A request may have taken the rollback's headroom or port since the plan.
-      if (action.change.spec && automaticRollbackRefusal(tx, service, action.change.spec)) return;
-      tx.update('service', { ...service, ...action.change });
+      if (spec && automaticRollbackRefusal(tx, service, spec)) return;
+      const changed = { ...service, ...action.change };
+      tx.update('service', spec ? withRouteClaims(tx, changed, updateStatus?.startedAt) : changed);
       break;
     }
   }

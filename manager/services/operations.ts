@@ -30,11 +30,11 @@ import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
+import { withRouteClaims } from '../model/routes/claims.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
-import { withRouteRanks } from './route-ranks.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -114,7 +114,7 @@ export function putService(
   if (write.source !== 'rollback' && !write.isStackRollback)
     service = withDayRule(tx, stored, service);
   service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
-  service = withRouteRanks(tx, service);
+  service = withRouteClaims(tx, service, new Date(now));
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;

@@ -1,8 +1,8 @@
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import {
+  claimOf,
   hostTlsOf,
-  previousPortOf,
   routesOf,
   routesOfHost,
   type ServiceRoute,
@@ -25,7 +25,7 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
       route: { ...route, tls: tlsModeOf(route, tls) },
       serviceId: service.id,
       serviceName: nameOf(service.spec),
-      previousPort: previousPortOf({ route, service }),
+      previousPort: claimOf({ route, service }).previousPort,
       htpasswd: textOf(route.basicAuth && tx.get('secret', route.basicAuth.id)),
     })),
   };

@@ -11,7 +11,7 @@ import { nameOf } from '../specs.ts';
 import { endedByItself, isRunnable, isUnplaced, stateSince } from '../tasks.ts';
 import { isUpdatePaused } from '../update-config.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
-import { previousPortOf, type ServiceRoute } from './hosts.ts';
+import { claimOf, type ServiceRoute } from './hosts.ts';
 import { routedPortRemedy } from './port-remedy.ts';
 
 /** A task that has ended this recently makes the start of its successor doubtful. */
@@ -32,7 +32,7 @@ export function backendsOf(
 ): Backends {
   const { route, service } = target;
   if (route.redirect) return { ready: 0 };
-  const ports = [route.port, previousPortOf(target)];
+  const ports = [route.port, claimOf(target).previousPort];
   const portOf = (task: Task) =>
     ports.find((port) => routedPortsOf(task.endpoint?.spec).includes(port));
   const answers = (task: Task) => {

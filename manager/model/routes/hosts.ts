@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import {
   defaultTlsMode,
   type Route,
@@ -6,10 +5,12 @@ import {
   type TlsMode,
 } from '../../../common/routes/route.ts';
 import { routeSecrets } from '../../../common/routes/secrets.ts';
-import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { RouteClaim, type Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
+
+const NO_CLAIM = RouteClaim.fromPartial({});
 
 export interface ServiceRoute {
   readonly route: Route;
@@ -50,9 +51,9 @@ export function claimsOfHost(tx: ReadTx, host: string): ServiceRoute[] {
   );
 }
 
-export function rankOf({ route, service }: ServiceRoute): number {
+export function claimOf({ route, service }: ServiceRoute): RouteClaim {
   const name = routeName(route);
-  return service.routeRanks?.ranks.find((one) => one.route === name)?.rank ?? 0;
+  return service.routeClaims?.claims.find((one) => one.route === name) ?? NO_CLAIM;
 }
 
 /** A host's routes, sorted by path. The service that had a route first serves it until it releases it. */
@@ -60,7 +61,7 @@ export function routesOfHost(tx: ReadTx, host: string): ServiceRoute[] {
   const byPath = new Map<string, ServiceRoute>();
   for (const claim of claimsOfHost(tx, host)) {
     const other = byPath.get(claim.route.path);
-    if (!other || rankOf(claim) < rankOf(other)) byPath.set(claim.route.path, claim);
+    if (!other || claimOf(claim).rank < claimOf(other).rank) byPath.set(claim.route.path, claim);
   }
   return [...byPath.values()].sort((a, b) => (a.route.path < b.route.path ? -1 : 1));
 }
@@ -71,18 +72,6 @@ export function hostTlsOf(routes: readonly ServiceRoute[]): HostTls {
   const explicit = secure.find(({ tls }) => tls !== '');
   if (explicit) return { mode: explicit.tls as TlsMode, cert: explicit.cert };
   return { mode: secure[0] ? defaultTlsMode(secure[0].host) : 'off' };
-}
-
-/** The port of the tasks that lack the route's, while an update changes it; 0 if there is none. */
-export function previousPortOf({ route, service }: ServiceRoute): number {
-  const previous = routesOf(service.previousSpec).find(
-    ({ host, path }) => host === route.host && path === route.path,
-  );
-  if (!previous || previous.port === route.port) return 0;
-  // The old port must not be served with fewer restrictions than it had.
-  const keepsAuth = !previous.basicAuth || previous.basicAuth.name === route.basicAuth?.name;
-  const keepsRanges = previous.allow.length === 0 || isDeepStrictEqual(previous.allow, route.allow);
-  return keepsAuth && keepsRanges ? previous.port : 0;
 }
 
 export function tlsModeOf(route: Route, host: HostTls): TlsMode {

@@ -4,6 +4,7 @@ import { parseRouteName } from '../../../common/routes/address.ts';
 import { routeName, wildcardOf } from '../../../common/routes/route.ts';
 import { selectRoutes } from '../../../common/routes/select.ts';
 import {
+  claimOf,
   lacksRight,
   owningStack,
   owningStackOfTask,
@@ -59,7 +60,7 @@ function isOwnEntry(tx: ReadTx, caller: Caller, { Route, TaskID, Time }: AccessL
   const [host = ''] = Route.split('/', 1);
   const holder = routesOfHost(tx, host).find(({ route }) => routeName(route) === Route);
   if (!holder || !mayRead(caller, holder)) return false;
-  return Date.parse(Time) >= (holder.service.meta?.createdAt?.getTime() ?? 0);
+  return Date.parse(Time) >= (claimOf(holder).since?.getTime() ?? Infinity);
 }
 
 function mayRead(caller: Caller, { service }: ServiceRoute): boolean {

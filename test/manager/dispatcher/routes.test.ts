@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { parseRoutes } from '../../../common/routes/parse.ts';
+import { withRouteClaims } from '../../../manager/model/routes/claims.ts';
 import { ROUTE_CONFIG_ID } from '../../../manager/model/routes/config.ts';
 import type { RouteTable } from '../../../netdriver/index.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -49,7 +50,11 @@ function route(id: string, label: string) {
   return world.store.update((tx) => {
     const old = tx.get('service', id);
     const spec = { annotations: { name: id }, routing: { routes: parseRoutes(label) } };
-    const service = Service.fromPartial({ ...old, id, spec, previousSpec: old?.spec });
+    const service = withRouteClaims(
+      tx,
+      Service.fromPartial({ ...old, id, spec, previousSpec: old?.spec }),
+      new Date(0),
+    );
     if (old) tx.update('service', service);
     else tx.create('service', service);
   });

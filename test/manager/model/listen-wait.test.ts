@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkListenTimeout, LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
 import { listenTimeoutText } from '../../../common/docker/task-errors.ts';
+import { parseRoutes } from '../../../common/routes/parse.ts';
 import { listenWaitFor } from '../../../manager/model/listen-wait.ts';
 import { type ListenWait, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type ListenStatus, TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -80,4 +81,17 @@ test('a routed port is awaited if it was served, or replaces one that was', () =
   assert.deepEqual(awaited(80), ['80/tcp']);
   assert.deepEqual(awaited(81), ['81/tcp']);
   assert.deepEqual(awaited(80, 81), ['80/tcp']);
+});
+
+test("a route's new port is awaited although another route keeps the old one", () => {
+  const slot = [
+    Task.fromPartial({ ...old(OPEN), endpoint: { spec: { routed: { ports: [80] } } } }),
+  ];
+  const routes = parseRoutes('moved.test:81 kept.test:80 added.test:82');
+  const service = Service.fromPartial({
+    spec: { routing: { routes }, endpoint: { routed: { ports: [80, 81, 82] } } },
+    routeClaims: { claims: [{ route: 'moved.test', previousPort: 80 }] },
+  });
+  const wait = listenWaitFor(service, { slot, tasks: slot, isMove: false });
+  assert.deepEqual(wait?.ports, ['80/tcp', '81/tcp']);
 });

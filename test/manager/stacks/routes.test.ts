@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
-import { claimsOfHost, routeSecretsOf, routesOfHost } from '../../../manager/model/routes/hosts.ts';
+import {
+  claimOf,
+  claimsOfHost,
+  routeSecretsOf,
+  routesOfHost,
+} from '../../../manager/model/routes/hosts.ts';
 import { nameOf } from '../../../manager/model/specs.ts';
 import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
+import { stackChangeToApi } from '../../../swarmd/api/convert/stack-changes.ts';
 import { BCRYPT_HASH } from '../../support/route-secrets.ts';
 import { deployer } from '../stack-limits/fixture.ts';
 import { StackBench } from './bench.ts';
@@ -150,4 +156,27 @@ test("a route's secret is versioned with its stack, and restarts nothing", async
   assert.deepEqual([await deploy('bob'), used()], [[], 'app_password.v2']);
   await bench.rollback();
   assert.deepEqual([used(), bench.images], ['app_password', ['done', 'a']]);
+});
+
+test('old tasks keep serving through further updates during a change of the port', async (t) => {
+  const { bench } = await serving(t, [routed('a', X)]);
+  const previousPorts: number[] = [];
+  for (const options of ['81', '81,max-body=1m', '82,allow=10.0.0.0/8', '83']) {
+    await bench.update('a', () => routed('a', `x.test:${options},tls=off`).spec!);
+    previousPorts.push(
+      ...bench.plane.store
+        .view((tx) => routesOfHost(tx, 'x.test'))
+        .map((one) => claimOf(one).previousPort),
+    );
+  }
+  assert.deepEqual(previousPorts, [80, 80, 80, 0]);
+});
+
+test('the plan of a rollback shows the routes of the services that it creates', async (t) => {
+  const { bench } = await serving(t, [routed('a', X)]);
+  await bench.deploy([service('b')], { prune: true });
+  const { changes } = await bench.plane.during(bench.plane.control.rollbackStack({ name: 'app' }));
+  assert.deepEqual(changes.map(stackChangeToApi).find(({ Name }) => Name === 'app_a')?.Fields, [
+    { Path: 'Route[x.test]', To: X },
+  ]);
 });
