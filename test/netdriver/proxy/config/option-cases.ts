@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
+import { supports } from '../../../../netdriver/proxy/config/version.ts';
 import { LOOPBACK } from '../../../support/loopback.ts';
 import { assertEchoes, type OpenSite } from './site.ts';
 import { route } from './tables.ts';
@@ -133,6 +134,7 @@ export function optionCases(open: OpenSite): void {
 
   it('limits bodies with and without a length', async (t) => {
     const site = await open(t);
+    if (!supports(site.proxy.environment.version, 'luaFilters')) return t.skip('needs HAProxy 2.6');
     await site.serve([route('x.test:80,max-body=40000')]);
     const post: RequestOptions = { method: 'POST', headers: { connection: 'keep-alive' } };
     const chunked: RequestOptions = { ...post, headers: { 'transfer-encoding': 'chunked' } };
@@ -150,6 +152,7 @@ export function optionCases(open: OpenSite): void {
 
   it('aborts an upload as soon as it exceeds max-body', async (t) => {
     const site = await open(t);
+    if (!supports(site.proxy.environment.version, 'luaFilters')) return t.skip('needs HAProxy 2.6');
     const server = createServer();
     await site.addTask('sink', 'sink', server);
     await site.serve([route('x.test:80,max-body=5', 'sink')]);
