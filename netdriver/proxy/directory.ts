@@ -1,4 +1,14 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
@@ -11,12 +21,18 @@ const MNT_DETACH = 2;
 const EXIT_POLL_MS = 10;
 const WORKER_FILES = ['pid', 'sock', 'json'] as const;
 
+/** In the chroot: a symlink to the current worker's relay socket. */
+export const CURRENT_RELAY = 'current';
+
 /** The proxy's tmpfs, which only root can read, and the HAProxy processes that have a PID file in it. */
 export class ProxyDirectory {
+  /** Contains only the relay sockets. Its name is short, because socket paths are limited. */
+  readonly chroot: string;
   readonly #root: string;
 
   constructor(runDir: string) {
     this.#root = join(runDir, 'proxy');
+    this.chroot = this.path('jail');
   }
 
   path(name: string): string {
@@ -27,6 +43,18 @@ export class ProxyDirectory {
     return this.path(`${id}.${kind}`);
   }
 
+  relaySocket(id: string): string {
+    return join(this.chroot, id);
+  }
+
+  /** Atomic, so that old workers always find a socket. */
+  relayTo(id: string): void {
+    const link = this.relaySocket(CURRENT_RELAY);
+    rmSync(`${link}.new`, { force: true });
+    symlinkSync(id, `${link}.new`);
+    renameSync(`${link}.new`, link);
+  }
+
   exists(): boolean {
     return existsSync(this.#root);
   }
@@ -35,7 +63,8 @@ export class ProxyDirectory {
     mountTmpfs(this.#root, 'mode=0700');
     // Bounds the access log while no daemon trims it.
     mountTmpfs(this.path('log'), `mode=0700,size=${4 * ROUTE_LIMITS.accessLog.max}`);
-    mkdirSync(this.path('empty'), { recursive: true, mode: 0o555 });
+    mkdirSync(this.chroot, { recursive: true });
+    chmodSync(this.chroot, 0o555);
   }
 
   /** Oldest first. */
@@ -60,6 +89,7 @@ export class ProxyDirectory {
     if (pid) ignoringErrors(['ESRCH'], () => process.kill(pid, 'SIGKILL'));
     // A timer of the injected clock would not keep `swarmd tear-down` running.
     while (pid && hasOpenFiles(pid)) await sleep(EXIT_POLL_MS);
+    rmSync(this.relaySocket(id), { force: true });
     for (const kind of WORKER_FILES) rmSync(this.workerFile(id, kind), { force: true });
   }
 

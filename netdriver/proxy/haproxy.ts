@@ -15,7 +15,7 @@ import {
   parseVersion,
   renderConfig,
 } from './config/index.ts';
-import type { ProxyDirectory } from './directory.ts';
+import { CURRENT_RELAY, type ProxyDirectory } from './directory.ts';
 import { fallbackCertificate } from './fallback-certificate.ts';
 import type { RoutedTasks, RouteTable } from './types.ts';
 
@@ -65,12 +65,15 @@ export class Haproxy {
       directory: directory.path('config'),
       httpBind: `fd@${DESCRIPTORS.http}`,
       httpsBind: `fd@${DESCRIPTORS.https}`,
+      // Only root and the workers can reach the chroot.
+      relayBind: '"$RELAY_SOCKET" mode 666',
+      relayTarget: `/${CURRENT_RELAY}`,
       globals: [
         // From the environment, so that the configuration does not depend on the worker.
         'stats socket "$RUNTIME_SOCKET" mode 600 level admin',
         `log fd@${DESCRIPTORS.log} format raw local0`,
         `nbthread ${Math.min(availableParallelism(), MAX_THREADS)}`,
-        `chroot ${directory.path('empty')}`,
+        `chroot ${directory.chroot}`,
         ...unprivilegedUser(),
         // HAProxy reserves a descriptor for each server's health check, which rarely runs.
         'no strict-limits',
@@ -120,6 +123,7 @@ export class Haproxy {
       // A core dump would put private keys on disk.
       ...['prlimit', '--core=0'],
       ...['env', `RUNTIME_SOCKET=${this.#components.directory.workerFile(id, 'sock')}`],
+      `RELAY_SOCKET=${this.#components.directory.relaySocket(id)}`,
       ...[this.#program, '-f', join(this.environment.directory, CONFIG_FILE)],
     ];
   }

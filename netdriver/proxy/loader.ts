@@ -54,8 +54,9 @@ export class Loader {
     const { pool, tasks } = this.#components;
     const haproxy = await this.#find();
     const { hosts } = await haproxy.render(table, tasks);
+    const newest = pool.all.at(-1);
     for (const backend of hosts.flatMap((host) => host.backends)) {
-      for (const server of pool.current?.servers.enabledServers(backend) ?? [])
+      for (const server of newest?.servers.enabledServers(backend) ?? [])
         tasks.adopt(backend, server);
     }
     this.#follow(table, hosts, haproxy.environment.version);
@@ -82,12 +83,13 @@ export class Loader {
     try {
       this.#listen(table);
     } catch (error) {
-      const [http, https] = this.#components.pool.current?.record.listeners ?? [];
-      if (http && https) {
+      const previous = this.loaded?.table.settings.listeners;
+      if (previous) {
+        const { httpPort, httpsPort } = previous;
         const listeners = EntryListeners.create({
           ...table.settings.listeners,
-          httpPort: http.port,
-          httpsPort: https.port,
+          httpPort,
+          httpsPort,
         });
         await this.#load({ ...table, settings: { ...table.settings, listeners } }, namespace);
       }

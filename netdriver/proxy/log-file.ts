@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
@@ -34,6 +34,8 @@ export class LogFile {
 
   /** HAProxy clears O_APPEND, so all workers must share this one descriptor's offset. */
   open(): number {
+    // Workers whose descriptor was not adopted keep the previous file.
+    if (this.#fd === undefined) rmSync(this.#path, { force: true });
     this.#fd ??= openSync(this.#path, 'w', 0o600);
     return this.#fd;
   }

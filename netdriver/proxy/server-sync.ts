@@ -6,6 +6,7 @@ import {
   deleteServer,
   disableServer,
   type HaproxyVersion,
+  parseServerName,
   serversOf,
 } from './config/index.ts';
 import type { KnownTasks } from './known-tasks.ts';
@@ -37,6 +38,7 @@ export class ServerSync {
   readonly #disabled = new Map<string, DisabledServer>();
   readonly #dirty = new Set<string>();
   #loop: TriggerLoop | undefined;
+  #isAdding = true;
 
   constructor(components: Components) {
     this.#components = components;
@@ -52,6 +54,7 @@ export class ServerSync {
     const slices = new TimeSlices(this.#components, "read HAProxy's servers");
     for (const line of lines) {
       const [, backend = '', , server = '', , , adminState] = line.split(' ', 7);
+      if (!parseServerName(server)) continue;
       if (adminState === '0') this.#enabled.get(backend)?.add(server);
       else this.#deleteLater(backend, server);
       if (slices.isUsedUp) await slices.next();
@@ -62,15 +65,21 @@ export class ServerSync {
     return this.#enabled.get(backend.name) ?? [];
   }
 
+  get isFollowing(): boolean {
+    return this.#loop !== undefined;
+  }
+
+  /** For a worker that gets no new requests. Servers are still disabled, which ends their health checks. */
+  stopAdding(): void {
+    this.#isAdding = false;
+  }
+
   /** Starts, or updates the backends. Those that are not listed keep following their services. */
   follow(backends: readonly Backend[], version: HaproxyVersion): void {
     for (const backend of backends) {
-      const old = this.#backends.get(backend.name);
-      if (old === backend || !this.#enabled.has(backend.name)) continue;
-      const isSameService = old?.source.serviceId === backend.source.serviceId;
-      // Outdated access rules must not admit a request to another service.
-      if (old && old.section !== backend.section && !isSameService) continue;
-      this.#backends.set(backend.name, old ? { ...backend, section: old.section } : backend);
+      if (this.#backends.get(backend.name) === backend || !this.#enabled.has(backend.name))
+        continue;
+      this.#backends.set(backend.name, backend);
       this.#dirty.add(backend.name);
     }
     if (!this.#loop) this.#start(version);
@@ -123,7 +132,7 @@ export class ServerSync {
     const unwanted = new Set(enabled);
     if (backend) {
       for (const server of serversOf(backend, tasks.of(backend.source.serviceId))) {
-        if (unwanted.delete(server.name)) continue;
+        if (unwanted.delete(server.name) || !this.#isAdding) continue;
         await api.run(addServer(backend, server, version));
         this.#disabled.delete(`${name}/${server.name}`);
         enabled.add(server.name);

@@ -87,8 +87,8 @@ export class Supervisor {
   /** Adopts the workers and the route table of the previous run. */
   async start(): Promise<void> {
     await this.#pool.adopt((pid, record) => {
-      this.#listeners.adopt(pid, record);
       this.#log.adopt(pid);
+      this.#listeners.adopt(pid, record);
     });
     this.#log.open();
     this.#unsubscribe = this.#components.routedTasks.onChange((serviceIds) => {

@@ -51,11 +51,15 @@ export class WorkerPool {
     }
     await this.#removeStrays();
     const newest = this.#current;
+    if (!newest) return;
     try {
-      if (newest) takeOver(newest.pid ?? 0, newest.record);
+      takeOver(newest.pid ?? 0, newest.record);
+      directory.relayTo(newest.id);
     } catch (error) {
       warn(error);
-      for (const worker of this.all) await this.remove(worker);
+      this.#current = undefined;
+      // Frees the ports, and keeps the open connections.
+      await this.retireOld();
     }
   }
 
@@ -72,13 +76,17 @@ export class WorkerPool {
       await directory.removeWorker(id);
       throw error;
     }
+    directory.relayTo(id);
     if (isReload) this.reloads++;
     logger.info({ pid: directory.pidOf(id) }, isReload ? 'reloaded HAProxy' : 'started HAProxy');
   }
 
-  /** Makes all workers follow the tasks of `backends`, and forgets the counters of other routes. */
+  /** Makes the current and adopted workers follow the tasks of `backends`, and forgets the counters of other routes. */
   follow(backends: readonly Backend[], version: HaproxyVersion): void {
-    for (const worker of this.#workers) worker.servers.follow(backends, version);
+    for (const worker of this.#workers) {
+      if (worker === this.#current || !worker.servers.isFollowing)
+        worker.servers.follow(backends, version);
+    }
     const names = new Set(backends.map(({ name }) => name));
     this.#totals = Object.fromEntries(
       Object.entries(this.#totals).filter(([name]) => names.has(name)),
@@ -110,8 +118,10 @@ export class WorkerPool {
   async drain(timeoutMs: number): Promise<void> {
     const { clock } = this.#components;
     const deadline = clock.monotonic() + timeoutMs;
-    this.#current = undefined;
+    const last = this.#current;
     await this.retireOld();
+    this.#current = undefined;
+    await last?.closeListeners().catch(() => this.remove(last));
     while (clock.monotonic() < deadline) {
       await this.sample();
       if (this.all.every((worker) => worker.activeRequests === 0)) return;

@@ -8,6 +8,7 @@ import {
   type CertificateFile,
   type CompiledHost,
   replaceCertificate,
+  START_RELAYING,
 } from './config/index.ts';
 import { type BackendSample, parseSamples, SHOW_BACKENDS } from './counters.ts';
 import type { ProxyDirectory } from './directory.ts';
@@ -57,14 +58,18 @@ export class Worker {
     return [...this.samples.values()].reduce((sum, { activeRequests }) => sum + activeRequests, 0);
   }
 
-  /**
-   * Closes its listeners, and each connection after its next response. Unlike a soft stop, this
-   * leaves the runtime API working, so that those last requests still reach running tasks.
-   */
+  /** Leaves new connections and new requests to the current worker. */
   async retire(): Promise<void> {
     if (this.isRetired) return;
-    await this.#api.run([{ text: 'shutdown frontend entry', success: /^$|already/ }]);
+    await this.#api.run(START_RELAYING);
+    this.servers.stopAdding();
+    await this.closeListeners();
     this.isRetired = true;
+  }
+
+  /** Also closes each connection after its next response. Unlike a soft stop, this leaves the backends working. */
+  closeListeners(): Promise<void> {
+    return this.#api.run([{ text: 'shutdown frontend entry', success: /^$|already/ }]);
   }
 
   /** The number of client connections; undefined if it does not answer. */

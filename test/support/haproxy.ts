@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +13,7 @@ import {
   type ProxyEnvironment,
   parseVersion,
   type RuntimeCommand,
+  START_RELAYING,
 } from '../../netdriver/proxy/config/index.ts';
 import { eventually } from './eventually.ts';
 import { freePort, LOOPBACK } from './loopback.ts';
@@ -46,6 +47,8 @@ export class LoopbackHaproxy {
       httpBind: `${LOOPBACK}:${httpPort}`,
       // Clients then have mapped addresses, as on a dual-stack listener.
       httpsBind: `::ffff:${LOOPBACK}:${httpsPort}`,
+      relayBind: '"$RELAY"',
+      relayTarget: `${directory}/relay`,
       // With more threads, HAProxy drops a log line while another is being written.
       globals: [
         'stats socket "$SOCKET" level admin expose-fd listeners',
@@ -65,7 +68,8 @@ export class LoopbackHaproxy {
     const previous = this.socket;
     this.socket = `${directory}/${this.workers.length}.sock`;
     const args = ['-dW', '-f', join(directory, CONFIG_FILE), ...(previous ? ['-x', previous] : [])];
-    const child = spawn(this.program, args, { env: { ...process.env, SOCKET: this.socket } });
+    const env = { ...process.env, SOCKET: this.socket, RELAY: `${this.socket}.relay` };
+    const child = spawn(this.program, args, { env });
     this.workers.push({ child, closed: once(child, 'close') });
     for (const input of [child.stdout, child.stderr])
       createInterface({ input }).on('line', (line) => this.log.push(line));
@@ -73,7 +77,18 @@ export class LoopbackHaproxy {
       if (child.exitCode === null) await this.send('show info');
     });
     assert.equal(child.exitCode, null, this.log.join('\n'));
-    if (previous) await this.send('shutdown frontend entry', previous);
+    if (!previous) return;
+    await this.startRelaying(previous);
+    await this.send('shutdown frontend entry', previous);
+  }
+
+  /** By default, the current worker relays to itself, so that all requests take the path of an old connection. */
+  async startRelaying(socket = this.socket): Promise<void> {
+    const { relayTarget } = this.environment;
+    symlinkSync(`${this.socket}.relay`, `${relayTarget}.new`);
+    renameSync(`${relayTarget}.new`, relayTarget);
+    for (const command of START_RELAYING)
+      assert.match(await this.send(command.text, socket), command.success);
   }
 
   async send(command: string, path = this.socket): Promise<string> {

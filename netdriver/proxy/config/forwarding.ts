@@ -10,23 +10,32 @@ const UNMAPPED = 'regsub(^::ffff:,)';
 /** With underscores too: CGI and WSGI do not tell them from hyphens. */
 const FORWARDING_HEADERS = `'^(x[-_]forwarded([-_].*)?|forwarded|x[-_]real[-_]ip)$' -m reg`;
 
+export function trustedProxyAcl({ trustedProxies }: EntryListeners, sample: string): string[] {
+  return rangeAcl('peer_is_proxy', `${sample},${UNMAPPED}`, trustedProxies);
+}
+
+/** Frontend rules that describe the client's connection in session variables. */
+export function connectionRules(listeners: EntryListeners): string[] {
+  return [
+    ...trustedProxyAcl(listeners, 'src'),
+    ...when(listeners.proxyProtocol, 'tcp-request connection expect-proxy layer4 if peer_is_proxy'),
+    // Session rules run after the PROXY header, so the clients of a TCP load balancer are not trusted.
+    `tcp-request session set-var(sess.peer) src,${UNMAPPED}`,
+    'tcp-request session set-var(sess.proto) ssl_fc,iif(https,http)',
+    'tcp-request session set-var(sess.proxied) fc_rcvd_proxy,iif(yes,no)',
+    'tcp-request session set-var(sess.trusted) bool(1) if peer_is_proxy',
+  ];
+}
+
 /** Frontend rules that set `txn.client`, `txn.proto` and the forwarding headers. */
-export function forwardingRules({ trustedProxies, proxyProtocol }: EntryListeners): string[] {
+export function forwardingRules({ trustedProxies }: EntryListeners): string[] {
   const hasProxies = trustedProxies.length > 0;
   const addHeader = (name: string, value: string): string =>
     `http-request add-header ${name} ${value}${hasProxies ? ` unless { req.fhdr(${name}) -m found }` : ''}`;
   return [
-    ...when(
-      hasProxies || proxyProtocol,
-      ...rangeAcl('peer_is_proxy', `src,${UNMAPPED}`, trustedProxies),
-    ),
-    ...when(proxyProtocol, 'tcp-request connection expect-proxy layer4 if peer_is_proxy'),
-    // Session rules run after the PROXY header, so the clients of a TCP load balancer are not trusted.
-    `tcp-request session set-var(sess.peer) src,${UNMAPPED}`,
-    ...when(hasProxies, 'tcp-request session set-var(sess.trusted) bool(1) if peer_is_proxy'),
     'acl trusted var(sess.trusted) -m found',
     'http-request set-var(txn.client) var(sess.peer)',
-    'http-request set-var(txn.proto) ssl_fc,iif(https,http)',
+    'http-request set-var(txn.proto) var(sess.proto)',
     `http-request del-header ${FORWARDING_HEADERS} unless trusted`,
     ...when(hasProxies, ...trustedProxyRules(trustedProxies)),
     `http-request set-var(req.port) req.fhdr(host),word(2,:) if { req.fhdr(host) -m sub : }`,

@@ -1,23 +1,23 @@
 import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
 import { EntryListeners, type EntrySettings } from '../../../proto/gen/swarm/routes.ts';
 import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
-import { forwardingRules } from './forwarding.ts';
+import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
 import { matchingRules } from './matching.ts';
+import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
 import { FILES, respond, section, when, word } from './syntax.ts';
 import type { ProxyEnvironment } from './types.ts';
 import { isPort } from './validate.ts';
 import { supports } from './version.ts';
 
-export function frontendSection(
+/** `entry` serves clients, and `relayed` the requests that old workers pass on. */
+export function frontendSections(
   settings: EntrySettings,
   clientTimeoutMs: number,
   environment: ProxyEnvironment,
 ): string {
-  const { directory, version, httpBind, httpsBind } = environment;
+  const { directory, version, httpBind, httpsBind, relayBind } = environment;
   const listeners = settings.listeners ?? EntryListeners.create();
-  return section('frontend entry', [
-    `bind ${word(httpBind)}`,
-    `bind ${word(httpsBind)} ssl crt-list ${directory}/${FILES.certificates} alpn h2,http/1.1`,
+  const shared = [
     'log global',
     `log-format '${LOG_FORMAT}'`,
     'option dontlognull',
@@ -36,7 +36,22 @@ export function frontendSection(
     ...matchingRules(directory),
     'use_backend %[var(txn.backend)]',
     'default_backend not_found',
-  ]);
+  ];
+  return [
+    section('frontend entry', [
+      `bind ${word(httpBind)}`,
+      `bind ${word(httpsBind)} ssl crt-list ${directory}/${FILES.certificates} alpn h2,http/1.1`,
+      ...connectionRules(listeners),
+      ...RELAY_RULES,
+      ...shared,
+    ]),
+    section('frontend relayed', [
+      `bind ${relayBind}`,
+      ...trustedProxyAcl(listeners, 'var(sess.peer)'),
+      ...RELAYED_CONNECTION_RULES,
+      ...shared,
+    ]),
+  ].join('');
 }
 
 /** Stateless HTTP-01: the answer is the token and the account's thumbprint. */
@@ -52,7 +67,9 @@ function challengeRules(thumbprint: string, directory: string): string[] {
 /** Sets `req.https_port` for redirects. A load balancer that is reached on port 80 also has 443. */
 function httpsPortRules({ httpPort, httpsPort }: EntryListeners): string[] {
   const exception =
-    httpPort === 80 ? '' : ' unless trusted !has_port || { fc_rcvd_proxy } !has_port';
+    httpPort === 80
+      ? ''
+      : ' unless trusted !has_port || { var(sess.proxied) -m str yes } !has_port';
   return when(
     isPort(httpsPort) && httpsPort !== 443,
     `http-request set-var(req.https_port) str(:${httpsPort})${exception}`,

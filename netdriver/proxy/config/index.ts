@@ -7,6 +7,7 @@ export {
   replaceCertificate,
 } from './commands.ts';
 export { compileHost } from './host.ts';
+export { START_RELAYING } from './relay.ts';
 export { renderConfig } from './render.ts';
 export { parseServerName, serversOf } from './servers.ts';
 export { CONFIG_FILE } from './syntax.ts';

@@ -2,9 +2,10 @@ import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
 import { CREDENTIAL_CACHE } from './basic-auth.ts';
 import { certificateFiles, wildcardExclusions } from './certificates.ts';
-import { frontendSection } from './frontend.ts';
+import { frontendSections } from './frontend.ts';
 import { compileHost } from './host.ts';
 import { MAX_BODY_SCRIPT } from './max-body.ts';
+import { relaySection } from './relay.ts';
 import { serverArguments, serversOf } from './servers.ts';
 import { CONFIG_FILE, digest, FILES, fileOf, indented, respond, section, when } from './syntax.ts';
 import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
@@ -118,7 +119,8 @@ function sharedSections(
       ...when(usesLua, `lua-load-per-thread ${environment.directory}/${FILES.maxBody}`),
     ]),
     DEFAULTS,
-    frontendSection(settings, clientTimeoutMs, environment),
+    frontendSections(settings, clientTimeoutMs, environment),
+    relaySection(environment),
     section('backend not_found', [respond(404)]),
     CREDENTIAL_CACHE,
     ...new Set(backends.map((backend) => backend.userlist)),

@@ -13,6 +13,10 @@ export interface ProxyEnvironment {
   /** Addresses in HAProxy's syntax, such as `fd@3`. */
   readonly httpBind: string;
   readonly httpsBind: string;
+  /** The arguments of `bind` for the worker's own relay socket. */
+  readonly relayBind: string;
+  /** The address of the current worker's relay socket. */
+  readonly relayTarget: string;
   /** Lines of the `global` section: the runtime socket, the log target, threads. */
   readonly globals: readonly string[];
   /** Each connection takes two file descriptors. */

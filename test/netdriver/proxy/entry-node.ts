@@ -28,6 +28,8 @@ import { eventually } from '../../support/eventually.ts';
 const CLONE_NEWNET = 0x40000000;
 const SPEED = 20;
 const LONGEST_PAUSE_MS = 10_000;
+const SERVER = /\w+(?=:127)/g;
+const ENABLED_SERVER = /\w+(?=:127\S+ \S+ \d 0 )/g;
 
 /** Shortens polls and pauses, but not the timeout of runtime commands. */
 const fastClock: Clock = {
@@ -124,12 +126,17 @@ export class EntryNode {
     return ids.flatMap((id) => this.directory.pidOf(id) ?? []);
   }
 
-  /** Waits until these tasks are the only servers of all workers, disabled ones included. */
+  /** Waits until these tasks are the current worker's only servers, and no old worker enables another. */
   hasServers(...taskIds: string[]): Promise<void> {
     return eventually(async () => {
-      for (const id of this.directory.workerIds()) {
-        const state = await this.query(id, 'show servers state');
-        assert.deepEqual(new Set(state.match(/\w+(?=:127)/g)), new Set(taskIds));
+      const [current = assert.fail('no worker'), ...old] = this.directory.workerIds().reverse();
+      // HAProxy 2.4 cannot delete the servers of its configuration file.
+      const keepsDisabled = /^Version: 2\.4/m.test(await this.query(current, 'show info'));
+      const servers = await this.servers(current, keepsDisabled ? ENABLED_SERVER : SERVER);
+      assert.deepEqual(servers, new Set(taskIds));
+      for (const id of old) {
+        for (const server of await this.servers(id, ENABLED_SERVER))
+          assert.ok(servers.has(server), server);
       }
     });
   }
@@ -156,6 +163,10 @@ export class EntryNode {
     const pem = String(socket.getPeerX509Certificate());
     socket.destroy();
     return pem;
+  }
+
+  private async servers(id: string, pattern: RegExp): Promise<Set<string>> {
+    return new Set((await this.query(id, 'show servers state')).match(pattern));
   }
 
   private query(id: string, command: string): Promise<string> {

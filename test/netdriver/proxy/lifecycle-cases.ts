@@ -16,7 +16,7 @@ import { EntryNode } from './entry-node.ts';
 const [X, Y] = [route('x.test:80'), route('y.test:80')];
 
 export function lifecycleCases(program: string): void {
-  it('gives old workers new endpoints, and keeps their counters and logs', async (t) => {
+  it('sends old connections to new endpoints, and keeps the counters and logs of old workers', async (t) => {
     const node = await EntryNode.start(t, program);
     const agent = new Agent({ keepAlive: true });
     await node.serve(tableOf([X]));
@@ -58,6 +58,31 @@ export function lifecycleCases(program: string): void {
     await node.serve(tableOf([X, Y]));
     assert.equal(await get(), 'one');
     await eventually(() => assert.equal(node.pids().length, 1));
+  });
+
+  it('applies the current routes to connections that predate several reloads', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const hosts = ['x.test', 'y.test', 'z.test'];
+    const agent = new Agent({ keepAlive: true });
+    const answers = () => Promise.all(hosts.map((host) => node.get(host, { agent })));
+    await node.serve(tableOf([X, Y]));
+    assert.deepEqual(await answers(), ['one', 'one', 404]);
+    await node.serve(tableOf([X]));
+    await node.serve(tableOf([route('x.test:80,allow=192.0.2.1'), route('z.test:80')]));
+    assert.deepEqual(await answers(), [403, 404, 'one']);
+  });
+
+  it('keeps old workers if the current one died while no daemon ran', async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([X]));
+    const old = node.currentPid();
+    await node.request('x.test', { path: '/stream' });
+    await node.serve(tableOf([X, Y]));
+    await node.proxy.stop();
+    await node.directory.removeWorker('2');
+    await node.restartDaemon();
+    await eventually(async () => assert.equal(await node.get('y.test'), 'one'));
+    assert.equal(node.pids()[0], old);
   });
 
   it('closes the idle connections of a draining task, and leaves its request open', async (t) => {
@@ -125,6 +150,9 @@ export function lifecycleCases(program: string): void {
     await node.serve(tableOf([X, Y], { listeners: { httpPort: 81 } }));
     const busy = new RegExp(`port 81: .*pid ${other.pid}.*--http-port`);
     await eventually(() => assert.match(node.proxy.error() ?? '', busy));
+    assert.equal(await node.get('y.test'), 'one');
+    process.kill(node.currentPid(), 'SIGKILL');
+    await eventually(() => assert.deepEqual(node.proxy.status(), { isUp: true, reloads: 2 }));
     assert.equal(await node.get('y.test'), 'one');
     other.kill();
     await eventually(() => assert.equal(node.proxy.error(), undefined));

@@ -8,9 +8,12 @@ import { trafficCases } from './traffic-cases.ts';
 export const noHaproxy = spawnSync('haproxy', ['-v']).error && 'needs haproxy';
 
 /** Runs rendered configurations on the HAProxy at `program`. */
-export function describeBehaviour(program: string): void {
-  describe(`routes on ${program}`, { skip: noHaproxy, timeout: 180_000 }, () => {
+export function describeBehaviour(program: string, { isRelayed = false } = {}): void {
+  describe(`${isRelayed ? 'relayed ' : ''}routes on ${program}`, {
+    skip: noHaproxy,
+    timeout: 180_000,
+  }, () => {
     for (const cases of [matchingCases, optionCases, trafficCases])
-      cases((t) => Site.open(t, program));
+      cases((t) => Site.open(t, program, { isRelayed }));
   });
 }

@@ -58,10 +58,11 @@ export class Site {
   private constructor(
     private readonly t: TestContext,
     readonly proxy: LoopbackHaproxy,
+    private readonly isRelayed: boolean,
   ) {}
 
-  static async open(t: TestContext, program: string): Promise<Site> {
-    const site = new Site(t, await LoopbackHaproxy.create(program));
+  static async open(t: TestContext, program: string, { isRelayed = false } = {}): Promise<Site> {
+    const site = new Site(t, await LoopbackHaproxy.create(program), isRelayed);
     onEnd(t, () => site.proxy.close());
     await site.addTask('a');
     await site.addTask('b');
@@ -102,6 +103,7 @@ export class Site {
   ): Promise<[Backend, ...Backend[]]> {
     const config = this.render(routes, options);
     await this.proxy.load(config);
+    if (this.isRelayed) await this.proxy.startRelaying();
     const [first, ...others] = config.hosts.flatMap((host) => host.backends);
     assert.ok(first);
     return [first, ...others];

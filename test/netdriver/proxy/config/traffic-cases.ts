@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, createServer } from 'node:http';
 import http2 from 'node:http2';
+import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
 import {
   addCertificate,
@@ -14,6 +15,7 @@ import {
   type Server,
   serversOf,
 } from '../../../../netdriver/proxy/config/index.ts';
+import { supports } from '../../../../netdriver/proxy/config/version.ts';
 import type { RoutedTask } from '../../../../netdriver/proxy/types.ts';
 import type { KeyPair } from '../../../../proto/gen/swarm/routes.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -49,9 +51,10 @@ export function trafficCases(open: OpenSite): void {
       request.pipe(response).addTrailers({ 'grpc-status': '0' }),
     );
     await site.addTask('h2', 'h2', h2c);
+    const maxBodyBytes = supports(site.proxy.environment.version, 'luaFilters') ? 1000 : 0;
     await site.serve([
       route('x.test/h1:80', 'h1'),
-      route('x.test/h2:80,protocol=grpc,max-body=1m', 'h2'),
+      route('x.test/h2:80,protocol=grpc', 'h2', { maxBodyBytes }),
     ]);
     for (const path of ['/h1', '/h2']) {
       const stream = site.stream('x.test', path, 'POST');
@@ -142,7 +145,23 @@ export function trafficCases(open: OpenSite): void {
     await eventually(() => assert.equal(request.socket.destroyed, true));
     await site.serve([route('x.test:80', 'b')]);
     const { seen, headers } = await site.http('x.test', '/', { agent, method: 'POST' });
-    assert.deepEqual([seen?.task, headers.connection], ['web', 'close']);
+    assert.deepEqual([seen?.task, headers.connection], ['b', 'close']);
+  });
+
+  it("relays each HTTP/2 request on its own connection, with the client's address", async (t) => {
+    const site = await open(t);
+    await site.serve([route('x.test:80,tls=internal')]);
+    await site.proxy.startRelaying();
+    const { session = assert.fail() } = site.stream('x.test', '/', 'POST');
+    for (let count = 0; count < 2; count++) {
+      const request = session.request({ ':authority': 'x.test', 'swarm-relay': 'canary/http/no' });
+      const { headers } = JSON.parse(await text(request));
+      assert.deepEqual(
+        [headers['x-forwarded-for'], headers['swarm-relay']],
+        ['127.0.0.1', undefined],
+      );
+    }
+    assert.match(await site.proxy.send('show stat relayed 1 -1 typed'), /conn_tot.*:3$/m);
   });
 
   it('reuses connections to a server that was added at runtime', async (t) => {

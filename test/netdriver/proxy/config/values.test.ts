@@ -26,6 +26,8 @@ const ENVIRONMENT: ProxyEnvironment = {
   directory: '/config',
   httpBind: 'fd@3',
   httpsBind: 'fd@4',
+  relayBind: '/1',
+  relayTarget: '/current',
   globals: [],
   maxConnections: 100,
   fallbackCertificate: { chainPem: '', keyPem: '' },
