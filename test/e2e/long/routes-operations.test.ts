@@ -105,23 +105,27 @@ describe('operating routes', { skip: noLab }, () => {
         lab.hosts.map((node) => [node, '', 1, 1]),
       );
     });
-    const served = lines(await swarmctl('route logs shop.test/api')).filter((line) =>
-      line.includes(' 200 '),
-    );
-    assert.deepEqual(
-      served.map((line) => line.split(' ').slice(1, 5)),
-      lab.hosts.map((node) => [node, CLIENT_ADDRESS, 'GET', 'shop.test/api/hostname']),
-    );
+    await converges(async () => {
+      const served = lines(await swarmctl('route logs shop.test/api')).filter((line) =>
+        line.includes(' 200 '),
+      );
+      assert.deepEqual(
+        served.map((line) => line.split(' ').slice(1, 5)),
+        lab.hosts.map((node) => [node, CLIENT_ADDRESS, 'GET', 'shop.test/api/hostname']),
+      );
+    });
     await shows(
       'route logs -n 1',
       /^\S+ worker-1 \S+ GET shop\.test\/missing 404 \d+B \d+ms \w{12}$/,
     );
-    const metrics = await metricsOf(WORKER);
-    assert.match(metrics, /^swarm_proxy_up 1$/m);
-    assert.match(
-      metrics,
-      /^swarm_route_responses_total{route="shop.test",service="shop_web",code="4xx"} 1$/m,
-    );
+    await converges(async () => {
+      const metrics = await metricsOf(WORKER);
+      assert.match(metrics, /^swarm_proxy_up 1$/m);
+      assert.match(
+        metrics,
+        /^swarm_route_responses_total{route="shop.test",service="shop_web",code="4xx"} 1$/m,
+      );
+    });
     assert.match(
       await metricsOf(MANAGER),
       /^swarm_certificate_expiry_timestamp_seconds{host="shop.test",tls="internal"} \d+/m,
@@ -216,7 +220,6 @@ describe('operating routes', { skip: noLab }, () => {
         assert.doesNotMatch(await metricsOf(node), /^swarm_(proxy|route|certificate)_/m),
       );
     }
-    for (const line of ['route ls -q', 'cert ls -q', 'route logs'])
-      assert.equal(await swarmctl(line), '');
+    for (const line of ['route ls -q', 'cert ls -q', 'route logs']) await shows(line, /^$/);
   });
 });
