@@ -14,9 +14,13 @@ import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import type { AcmeIssuer } from './acme/issuer.ts';
 import { issueInternal } from './internal-ca.ts';
+import { isLeavingAcme } from './planned-source.ts';
 import type { AcmeNetwork, IssuerComponents, Pki } from './ports.ts';
 import { patchCertificate } from './records.ts';
 import { x509Pki } from './x509-pki.ts';
+
+/** A rollout that fails may end without a change to the host. */
+const ROLLOUT_POLL_MS = 10_000;
 
 export interface CertificatePorts {
   /** Without it, this manager obtains no ACME certificates. */
@@ -77,6 +81,8 @@ export class CertificateController implements Controller {
     if (!isInternal && store.view((tx) => acmeBlocker(tx, host))) return;
     const waitMs =
       store.view((tx) => nextAttemptTime(tx, source, tx.get('certificate', host))) - clock.now();
+    if (!isInternal && waitMs <= 0 && store.view((tx) => isLeavingAcme(tx, host)))
+      return attempt.wakeIn(ROLLOUT_POLL_MS);
     // Timers are monotonic, and miss a suspend or a step of the wall clock.
     attempt.wakeIn(Math.min(waitMs, HOUR_MS));
     if (isInternal) {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { CertificateController } from '../../../manager/certificates/controller.ts';
+import { patchRouteConfig } from '../../../manager/certificates/records.ts';
 import {
   claimOf,
   claimsOfHost,
@@ -10,9 +12,12 @@ import {
 import { nameOf } from '../../../manager/model/specs.ts';
 import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
+import { RouteConfigSpec } from '../../../proto/gen/swarm/routes.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { stackChangeToApi } from '../../../swarmd/api/convert/stack-changes.ts';
-import { BCRYPT_HASH } from '../../support/route-secrets.ts';
+import { DIRECTORY, FakeAcme } from '../../support/fake-acme.ts';
+import { BCRYPT_HASH, pemFor } from '../../support/route-secrets.ts';
+import { runnerOf } from '../../support/run-controller.ts';
 import { deployer } from '../stack-limits/fixture.ts';
 import { StackBench } from './bench.ts';
 import { deployOf, type ServiceInit, service } from './models.ts';
@@ -179,4 +184,24 @@ test('the plan of a rollback shows the routes of the services that it creates', 
   assert.deepEqual(changes.map(stackChangeToApi).find(({ Name }) => Name === 'app_a')?.Fields, [
     { Path: 'Route[x.test]', To: X },
   ]);
+});
+
+test('no order is placed for a host whose certificate a later service of the rollout has', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const { store, clock, random } = bench.plane;
+  const ca = new FakeAcme();
+  const spec = RouteConfigSpec.fromPartial({ acme: { directory: DIRECTORY, termsAgreed: true } });
+  await store.update((tx) => patchRouteConfig(tx, { spec }));
+  const runner = runnerOf(CertificateController, { store, clock, random, ...ca.portsFor(clock) });
+  await runner.start();
+  t.after(() => runner.stop());
+  const services = [
+    routed('a', 'own.example.com/api:80 public.example.com:80'),
+    routed('b', 'own.example.com:80,cert=app_password', AFTER_A),
+  ];
+  await bench.deploy(services, { password: await pemFor('own.example.com') });
+  assert.deepEqual(
+    ca.orders.map(({ host }) => host),
+    ['public.example.com'],
+  );
 });
