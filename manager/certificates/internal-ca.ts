@@ -3,9 +3,9 @@ import type { KeyPair } from '../../proto/gen/swarm/routes.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { raiseRequiredLevel } from '../model/cluster-level.ts';
 import { INTERNAL_SOURCE } from '../model/routes/certificate-schedule.ts';
-import { routeConfigOf } from '../model/routes/config.ts';
+import { patchRouteConfig, routeConfigOf } from '../model/routes/config.ts';
 import type { IssuerComponents } from './ports.ts';
-import { patchRouteConfig, storeLeaf } from './records.ts';
+import { storeLeaf } from './records.ts';
 
 /** Creates the CA on first use. Concurrent callers all get the one that was stored first. */
 export async function internalCa({

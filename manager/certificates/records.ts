@@ -1,11 +1,6 @@
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
-import {
-  HostCertificate,
-  type IssuedCertificate,
-  type RouteConfig,
-} from '../../proto/gen/swarm/routes.ts';
+import { HostCertificate, type IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
 import { INTERNAL_SOURCE } from '../model/routes/certificate-schedule.ts';
-import { ROUTE_CONFIG_ID, routeConfigOf } from '../model/routes/config.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { IssuerComponents, Leaf } from './ports.ts';
 import { defaultRenewalTime, isEarlyRenewal } from './renewal.ts';
@@ -18,12 +13,6 @@ export function patchCertificate(
   const stored = tx.get('certificate', host);
   if (stored) tx.update('certificate', { ...stored, ...fields });
   else tx.create('certificate', HostCertificate.fromPartial({ id: host, ...fields }));
-}
-
-export function patchRouteConfig(tx: WriteTx, fields: Partial<RouteConfig>): void {
-  const config = { ...routeConfigOf(tx), ...fields };
-  if (tx.get('routeConfig', ROUTE_CONFIG_ID)) tx.update('routeConfig', config);
-  else tx.create('routeConfig', config);
 }
 
 export async function storeLeaf(

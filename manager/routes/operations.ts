@@ -4,7 +4,7 @@ import type {
   UpdateRouteConfigResponse,
 } from '../../proto/gen/swarm/routes.ts';
 import { type ControlContext, refuseStale, writeObject } from '../admission/write.ts';
-import { entryNodes, routeConfigOf } from '../model/routes/config.ts';
+import { entryNodes, patchRouteConfig, routeConfigOf } from '../model/routes/config.ts';
 import { type EntryPortClash, entryPortClashes } from '../model/routes/entry-ports.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
@@ -25,19 +25,16 @@ export async function updateRouteConfig(
   await writeObject(context, 'routeConfig', (tx) => {
     if (request.version !== undefined) refuseStale(routeConfigOf(tx), request.version);
     const [clashes, hadEntryNode] = [entryPortClashes(tx), entryNodes(tx).length > 0];
-    const config = {
-      ...routeConfigOf(tx),
-      spec: routeConfigSpec(patchSettings(routeSettingsOf(tx), patch)),
-    };
-    tx[tx.get('routeConfig', config.id) ? 'update' : 'create']('routeConfig', config);
+    const spec = routeConfigSpec(patchSettings(routeSettingsOf(tx), patch));
+    patchRouteConfig(tx, { spec });
     refuseNewClash(tx, clashes);
     if (hadEntryNode && hasRoutes(tx) && entryNodes(tx).length === 0) {
       throw failedPrecondition(
-        `${noEntryNode(config.spec)}, so all routes would stop serving`,
+        `${noEntryNode(spec)}, so all routes would stop serving`,
         'Make a node match first, for example with "swarmctl node update --label-add KEY=VALUE NODE".',
       );
     }
-    return config;
+    return routeConfigOf(tx);
   });
   return { warnings: context.store.view((tx) => [...warningsOf(tx, previous)]) };
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { patchRouteConfig } from '../../manager/certificates/records.ts';
+import { patchRouteConfig } from '../../manager/model/routes/config.ts';
 import { RouteConfigSpec } from '../../proto/gen/swarm/routes.ts';
 import { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { DIRECTORY } from '../support/fake-acme.ts';

@@ -7,7 +7,7 @@ import { describeOwner, owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { grantedDomains, inDomains } from '../../model/stack-limits/domains.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { certificateSourceOf } from '../routes/hosts.ts';
+import { namedSourceOf } from '../routes/hosts.ts';
 import { fileViolations } from './ownership.ts';
 import { asPrivilege, each, fields, harmless, type Rule } from './rules.ts';
 import { type Context, owns } from './scope.ts';
@@ -103,12 +103,12 @@ function* sharedHostViolations(
   held: readonly Route[],
   other: Service,
 ): Iterable<string> {
-  const sources = new Set([undefined, ...held.map((route) => certificateSourceOf(tx, route))]);
+  const sources = new Set([undefined, ...held.map((route) => namedSourceOf(tx, route))]);
   for (const route of wanted) {
     const host = `host ${route.host}, which is shared with ${ownerOf(other)}`;
     if (!held.some(({ path }) => path === route.path))
       yield `it adds the path ${route.path} to ${host}`;
-    if (!sources.has(certificateSourceOf(tx, route))) yield `it sets the certificate of ${host}`;
+    if (!sources.has(namedSourceOf(tx, route))) yield `it sets the certificate of ${host}`;
     if (route.hstsSeconds && !held.some(({ hstsSeconds }) => hstsSeconds === route.hstsSeconds))
       yield `it sets HSTS for ${host}`;
   }

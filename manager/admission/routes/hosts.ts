@@ -30,14 +30,14 @@ export function* hostViolations(
 }
 
 /** The source that a route names, if any. The versions of a secret count as one, as a rotation takes several updates. */
-export function certificateSourceOf(tx: ReadTx, { tls, cert }: Route): string | undefined {
+export function namedSourceOf(tx: ReadTx, { tls, cert }: Route): string | undefined {
   if (!cert) return tls === '' || tls === 'off' ? undefined : `tls=${tls}`;
   const [secret] = tx.find('secret', { name: cert.name });
   return `cert=${secret ? versionIn(secret).base : cert.name}`;
 }
 
 function* sourceViolations(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): Violations {
-  const bySource = new Map(routes.map((one) => [certificateSourceOf(tx, one.route), one]));
+  const bySource = new Map(routes.map((one) => [namedSourceOf(tx, one.route), one]));
   bySource.delete(undefined);
   if (bySource.size < 2) return;
   const sides = [...bySource]

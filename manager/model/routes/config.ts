@@ -1,6 +1,6 @@
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { AcmeSpec, EntryListeners, RouteConfig } from '../../../proto/gen/swarm/routes.ts';
-import type { ReadTx } from '../../store/types.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { satisfies } from '../satisfies.ts';
 
 export const ROUTE_CONFIG_ID = 'routes';
@@ -14,6 +14,12 @@ const UNSTORED = RouteConfig.fromPartial({ id: ROUTE_CONFIG_ID });
 /** Has no `meta` until it is first stored. */
 export function routeConfigOf(tx: ReadTx): RouteConfig {
   return tx.get('routeConfig', ROUTE_CONFIG_ID) ?? UNSTORED;
+}
+
+export function patchRouteConfig(tx: WriteTx, fields: Partial<RouteConfig>): void {
+  const config = { ...routeConfigOf(tx), ...fields };
+  if (tx.get('routeConfig', ROUTE_CONFIG_ID)) tx.update('routeConfig', config);
+  else tx.create('routeConfig', config);
 }
 
 export function entryListenersOf(tx: ReadTx): EntryListeners {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { CertificateController } from '../../../manager/certificates/controller.ts';
-import { patchRouteConfig } from '../../../manager/certificates/records.ts';
+import { patchRouteConfig } from '../../../manager/model/routes/config.ts';
 import {
   claimOf,
   claimsOfHost,
