@@ -24,12 +24,21 @@ export const ROUTE_LIMITS = {
   bcryptCost: {
     subject: 'bcrypt cost in a basic-auth secret',
     max: 10,
-    hint: 'Every request computes the hash. Create it with "htpasswd -nB USER".',
+    hint: 'Every login computes the hash. Create it with "htpasswd -nB USER".',
   },
   hashRounds: {
     subject: 'SHA-crypt rounds in a basic-auth secret',
     max: 100_000,
-    hint: 'Every request computes the hash. Create it with "openssl passwd -6".',
+    hint: 'Every login computes the hash. Create it with "openssl passwd -6".',
+  },
+  htpasswdCost: {
+    subject: 'estimated CPU milliseconds for all hashes of a basic-auth secret',
+    max: 1_250,
+    hint: 'HAProxy computes them at every start. Remove users, or create cheaper hashes with "htpasswd -nB USER".',
+  },
+  loginCost: {
+    subject: "estimated CPU milliseconds for one client's basic-auth attempts in 10 seconds",
+    max: 1_000,
   },
   constraints: { subject: 'constraints of entry nodes', max: 64 },
   trustedProxies: { subject: 'trusted proxies', max: 256 },
@@ -71,6 +80,6 @@ export const ROUTE_LIMITS = {
   acmeResponse: { subject: 'response of an ACME server', max: 64 * 1024, unit: 'bytes' },
   acmeTimeout: { subject: 'duration of an ACME request', max: 30, unit: 'seconds' },
   connections: { subject: 'client connections of an entry node', max: 20_000 },
-  oldWorkers: { subject: 'old HAProxy processes that finish their connections', max: 32 },
+  oldWorkers: { subject: 'old HAProxy processes that finish their connections', max: 500 },
   accessLog: { subject: 'access log of an entry node', max: 8 * 1024 * 1024, unit: 'bytes' },
 } as const satisfies LimitTable;

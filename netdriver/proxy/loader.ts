@@ -13,6 +13,7 @@ import type { WorkerPool } from './worker-pool.ts';
 
 /** The pause after a reload, per running worker: the more old ones linger, the more changes are coalesced. */
 const RELOAD_PAUSE_MS = 250;
+const MAX_RELOAD_PAUSE_MS = 3_000;
 const RETIRE_TIMEOUT_MS = 2_000;
 
 interface Components extends WorkerComponents {
@@ -46,7 +47,10 @@ export class Loader {
   get isPausing(): boolean {
     const { clock, pool } = this.#components;
     const workers = pool.current ? pool.all.length : 1;
-    return clock.monotonic() < this.#reloadedAt + workers * RELOAD_PAUSE_MS;
+    return (
+      clock.monotonic() <
+      this.#reloadedAt + Math.min(workers * RELOAD_PAUSE_MS, MAX_RELOAD_PAUSE_MS)
+    );
   }
 
   /** Makes adopted workers follow their tasks. `table` is the one that they last loaded. */

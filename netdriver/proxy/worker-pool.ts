@@ -1,9 +1,10 @@
+import { freemem } from 'node:os';
 import { sleep } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { Backend, HaproxyVersion } from './config/index.ts';
 import { requestCount, sumResponses, TOTALS_FORMAT, type Totals } from './counters.ts';
+import { workersToEvict } from './eviction.ts';
 import { type WorkerRecord, workerFile } from './saved-state.ts';
 import type { RouteStats } from './types.ts';
 import { Worker, type WorkerComponents } from './worker.ts';
@@ -106,12 +107,13 @@ export class WorkerPool {
     for (const worker of this.all) {
       const { isRetired, needsReload: hadFailed } = worker;
       const connections = await worker.connections();
+      if (isRetired) worker.measureMemory();
       if (!isRetired || connections) continue;
       if (connections === 0) await worker.sample();
       // One timeout may be the daemon's own stall.
       if (connections === 0 || hadFailed) await this.remove(worker);
     }
-    if (this.#old().length > ROUTE_LIMITS.oldWorkers.max) await this.#evict();
+    await this.#evict();
   }
 
   /** Stops accepting connections, and waits for the active requests. */
@@ -177,16 +179,15 @@ export class WorkerPool {
     }
   }
 
-  /** Idle keep-alive connections go before WebSockets. */
   async #evict(): Promise<void> {
-    const old = this.#old();
+    if (workersToEvict(this.#old(), freemem()).length === 0) return;
+    // Fresh counters put idle keep-alive connections before WebSockets.
     await this.sample();
-    old.sort((a, b) => a.activeRequests - b.activeRequests);
-    for (const worker of old.slice(0, -ROUTE_LIMITS.oldWorkers.max)) {
+    for (const worker of workersToEvict(this.#old(), freemem())) {
       const { pid, activeRequests } = worker;
       this.#components.logger.warn(
         { pid, activeRequests },
-        'too many old HAProxy processes: closing the connections of the least busy one',
+        'old HAProxy processes are too many or use too much memory: closing the connections of the least busy one',
       );
       await this.remove(worker);
     }

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { ignoringErrors } from '../../common/system-errors.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import {
   addCertificate,
@@ -33,6 +35,10 @@ export class Worker {
   record: WorkerRecord;
   /** By backend name, as of the last `sample`. */
   samples: ReadonlyMap<string, BackendSample> = new Map();
+  /** As of the last `sample`. */
+  activeRequests = 0;
+  /** As of the last `measureMemory`. */
+  memoryBytes = 0;
   /** A command has failed, so its state is unknown. */
   needsReload = false;
   isRetired = false;
@@ -54,8 +60,11 @@ export class Worker {
     return this.#components.directory.pidOf(this.id);
   }
 
-  get activeRequests(): number {
-    return [...this.samples.values()].reduce((sum, { activeRequests }) => sum + activeRequests, 0);
+  measureMemory(): void {
+    const status = ignoringErrors(['ENOENT', 'ESRCH'], () =>
+      readFileSync(`/proc/${this.pid ?? 0}/status`, 'utf8'),
+    );
+    this.memoryBytes = 1024 * Number(/^RssAnon:\s+(\d+)/m.exec(status ?? '')?.[1] ?? 0);
   }
 
   /** Leaves new connections and new requests to the current worker. */
@@ -110,7 +119,12 @@ export class Worker {
     const slices = new TimeSlices(this.#components, "read HAProxy's counters");
     const samples = await slices.run(parseSamples(csv));
     // A process that is killed truncates its reply.
-    if (samples.size >= this.samples.size) this.samples = samples;
+    if (samples.size < this.samples.size) return;
+    this.samples = samples;
+    this.activeRequests = [...samples.values()].reduce(
+      (sum, sample) => sum + sample.activeRequests,
+      0,
+    );
   }
 
   #fail(error: unknown): undefined {

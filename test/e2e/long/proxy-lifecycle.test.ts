@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { Agent } from 'node:http';
+import { Agent, type IncomingMessage } from 'node:http';
 import { describe, it } from 'node:test';
-import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { fallbackCertificate } from '../../../netdriver/proxy/fallback-certificate.ts';
+import { describeBehaviour } from '../../netdriver/proxy/config/behaviour.ts';
 import { route, tableOf } from '../../netdriver/proxy/config/tables.ts';
 import { EntryNode } from '../../netdriver/proxy/entry-node.ts';
 import { lifecycleCases } from '../../netdriver/proxy/lifecycle-cases.ts';
@@ -12,6 +12,8 @@ import { PINNED, programPath } from '../../support/tools.ts';
 
 const hostNames = (count: number): string[] =>
   Array.from({ length: count }, (_, index) => `h${index}.test`);
+
+describeBehaviour('haproxy', { isRelayed: true });
 
 describe('the entry proxy with HAProxy 3.0', { skip: noRoot }, () =>
   lifecycleCases(programPath('haproxy', PINNED)),
@@ -40,18 +42,26 @@ describe('the entry proxy at its limits', { skip: noRoot }, () => {
     t.diagnostic(`restarted in ${Math.round(performance.now() - killedAt)} ms`);
   });
 
-  it('bounds the old workers, and spares the one with an open stream', async (t) => {
+  it('loses no stream and no keep-alive request in 40 reloads', async (t) => {
     const node = await EntryNode.start(t, programPath('haproxy'));
-    const { max } = ROUTE_LIMITS.oldWorkers;
-    const pids: number[] = [];
-    for (let count = 1; count <= max + 3; count++) {
-      await node.serve(tableOf(hostNames(count).map((name) => route(`${name}:80`))));
-      pids.push(node.currentPid());
-      if (count === 1) await node.request('h0.test', { path: '/stream' });
-      else await node.get('h0.test', { agent: new Agent({ keepAlive: true }) });
+    const serve = (count: number) =>
+      node.serve(tableOf(hostNames(count).map((name) => route(`${name}:80`))));
+    await serve(1);
+    const streams: IncomingMessage[] = [];
+    const agent = new Agent({ keepAlive: true });
+    for (let count = 2; count <= 41; count++) {
+      streams.push(await node.request('h0.test', { path: '/stream' }));
+      let isReloading = true;
+      const reload = serve(count).finally(() => {
+        isReloading = false;
+      });
+      while (isReloading) assert.equal(await node.get('h0.test', { agent, method: 'POST' }), 'one');
+      await reload;
     }
-    await eventually(() => assert.ok(node.pids().length <= max + 1));
-    assert.equal(node.pids()[0], pids[0]);
+    assert.equal(streams.filter(({ destroyed }) => destroyed).length, 0);
+    for (const stream of streams) stream.destroy();
+    agent.destroy();
+    await eventually(() => assert.equal(node.pids().length, 1));
   });
 
   it('replaces a worker that hangs', async (t) => {

@@ -111,7 +111,7 @@ export class EntryNode {
     await eventually(async () => {
       assert.equal((await this.proxy.stats()).length, count, this.proxy.error());
       assert.notEqual(this.pids().at(-1), previous);
-      for (const id of this.directory.workerIds().slice(0, -1)) {
+      for (const id of this.directory.workerIds().slice(-2, -1)) {
         assert.doesNotMatch(await this.query(id, 'show stat -1 1 -1'), /^entry,.*,OPEN,/m);
       }
     });
