@@ -33,7 +33,18 @@ export function parseHtpasswd(text: string): HtpasswdEntry[] {
     entries.set(entry.user, entry);
   }
   if (entries.size === 0) throw invalid('there is no USER:HASH line', REMEDY);
+  const costMs = [...entries.values()].reduce((sum, { hash }) => sum + hashCostMs(hash), 0);
+  checkLimit(ROUTE_LIMITS.htpasswdCost, 'htpasswd', costMs);
   return [...entries.values()];
+}
+
+/** An estimate of the CPU time that crypt(3) takes for a supported hash. */
+export function hashCostMs(hash: string): number {
+  const bcryptCost = BCRYPT.exec(hash)?.[1];
+  if (bcryptCost) return 2 ** (Number(bcryptCost) - 4);
+  if (hash.startsWith('$y$')) return 20;
+  if (hash.startsWith('$1$')) return 1;
+  return Math.ceil(Number(/rounds=(\d+)/.exec(hash)?.[1] ?? 5_000) / 2_500);
 }
 
 function parseLine(line: string, where: string): HtpasswdEntry {
@@ -44,7 +55,7 @@ function parseLine(line: string, where: string): HtpasswdEntry {
     throw invalid(`${where} has an invalid user name`, 'Use ASCII letters, digits and ._@+-.');
   if (!HASHES.some((format) => format.test(hash)))
     throw invalid(`${where} has ${describeUnsupported(hash)}`, REMEDY);
-  // HAProxy computes the hash for each request, on a thread that other routes share.
+  // HAProxy computes the hash for each login, on a thread that other routes share.
   checkLimit(ROUTE_LIMITS.bcryptCost, where, Number(BCRYPT.exec(hash)?.[1] ?? 0));
   checkLimit(ROUTE_LIMITS.hashRounds, where, Number(/rounds=(\d+)/.exec(hash)?.[1] ?? 0));
   return { user, hash };

@@ -29,7 +29,7 @@ export function backendSection(
       `${respond(403)} unless allowed`,
     ),
     ...httpsRules(route),
-    ...when(route.basicAuth, ...basicAuthRules(htpasswd, route.host)),
+    ...(route.basicAuth ? basicAuthRules(htpasswd, route.host) : []),
     ...prefixRules(route),
     ...(route.redirect ? redirectRules(route.redirect) : proxyRules(name, route, version)),
   ]);

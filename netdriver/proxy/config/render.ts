@@ -1,6 +1,6 @@
 import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
-import { CREDENTIAL_CACHE } from './basic-auth.ts';
+import { AUTH_TABLES } from './basic-auth.ts';
 import { certificateFiles, wildcardExclusions } from './certificates.ts';
 import { frontendSections } from './frontend.ts';
 import { compileHost } from './host.ts';
@@ -19,6 +19,8 @@ const DEFAULTS = section('defaults', [
   'http-reuse always',
   // Otherwise the kernel holds each small message of a stream for 200 ms.
   'option http-no-delay',
+  // Otherwise a request to a silent task outlives its HTTP/1.1 client until the route's timeout.
+  'option abortonclose',
   'retries 4',
   'retry-on conn-failure empty-response',
   'option redispatch 1',
@@ -122,7 +124,7 @@ function sharedSections(
     frontendSections(settings, clientTimeoutMs, environment),
     relaySection(environment),
     section('backend not_found', [respond(404)]),
-    CREDENTIAL_CACHE,
+    ...AUTH_TABLES,
     ...new Set(backends.map((backend) => backend.userlist)),
   ].join('');
 }

@@ -53,6 +53,7 @@ const REASONS = {
   404: 'Not Found',
   411: 'Length Required',
   413: 'Content Too Large',
+  429: 'Too Many Requests',
   503: 'Service Unavailable',
 } as const;
 

@@ -29,6 +29,10 @@ test('a line that HAProxy cannot check is refused with a remedy, and is not quot
     [`canary:${BCRYPT_HASH}\n`.repeat(2), /line 2 repeats/],
     [`ann:${BCRYPT_HASH.replace('05', '14')}`, /bcrypt cost/],
     [`ann:${sha512('rounds=656000$')}`, /rounds/],
+    [
+      Array.from({ length: 20 }, (_, n) => `u${n}:${BCRYPT_HASH.replace('05', '10')}`).join('\n'),
+      /all hashes/,
+    ],
   ] as const) {
     assert.throws(
       () => parseHtpasswd(text),

@@ -132,6 +132,20 @@ export function optionCases(open: OpenSite): void {
     assert.equal(await site.outcome('z.test'), 308);
   });
 
+  it('throttles the password checks of a client, but not accepted credentials', async (t) => {
+    const site = await open(t);
+    const guarded = route('x.test:80,basic-auth=users');
+    const htpasswd = `${guarded.htpasswd}bob:$2y$10$${'a'.repeat(53)}`;
+    await site.serve([{ ...guarded, htpasswd }]);
+    const login = (auth: string, localAddress = '127.0.0.8') =>
+      site.outcome('x.test', '/', { auth, localAddress });
+    assert.equal(await login('ann:secret'), 'a /');
+    const outcomes = await Promise.all(Array.from({ length: 40 }, () => login('ann:wrong')));
+    assert.deepEqual(new Set(outcomes), new Set([401, 429]));
+    assert.equal(await login('ann:secret'), 'a /');
+    assert.equal(await login('ann:wrong', '127.0.0.7'), 401);
+  });
+
   it('limits bodies with and without a length', async (t) => {
     const site = await open(t);
     if (!supports(site.proxy.environment.version, 'luaFilters')) return t.skip('needs HAProxy 2.6');

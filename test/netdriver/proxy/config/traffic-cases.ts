@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, createServer } from 'node:http';
 import http2 from 'node:http2';
+import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
 import {
@@ -65,6 +66,27 @@ export function trafficCases(open: OpenSite): void {
       if (path === '/h2')
         assert.equal((await once(stream.end(), 'trailers'))[0]['grpc-status'], '0');
     }
+  });
+
+  it('aborts a request to a silent task when its client leaves', async (t) => {
+    const site = await open(t);
+    const onRequest = t.mock.fn();
+    const server = createServer(onRequest);
+    await site.addTask('web', 'web', server);
+    await site.serve([route('x.test:80', 'web')]);
+    for (const isStreaming of [true, false]) {
+      for (const start of [
+        () => site.request('x.test', '/'),
+        () => site.stream('x.test', '/', 'GET'),
+      ]) {
+        const client: Writable = start().end();
+        const [{ socket }, response] = await once(server, 'request');
+        if (isStreaming) await Promise.all([once(client, 'response'), response.write('a')]);
+        client.destroy();
+        await eventually(() => assert.equal(socket.destroyed, true));
+      }
+    }
+    assert.equal(onRequest.mock.callCount(), 4);
   });
 
   it('gives each client its own h2c connection, and closes it when idle', async (t) => {
