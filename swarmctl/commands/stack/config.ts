@@ -75,7 +75,9 @@ async function config(context: Context, services: string[], flags: Flags): Promi
     allResources,
     skipInterpolation,
   });
-  for (const warning of loaded.warnings) context.err.write(`WARNING: ${warning}\n`);
+  const { extensionWarnings } = await import('../../stack/convert/check-keys.ts');
+  for (const warning of [...loaded.warnings, ...extensionWarnings(loaded)])
+    context.err.write(`WARNING: ${warning}\n`);
   if (flags.quiet) return;
   const list = LIST_NAMES.find((name) => flags[name]);
   if (list) {

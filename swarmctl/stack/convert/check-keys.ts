@@ -1,27 +1,42 @@
-import type { Project } from '../../compose/project.ts';
-import { checkExtensionKey } from './extensions.ts';
+import type { LoadedProject, Project } from '../../compose/project.ts';
+import { checkExtensionKey, optionsOf } from './extensions.ts';
 import { KEY_RULES, type KeyRule } from './keys.ts';
-import type { Report } from './report.ts';
+import { Report } from './report.ts';
+import { checkTopLevelRoutes } from './routes.ts';
 
 interface KeyNode {
   rule?: KeyRule;
   readonly children: Map<string, KeyNode>;
 }
 
-const ROOT: KeyNode = { children: new Map() };
-for (const [path, rule] of KEY_RULES) {
-  let node = ROOT;
-  for (const step of path.split(/\.|(?=\[\])/)) {
-    const child = node.children.get(step) ?? { children: new Map() };
-    node.children.set(step, child);
-    node = child;
+function keyTree(hasRules: boolean): KeyNode {
+  const root: KeyNode = { children: new Map() };
+  for (const [path, rule] of KEY_RULES) {
+    let node = root;
+    for (const step of path.split(/\.|(?=\[\])/)) {
+      const child = node.children.get(step) ?? { children: new Map() };
+      node.children.set(step, child);
+      node = child;
+    }
+    if (hasRules) node.rule = rule;
   }
-  node.rule = rule;
+  return root;
 }
 
 /** Reports the keys that the table does not honour, and misplaced or misspelt `x-` keys. */
 export function checkKeys(project: Project, report: Report): void {
-  visit(project, ROOT, '', report);
+  visit(project, keyTree(true), '', report);
+}
+
+/** Only the misplaced and misspelt `x-` keys. They are valid Compose, so the loader accepts them. */
+export function extensionWarnings(loaded: LoadedProject): string[] {
+  const { project } = loaded;
+  const report = new Report((path) => loaded.locate(path));
+  visit(project, keyTree(false), '', report);
+  checkTopLevelRoutes({ project, loaded, report });
+  for (const [key, service] of Object.entries(project.services))
+    optionsOf('services.*', service, report.at('services', key));
+  return report.asWarnings();
 }
 
 function visit(value: unknown, { rule, children }: KeyNode, path: string, report: Report): void {

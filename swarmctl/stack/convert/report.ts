@@ -74,6 +74,10 @@ export class Report {
     throw new CliError(lines.join('\n'));
   }
 
+  asWarnings(): string[] {
+    return [...this.#messages.refusals, ...this.#messages.warnings];
+  }
+
   #format(text: string): string {
     const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
     return new ComposeError(this.#locate(this.#path), `${steps.join('').slice(1)}: ${text}`)

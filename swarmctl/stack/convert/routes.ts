@@ -29,7 +29,9 @@ export function routeLabels({ stack, service, report }: ServiceScope): Mapping {
 }
 
 /** A top-level `x-routes` may hold an anchor, but then some service has routes. */
-export function checkTopLevelRoutes(stack: StackScope): void {
+export function checkTopLevelRoutes(
+  stack: Pick<StackScope, 'project' | 'loaded' | 'report'>,
+): void {
   if (!stack.project[ROUTES_KEY] || definedServices(stack).some((one) => one[ROUTES_KEY])) return;
   stack.report.at(ROUTES_KEY).warn('ignored: routes belong directly under a service');
 }

@@ -46,6 +46,9 @@ export function stackLabels({ project }: StackScope, labels?: Mapping): Mapping 
 }
 
 /** Includes disabled services: a spec must not depend on which other services are selected. */
-export function definedServices({ project, loaded }: StackScope): Service[] {
+export function definedServices({
+  project,
+  loaded,
+}: Pick<StackScope, 'project' | 'loaded'>): Service[] {
   return [...Object.values(project.services), ...Object.values(loaded.disabledServices)];
 }

@@ -38,6 +38,21 @@ describe('swarmctl stack config', () => {
     assert.equal(await list('--profiles'), 'p\n');
   });
 
+  it('warns of misplaced and misspelt extension keys', async () => {
+    const cases = {
+      'services: {web: {image: a, deploy: {x-routes: [a.test:80]}}}': /directly under a service/,
+      'services: {web: {image: a}}\nx-routes: [a.test:80]': /directly under a service/,
+      'services: {web: {image: a, x-route: [a.test:80]}}': /did you mean x-routes/,
+      'services: {web: {image: a, x-swarm: {routes: []}}}': /did you mean x-routes/,
+      'services: {web: {image: a, container_name: ab, x-routes: [a.test:80], x-other: 1}}': /^$/,
+    };
+    for (const [text, expected] of Object.entries(cases)) {
+      const { code, stderr } = await config(['-q', '-f', '-'], text);
+      assert.match(stderr, expected);
+      assert.equal(code, 0);
+    }
+  });
+
   it('prints only warnings with --quiet', async () => {
     const { code, stdout, stderr } = await config(
       ['-q', '-f', '-'],
