@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { routeSecretsOf } from '../../manager/model/routes/hosts.ts';
 import { pemFor } from '../support/route-secrets.ts';
+import { swarmctlAt } from '../swarmd/api/route-fixture.ts';
 import { serve } from '../swarmd/api/served.ts';
 import { run } from './run.ts';
 
@@ -27,6 +28,7 @@ async function cli(t: TestContext) {
   };
   return {
     swarmctl,
+    socketPath,
     specs: () => store.view((tx) => Array.from(tx.all('service'), ({ spec }) => spec)),
   };
 }
@@ -68,4 +70,12 @@ test('`stack limits set --domains` replaces the grant', async (t) => {
   await assert.rejects(set('--domains *.a.com'), /Write a\.com/);
   await assert.rejects(set('--domains https://a.com'), /not a host name/);
   for (const word of ['unlimited', 'none']) assert.equal(await set(`--domains ${word}`), word);
+});
+
+test("a private name is advised to use tls=internal, not to agree to Let's Encrypt's terms", async (t) => {
+  const swarmctl = swarmctlAt((await cli(t)).socketPath);
+  const routes =
+    '--route nas:80 --route nas.lan:80 --route b.lan:80,tls=internal --route a.milan:80';
+  const { stderr } = await swarmctl(`service create -d --no-resolve-image ${routes} nginx`);
+  assert.match(stderr, /private names \(nas, nas\.lan\).*tls=internal.*\n.* for a\.milan until/);
 });

@@ -2,13 +2,14 @@ import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import { truncatedList } from '../../../common/text.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { acmeSpecOf } from '../../model/routes/config.ts';
+import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';
 import { hostTlsOf, routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { containerOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { routesLabelOf } from './derive.ts';
 
 const HOSTS_SHOWN = 3;
+const PRIVATE_NAME = /^[^.]+$|\.(local|localdomain|lan|home|home\.arpa|corp|example|invalid)$/;
 
 /** The labels that look like routes, and have no effect. */
 export function* routeLabelWarnings(spec: ServiceSpec | undefined): Iterable<string> {
@@ -24,13 +25,25 @@ export function* routeLabelWarnings(spec: ServiceSpec | undefined): Iterable<str
 }
 
 export function acmeWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  if (!spec?.routing || acmeSpecOf(tx).termsAgreed) return [];
+  if (!spec?.routing) return [];
   const secure = new Set(routesOf(spec).flatMap(({ host, tls }) => (tls === 'off' ? [] : host)));
   const hosts = [...secure].filter((host) => hostTlsOf(routesOfHost(tx, host)).mode === 'acme');
-  if (hosts.length === 0) return [];
-  return [
-    `No certificate is ordered for ${truncatedList(hosts, HOSTS_SHOWN)} until an admin agrees to the ACME CA's terms: run "swarmctl route config --acme-agree-terms"`,
-  ];
+  const { directory, termsAgreed } = acmeSpecOf(tx);
+  // Another directory may be a private CA.
+  const refused = hosts.filter(
+    (host) => directory === DEFAULT_ACME.directory && PRIVATE_NAME.test(host),
+  );
+  const waiting = termsAgreed ? [] : hosts.filter((host) => !refused.includes(host));
+  const warnings: string[] = [];
+  if (refused.length > 0)
+    warnings.push(
+      `Let's Encrypt does not certify private names (${truncatedList(refused, HOSTS_SHOWN)}): add tls=internal to their routes`,
+    );
+  if (waiting.length > 0)
+    warnings.push(
+      `No certificate is ordered for ${truncatedList(waiting, HOSTS_SHOWN)} until an admin agrees to the ACME CA's terms: run "swarmctl route config --acme-agree-terms"`,
+    );
+  return warnings;
 }
 
 /** `swarm.roles` is as close, and a plausible label of a user. */
