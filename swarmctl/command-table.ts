@@ -9,6 +9,8 @@ type Load = () => Promise<{
 interface Group {
   readonly description: string;
   readonly commands: Table;
+  /** What to use instead of `WRITE_VERBS`, for a group that lacks them. */
+  readonly writeHint?: string;
 }
 
 /** Where commands are defined, by their names and aliases. */
@@ -16,6 +18,7 @@ type Table = Readonly<Record<string, Load | Group>>;
 
 /** Help lists a group without its commands. */
 const HELP_FLAGS = ['-h', '--help'];
+const WRITE_VERBS = ['add', 'create', 'update', 'rm', 'remove', 'delete'];
 
 const MEMBERSHIP: Table = {
   'init join join-token leave': () => import('./commands/swarm/swarm.ts'),
@@ -86,6 +89,7 @@ const PROGRAM: Table = {
   },
   route: {
     description: 'Inspect HTTP routes and configure entry nodes',
+    writeHint: 'Routes belong to services: use --route-add or --route-rm of service update.',
     commands: {
       'ls list inspect': () => import('./commands/route/list.ts'),
       logs: () => import('./commands/route/logs.ts'),
@@ -94,6 +98,7 @@ const PROGRAM: Table = {
   },
   cert: {
     description: 'Manage the HTTPS certificates of routes',
+    writeHint: 'Certificates follow routes. For your own, add cert=SECRET to the route.',
     commands: { 'ls list renew root': () => import('./commands/cert.ts') },
   },
   user: {
@@ -179,6 +184,10 @@ export async function addCommands(
     if (typeof entry === 'function') (await entry()).register(program, context);
     else {
       const group = program.command(names).description(entry.description);
+      if (entry.writeHint && WRITE_VERBS.includes(below[0] ?? ''))
+        group.on('command:*', () =>
+          group.error(`error: unknown command '${below[0]}'\n(${entry.writeHint})`),
+        );
       if (!HELP_FLAGS.includes(name)) await addCommands(group, context, below, entry.commands);
     }
   }

@@ -31,18 +31,23 @@ export class CliCommand extends PflagCommand {
     } else super.setFlag(option, value);
   }
 
-  /** Refuses a global option after the command, as `docker` does, and says where it belongs. */
+  /** Refuses, with a hint, a list flag of `create` on `update`, and a global option after the command. */
   protected override findFlag(name: string): Option | undefined {
     const option = super.findFlag(name);
     if (option) return option;
+    if (super.findFlag(`${name}-add`) && super.findFlag(`${name}-rm`))
+      return this.#refuseFlag(name, `Did you mean ${name}-add or ${name}-rm?`);
     let root: Command = this;
     while (root.parent) root = root.parent;
     // Other short names, such as -l and -v, more likely mean a flag of another command.
     if (name !== '-H' && !root.options.some(({ long }) => long === name)) return undefined;
-    return this.error(
-      `error: unknown option '${name}'\n(It is a global option: put it directly after '${root.name()}'.)`,
-      { code: 'commander.unknownOption' },
-    );
+    return this.#refuseFlag(name, `It is a global option: put it directly after '${root.name()}'.`);
+  }
+
+  #refuseFlag(name: string, hint: string): never {
+    return this.error(`error: unknown option '${name}'\n(${hint})`, {
+      code: 'commander.unknownOption',
+    });
   }
 }
 
