@@ -54,6 +54,7 @@ export const ROUTE_LIMITS = {
     hint: "Give only the root of the directory's TLS certificate.",
   },
   logTail: { subject: 'past access log entries in a response', max: 5_000 },
+  refused: { subject: 'refused routes that an entry node reports for alerts', max: 10 },
   nodeRows: {
     subject: 'routes multiplied by entry nodes, in a response',
     max: 200_000,

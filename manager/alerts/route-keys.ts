@@ -9,7 +9,9 @@ import type { ReadTx, StoreChange } from '../store/types.ts';
 /** The hosts and entry nodes whose alerts a change may affect. A host passes it on to its services. */
 export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
   const affectsAll = change.kind === 'routeConfig' || losesLastEntryNode(change, tx);
-  const hosts = affectsAll ? [...routedHosts(tx)] : changedHosts(change);
+  const hosts = affectsAll
+    ? [...routedHosts(tx)]
+    : [...changedHosts(change), ...refusedHosts(change)];
   const keys = hosts.map(hostKey);
   const isNewlyRouted =
     change.kind === 'service' && !(change.type === 'update' && change.old.spec?.routing);
@@ -20,6 +22,11 @@ export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
 /** A host is not stored, but it is the ID of its certificate. */
 export function hostKey(host: string): Key {
   return { kind: 'certificate', id: host };
+}
+
+function refusedHosts({ kind, object }: StoreChange): string[] {
+  const refused = kind === 'node' ? object.refusedRoutes?.routes : undefined;
+  return refused?.map(({ name }) => name.replace(/\/.*/, '')) ?? [];
 }
 
 function losesLastEntryNode(change: StoreChange, tx: ReadTx): boolean {

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock } from '../../common/async/clock.ts';
+import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
@@ -35,7 +37,7 @@ interface Components {
 export function noteCondition(
   components: Components,
   session: Session,
-  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers, proxyError }: Condition,
+  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers, ...proxy }: Condition,
 ): void {
   writeThrottled(components, session, 'disk', (tx, node) =>
     withDiskUsage(tx, node, diskUsedPercent),
@@ -43,7 +45,7 @@ export function noteCondition(
   writeThrottled(components, session, 'peers', (tx, node) =>
     withUnreachablePeers(tx, node, unreachablePeers?.ids),
   );
-  writeThrottled(components, session, 'proxy', (_, node) => withProxyError(node, proxyError));
+  writeThrottled(components, session, 'proxy', (_, node) => withProxyErrors(node, proxy));
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
   else
@@ -71,9 +73,12 @@ function withConntrack(node: Node, isFull: boolean): Node | undefined {
   return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
 }
 
-function withProxyError(node: Node, reported: string | undefined): Node | undefined {
-  const proxyError = reported ? abbreviate(reported, PROXY_ERROR_LENGTH_MAX) : undefined;
-  return proxyError === node.proxyError ? undefined : { ...node, proxyError };
+function withProxyErrors(node: Node, reported: Condition): Node | undefined {
+  const proxyError = abbreviate(reported.proxyError ?? '', PROXY_ERROR_LENGTH_MAX) || undefined;
+  const refusedRoutes = boundedRefusals(reported.refusedRoutes?.routes);
+  const isStored =
+    proxyError === node.proxyError && isDeepStrictEqual(refusedRoutes, node.refusedRoutes);
+  return isStored ? undefined : { ...node, proxyError, refusedRoutes };
 }
 
 function writeThrottled(

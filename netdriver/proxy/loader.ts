@@ -27,6 +27,8 @@ interface Components extends WorkerComponents {
 interface Loaded {
   readonly table: RouteTable;
   readonly hosts: readonly CompiledHost[];
+  /** Why routes are not served, by route name. */
+  readonly errors: ReadonlyMap<string, string>;
   /** By backend name. */
   readonly routeNames: ReadonlyMap<string, string>;
 }
@@ -168,6 +170,18 @@ export class Loader {
     this.#components.tasks.retain(backends);
     this.#components.pool.follow(backends, version);
     const routeNames = new Map(backends.map(({ name, route }) => [name, route]));
-    this.loaded = { table, hosts, routeNames };
+    this.loaded = { table, hosts, routeNames, errors: this.#errorsOf(table, hosts) };
+  }
+
+  #errorsOf(table: RouteTable, hosts: readonly CompiledHost[]): Map<string, string> {
+    const errors = new Map<string, string>();
+    for (const { host, backends, certificateError } of hosts) {
+      for (const { route, source, error } of backends) {
+        const invalid = error || (source.route?.tls === 'off' ? '' : certificateError);
+        const cause = this.quarantine.errorOf(table.hosts.get(host), route) ?? invalid;
+        if (cause) errors.set(route, cause);
+      }
+    }
+    return errors;
   }
 }

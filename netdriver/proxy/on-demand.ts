@@ -2,6 +2,7 @@ import { waitFor } from '../../common/async/abort.ts';
 import { Listeners } from '../../common/async/listeners.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
+import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import { ProxyDirectory } from './directory.ts';
 import type { Supervisor, SupervisorComponents } from './supervisor.ts';
 import type {
@@ -65,6 +66,14 @@ export class OnDemandProxy implements EntryProxy {
 
   error(): string | undefined {
     return this.#error ?? this.#supervisor?.error;
+  }
+
+  refusedRoutes(): readonly RefusedRoute[] {
+    return this.#supervisor?.refusedRoutes() ?? [];
+  }
+
+  listeners(): EntryListeners | undefined {
+    return this.#supervisor?.listeners();
   }
 
   status(): ProxyStatus | undefined {

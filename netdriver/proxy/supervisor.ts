@@ -6,6 +6,7 @@ import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { formatRoute } from '../../common/routes/format.ts';
+import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import { parseAccessLog } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
 import { KnownTasks } from './known-tasks.ts';
@@ -123,26 +124,33 @@ export class Supervisor {
     this.#reconciling.fire();
   }
 
+  refusedRoutes(): RefusedRoute[] {
+    return Array.from(this.#loader.loaded?.errors ?? [], ([name, error]) => ({ name, error }));
+  }
+
+  listeners(): EntryListeners | undefined {
+    return this.#loader.loaded?.table.settings.listeners;
+  }
+
   status(): ProxyStatus {
     return { isUp: this.#pool.current?.pid !== undefined, reloads: this.#pool.reloads };
   }
 
   async stats(): Promise<RouteStats[]> {
-    const { loaded, quarantine } = this.#loader;
+    const { loaded } = this.#loader;
     if (!loaded || !this.#pool.current) return [];
     await endsWithin(this.#components.clock, SAMPLE_TIMEOUT_MS, this.#pool.sample());
     const slices = new TimeSlices(this.#components, 'sum the counters of routes');
     const stats: RouteStats[] = [];
-    for (const { host, backends, certificate, certificateError } of loaded.hosts) {
+    for (const { backends, certificate } of loaded.hosts) {
       for (const backend of backends) {
         const { route, source } = backend;
-        const error = backend.error || (source.route?.tls === 'off' ? '' : certificateError);
         stats.push({
           route,
           spec: source.route ? formatRoute(source.route) : '',
           serviceId: source.serviceId,
           serviceName: source.serviceName,
-          error: quarantine.errorOf(loaded.table.hosts.get(host), route) ?? error,
+          error: loaded.errors.get(route) ?? '',
           certificateSerial: certificate?.serial ?? '',
           ...this.#pool.countersOf(backend),
         });

@@ -1,5 +1,10 @@
 import type { ApiAccessLogEntry } from '../../common/docker/api-routes.ts';
-import type { EntrySettings, VirtualHost } from '../../proto/gen/swarm/routes.ts';
+import type {
+  EntryListeners,
+  EntrySettings,
+  RefusedRoute,
+  VirtualHost,
+} from '../../proto/gen/swarm/routes.ts';
 
 /** What the managers assign to an entry node. An unchanged host usually keeps its identity. */
 export interface RouteTable {
@@ -70,6 +75,9 @@ export interface EntryProxy {
   setRoutes(table: RouteTable | undefined): void;
   /** Why the node does not serve its routes, with the remedy. */
   error(): string | undefined;
+  refusedRoutes(): readonly RefusedRoute[];
+  /** The listener settings that HAProxy has loaded. */
+  listeners(): EntryListeners | undefined;
   /** Undefined without routes. */
   status(): ProxyStatus | undefined;
   /** The routes that HAProxy has loaded or refused. */

@@ -28,7 +28,7 @@ export function startable(
     portsInUse: [],
     isConntrackFull: () => false,
     unreachablePeers: () => [],
-    proxy: { setRoutes: () => {}, error: () => undefined },
+    proxy: { setRoutes: () => {}, error: () => undefined, refusedRoutes: () => [] },
     ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {

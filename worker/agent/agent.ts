@@ -7,6 +7,7 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
 import { HostShutdown, type SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
@@ -53,7 +54,7 @@ export interface AgentComponents {
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'
-  > & { readonly proxy?: Pick<EntryProxy, 'setRoutes' | 'error'> };
+  > & { readonly proxy?: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes'> };
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -413,12 +414,15 @@ export class Agent implements AgentApi {
   #condition(): ReturnType<SessionHandlers['condition']> {
     const diskUsedPercent = this.#init.diskUsedPercent?.();
     const ids = this.#init.unreachablePeers?.() ?? [];
-    const proxyError = this.#components.netdriver.proxy?.error();
+    const { proxy } = this.#components.netdriver;
+    const proxyError = proxy?.error();
+    const refusedRoutes = boundedRefusals(proxy?.refusedRoutes());
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,
       ...(diskUsedPercent !== undefined && { diskUsedPercent }),
       ...(ids.length > 0 && { unreachablePeers: { ids } }),
+      ...(refusedRoutes && { refusedRoutes }),
       ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),
     };
   }

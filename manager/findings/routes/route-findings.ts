@@ -1,7 +1,7 @@
 // What the store says against routes, as findings of a service, a node or a host.
 import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
 import type { Finding, FindingKind, ObjectRef } from '../../../common/findings.ts';
-import { routeName } from '../../../common/routes/route.ts';
+import { type Route, routeName } from '../../../common/routes/route.ts';
 import { shellWord } from '../../../common/text.ts';
 import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import { backendsOf } from '../../model/routes/backends.ts';
@@ -12,6 +12,7 @@ import {
   entryError,
   entryStatus,
   exclusionAdvice,
+  refusalFault,
 } from '../../model/routes/entry-status.ts';
 import type { RouteFault } from '../../model/routes/fault.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
@@ -36,9 +37,11 @@ export function routeFindings({ tx, now }: Context, service: Service, serving: S
       ? faultFinding('route-not-ready', object, fault, `route ${routeName(route)}: `)
       : [];
   });
+  const entry = entryStatus(tx);
   return [
-    ...entryFindings(entryStatus(tx), object),
+    ...entryFindings(entry, object),
     ...certificates.flatMap((certificate) => hostCertificateFinding(tx, certificate, object) ?? []),
+    ...routes.flatMap((route) => refusalFinding(tx, entry, route, object) ?? []),
     ...unready,
   ];
 }
@@ -56,6 +59,16 @@ export function faultFinding(
 export function entryFindings({ fault, serving }: EntryStatus, object: ObjectRef): Finding[] {
   if (!fault) return [];
   return [faultFinding(serving.length > 0 ? 'entry-node-failed' : 'no-entry-node', object, fault)];
+}
+
+export function refusalFinding(
+  tx: ReadTx,
+  entry: EntryStatus,
+  route: Route,
+  object: ObjectRef,
+): Finding | undefined {
+  const fault = refusalFault(tx, entry, route);
+  return fault && faultFinding('route-not-loaded', object, fault, `route ${routeName(route)}: `);
 }
 
 export function entryNodeFinding(tx: ReadTx, node: Node): Finding | undefined {
@@ -101,6 +114,8 @@ function certificateAdvice(tx: ReadTx, { Host, TLS, Source }: ApiCertificate): s
   if (TLS === 'internal') return `Run ${renew}.`;
   if (!acmeSpecOf(tx).termsAgreed)
     return 'Agree with "swarmctl route config --acme-agree-terms", or give the route tls=internal.';
+  if (!tx.get('certificate', Host)?.failure?.rejections.length)
+    return `Check "swarmctl route config" and the managers' egress to the CA. After a fix, retry with ${renew}.`;
   const { httpPort } = entryListenersOf(tx);
   const forwarding = httpPort === 80 ? '' : `, forwarded to port ${httpPort}`;
   return `The CA must reach an entry node at every address of ${Host} on port 80${forwarding}. After a fix, retry with ${renew}.`;

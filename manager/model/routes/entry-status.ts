@@ -1,5 +1,5 @@
 import { releaseName, runningReleaseOf } from '../../../common/feature-level.ts';
-import { ROUTES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
+import { ROUTES_FEATURE_LEVEL, type Route, routeName } from '../../../common/routes/route.ts';
 import { plural, shellWord } from '../../../common/text.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -13,6 +13,8 @@ export interface EntryStatus {
   readonly nodes: readonly Node[];
   /** The entry nodes that are not down and report no error. */
   readonly serving: readonly Node[];
+  /** The serving nodes that refuse single routes. */
+  readonly refusing: readonly Node[];
   readonly fault: RouteFault | undefined;
 }
 
@@ -23,16 +25,40 @@ export interface EntryStatus {
 export function entryStatus(tx: ReadTx): EntryStatus {
   const nodes = entryNodes(tx);
   const serving = nodes.filter((node) => !isDown(node) && !entryError(node));
+  const refusing = serving.filter((node) => node.refusedRoutes);
   const [broken, ...others] = nodes.filter(entryError);
   if (!broken)
-    return { nodes, serving, fault: serving.length > 0 ? undefined : noEntryNode(tx, nodes) };
+    return {
+      nodes,
+      serving,
+      refusing,
+      fault: serving.length > 0 ? undefined : noEntryNode(tx, nodes),
+    };
   const more = others.length > 0 ? ` (and ${plural(others.length, 'other')})` : '';
   const problem = `entry node ${nodeName(tx, broken.id)}${more} cannot serve routes: ${entryError(broken)}`;
   return {
     nodes,
     serving,
+    refusing,
     fault: failing(problem, serving.length > 0 ? exclusionAdvice(broken) : ''),
   };
+}
+
+export function refusalFault(
+  tx: ReadTx,
+  { refusing }: EntryStatus,
+  route: Route,
+): RouteFault | undefined {
+  const wanted = routeName(route);
+  for (const { id, refusedRoutes } of refusing) {
+    const refusal = refusedRoutes?.routes.find(({ name }) => name === wanted);
+    if (!refusal) continue;
+    return failing(
+      `entry node ${nodeName(tx, id)}: ${refusal.error}`,
+      "Change the route's options or secret, or upgrade HAProxy.",
+    );
+  }
+  return undefined;
 }
 
 /** Why an entry node cannot serve, with the remedy. A proxy keeps running while its agent reconnects. */

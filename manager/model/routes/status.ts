@@ -6,7 +6,7 @@ import { servingOf } from '../serving.ts';
 import { backendsOf } from './backends.ts';
 import { INTERNAL_SOURCE } from './certificate-schedule.ts';
 import { certificateStatus } from './certificate-status.ts';
-import { type EntryStatus, entryStatus } from './entry-status.ts';
+import { type EntryStatus, entryStatus, refusalFault } from './entry-status.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
 import type { ServiceRoute } from './hosts.ts';
 
@@ -20,7 +20,12 @@ export function routeStatus(
   const { route, service } = target;
   const certificate = route.tls === 'off' ? undefined : certificateStatus(tx, route.host, now);
   const backends = backendsOf(tx, target, servingOf(tx, service), now.getTime());
-  const faults = [entry.fault, certificate && certificateFault(tx, certificate), backends.fault];
+  const faults = [
+    entry.fault,
+    certificate && certificateFault(tx, certificate),
+    refusalFault(tx, entry, route),
+    backends.fault,
+  ];
   const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean);
   if (!fault) return { State: 'serving', Message: '', ReadyTasks: backends.ready };
   const { isPending, problem, advice } = fault;

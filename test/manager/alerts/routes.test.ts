@@ -77,3 +77,15 @@ test('the certificate in a secret fires in the last quarter of its lifetime', as
   assert.deepEqual(await world.after(70), [`firing certificate-expiring ${HOST}`]);
   assert.match((await world.why('web')).findings[0]!.advice, /"swarmctl secret rotate tls FILE"/);
 });
+
+test('a route that HAProxy refuses is an outage of its service', async (t) => {
+  const world = await routedWorld(t, `${HOST}/a:80,tls=off`);
+  const refuse = (name: string) =>
+    world.patch('node', 'b', { refusedRoutes: { routes: [{ name, error: 'weak key' }] } });
+  await refuse(HOST);
+  assert.deepEqual(await world.after(100), []);
+  await refuse(`${HOST}/a`);
+  assert.deepEqual(await world.after(45), ['firing not-serving web']);
+  await world.patch('node', 'b', { refusedRoutes: undefined });
+  assert.deepEqual((await world.after(45)).slice(1), ['resolved not-serving web']);
+});

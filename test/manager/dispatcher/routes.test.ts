@@ -147,3 +147,16 @@ test("a proxy's error is stored until a heartbeat lacks it", async () => {
   await settle();
   assert.equal(world.node('n1').proxyError, undefined);
 });
+
+test('refused routes are stored within their limits, until a heartbeat lacks them', async () => {
+  const { sessionId } = await connect();
+  const routes = Array(50).fill({ name: 'a.test', error: 'x'.repeat(900) });
+  world.dispatcher.heartbeat(caller, sessionId, { refusedRoutes: { routes } });
+  await world.clock.advance(5_000);
+  const stored = world.node('n1').refusedRoutes?.routes ?? [];
+  assert.equal(stored.length, 10);
+  assert.ok(stored.every(({ error }) => error.length < 600));
+  world.dispatcher.heartbeat(caller, sessionId);
+  await settle();
+  assert.equal(world.node('n1').refusedRoutes, undefined);
+});

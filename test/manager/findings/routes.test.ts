@@ -173,8 +173,43 @@ test('a host has many spellings, and other objects keep their names', async (t) 
 
 test('a route that an entry node refuses is an error', async (t) => {
   const world = await routedWorld(t, PLAIN);
-  const Nodes = [{ NodeID: 'b', NodeName: 'b', Error: 'HAProxy refused it' }];
+  const Nodes = [{ NodeID: 'b', NodeName: 'b', Error: 'HAProxy refused it', Responses: {} }];
   const live = { Name: HOST, State: 'failing', Nodes } as unknown as ApiRoute;
   const probes = { ...dns(), liveRoutes: async () => [live] };
   assert.deepEqual(await verdict(world, HOST, probes), [false, 'error route-not-loaded']);
+});
+
+test('a stored refusal fails the route, host and service, while its node is an entry node', async (t) => {
+  const world = await routedWorld(t, `${PLAIN} ${HOST}/a:80,tls=off`);
+  await world.patch('node', 'b', {
+    refusedRoutes: { routes: [{ name: HOST, error: 'weak key' }] },
+  });
+  assert.deepEqual(states(world), ['failing', 'serving']);
+  for (const ref of [HOST, 'web'])
+    assert.deepEqual(await verdict(world, ref), [false, 'error route-not-loaded']);
+  await constrain(world, 'node.id!=b');
+  assert.deepEqual(await verdict(world, 'web'), [true]);
+});
+
+test('a route that has only ever answered 5xx is not called healthy', async (t) => {
+  const world = await routedWorld(t, PLAIN);
+  const after = (...counts: object[]) => {
+    const Nodes = counts.map((Responses) => ({ Responses }));
+    const live = { Name: HOST, State: 'serving', Nodes } as unknown as ApiRoute;
+    return verdict(world, HOST, { ...dns(), liveRoutes: async () => [live] });
+  };
+  assert.deepEqual(await after({ '5xx': 2, '3xx': 1 }, {}), [true, 'warning route-errors']);
+  assert.deepEqual(await after({ '5xx': 2 }, { '2xx': 1 }), [true]);
+  assert.deepEqual(await after({ '5xx': 1, '4xx': 9 }), [true]);
+  assert.deepEqual(await after({}), [true]);
+});
+
+test('the advice on a failed order blames port 80 only after a rejection', async (t) => {
+  const world = await routedWorld(t);
+  const advice = async () => (await world.why(HOST)).findings[0]!.advice;
+  await failOrder(world);
+  assert.match(await advice(), /^Check "swarmctl route config".*egress/);
+  const failure = world.store.view((tx) => tx.get('certificate', HOST)!.failure!);
+  await world.patch('certificate', HOST, { failure: { ...failure, rejections: [new Date(0)] } });
+  assert.match(await advice(), /on port 80/);
 });

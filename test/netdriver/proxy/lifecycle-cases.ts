@@ -172,6 +172,10 @@ export function lifecycleCases(program: string): void {
       stats.error ? `${stats.route}: ${stats.error}` : [],
     );
     assert.match(errors.join('\n'), /^x.test\/bad: HAProxy refuses .*unknown keyword 'canary'.*$/);
+    assert.deepEqual(
+      node.proxy.refusedRoutes().map(({ name, error }) => `${name}: ${error}`),
+      errors,
+    );
     assert.equal(node.proxy.error(), undefined);
   });
 
