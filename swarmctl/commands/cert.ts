@@ -10,6 +10,7 @@ import { collect, parseDuration } from '../options/parse.ts';
 import { ago } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 import { poll } from '../poll.ts';
+import { applyToRoutes } from '../service/route-wait.ts';
 
 const DEFAULT_TIMEOUT_NS = 300e9;
 
@@ -72,19 +73,29 @@ function list({ api }: Context, filters: readonly string[]): Promise<ApiCertific
   return api.get('/certificates', filtersQuery(filters));
 }
 
-async function renew(
+async function find(context: Context, host: string): Promise<ApiCertificate | undefined> {
+  return (await list(context, [`host=${host}`]))[0];
+}
+
+async function renew(context: Context, name: string, flags: RenewFlags): Promise<void> {
+  const named = parseRouteName(name).host;
+  const before = (await find(context, named)) ?? (await find(context, wildcardOf(named)));
+  const host = before?.Host ?? named;
+  const change = () => reissue(context, host, before, flags);
+  const scope = { filters: [`host=${host}`], outcome: 'The certificate is renewed.', quiet: true };
+  await (flags.detach ? change() : applyToRoutes(context, scope, change));
+}
+
+async function reissue(
   context: Context,
-  name: string,
+  host: string,
+  before: ApiCertificate | undefined,
   { detach, timeout = DEFAULT_TIMEOUT_NS }: RenewFlags,
 ): Promise<void> {
-  const find = async (host: string) => (await list(context, [`host=${host}`]))[0];
-  const named = parseRouteName(name).host;
-  const before = (await find(named)) ?? (await find(wildcardOf(named)));
-  const host = before?.Host ?? named;
   await context.api.post(`/certificates/${encodeURIComponent(host)}/renew`);
   if (detach) return print(context, host);
   const deadline = timeout === 0 ? Infinity : performance.now() + timeout / 1e6;
-  for await (const current of poll(() => find(host))) {
+  for await (const current of poll(() => find(context, host))) {
     if (!current) throw new CliError(`${host} no longer has a route with TLS`);
     if (current.Serial && current.Serial !== before?.Serial)
       return print(context, `${host}: renewed, valid until ${current.NotAfter}`);

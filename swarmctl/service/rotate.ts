@@ -21,6 +21,7 @@ import {
   type StoredFile,
 } from './file-versions.ts';
 import { waitUntilConverged } from './progress.ts';
+import { waitForServiceRoutes } from './routes.ts';
 import { printWarnings, type Warned } from './warnings.ts';
 
 export interface RotateFlags {
@@ -125,8 +126,11 @@ async function waitForRollout(
   if (!flags.quiet) print(context, `updating service ${Spec.Name}`);
   await waitUntilConverged(context, ID, flags);
   const service = await context.api.get<ServiceObject>(`/services/${ID}`);
-  if (!uses(service.Spec, kind, older)) return;
-  throw new CliError(`rolled back to the old ${kind}; see "service ps ${Spec.Name}" for the cause`);
+  if (uses(service.Spec, kind, older))
+    throw new CliError(
+      `rolled back to the old ${kind}; see "service ps ${Spec.Name}" for the cause`,
+    );
+  await waitForServiceRoutes(context, ID, { spec: service.Spec, before: Spec }, flags);
 }
 
 /** Keeps the versions of previous specs, so that `service rollback` works. */

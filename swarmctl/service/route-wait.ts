@@ -1,4 +1,6 @@
 import type { ApiRoute } from '../../common/docker/api-routes.ts';
+import { groupBy } from '../../common/group-by.ts';
+import { truncatedList } from '../../common/text.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError, filtersQuery, ignoreNotFound } from '../client.ts';
 import { type Context, print } from '../context.ts';
@@ -10,13 +12,18 @@ import { poll } from '../poll.ts';
 const PENDING_TIMEOUT_MS = 90_000;
 /** Entry nodes may briefly report the state from before the change. */
 const GRACE_MS = 3_000;
+const ROUTES_SHOWN = 3;
 
-interface RouteWait {
-  readonly kind: 'service' | 'stack';
-  /** The ID of the service, or the name of the stack. */
-  readonly id: string;
+interface Scope {
+  /** Filters of `GET /routes`. */
+  readonly filters: readonly string[];
+  /** A sentence on what remains in effect after a failure. */
+  readonly outcome: string;
   readonly quiet: boolean | undefined;
-  /** Whether this command added or changed the route. Other routes only cause warnings. */
+}
+
+interface RouteWait extends Scope {
+  /** Whether the route's state is this command's doing. Other routes only cause warnings. */
   isChanged(route: ApiRoute): boolean;
   isScaledToZero(route: ApiRoute): boolean;
 }
@@ -27,14 +34,36 @@ export async function waitForRoutes(context: Context, wait: RouteWait): Promise<
   if (!wait.quiet && routes.length > 0) {
     print(context, ['Routes:', ...routes.map((route) => routeLine(route, wait))].join('\n'));
   }
+  return reportProblems(context, routes, wait);
+}
+
+/** Runs `change`, and waits until the entry nodes have loaded it. Throws if a route stops serving. */
+export async function applyToRoutes(
+  context: Context,
+  scope: Scope,
+  change: () => Promise<void>,
+): Promise<void> {
+  const routes = await context.api.get<ApiRoute[]>('/routes', filtersQuery(scope.filters));
+  const before = new Map(routes.map(({ Name, State }) => [Name, State]));
+  await change();
+  const wait: RouteWait = {
+    ...scope,
+    isChanged: ({ Name, State }) =>
+      before.get(Name) === 'serving' || (before.get(Name) === 'failing' && State === 'pending'),
+    isScaledToZero: () => false,
+  };
+  reportProblems(context, await settledRoutes(context, wait), wait);
+}
+
+function reportProblems(context: Context, routes: readonly ApiRoute[], wait: RouteWait): boolean {
   const unserved = routes.filter((route) => isUnserved(route, wait));
-  const failed = unserved.filter((route) => route.State === 'failing' && wait.isChanged(route));
-  for (const route of unserved) {
-    if (!failed.includes(route)) context.err.write(`WARNING: ${problemOf(route)}\n`);
-  }
+  const isFatal = (route: ApiRoute) => route.State === 'failing' && wait.isChanged(route);
+  for (const problem of problemsOf(unserved.filter((route) => !isFatal(route))))
+    context.err.write(`WARNING: ${problem}\n`);
+  const failed = unserved.filter(isFatal);
   if (!failed[0]) return unserved.length === 0;
-  const remedy = `The ${wait.kind} stays deployed. Fix the cause, then check with "swarmctl why ${failed[0].Host}".`;
-  throw new CliError([...failed.map(problemOf), remedy].join('\n'));
+  const remedy = `${wait.outcome} Fix the cause, then check with "swarmctl why ${failed[0].Host}".`;
+  throw new CliError([...problemsOf(failed), remedy].join('\n'));
 }
 
 async function settledRoutes(context: Context, wait: RouteWait): Promise<readonly ApiRoute[]> {
@@ -48,17 +77,14 @@ async function settledRoutes(context: Context, wait: RouteWait): Promise<readonl
       const isExpected = route.State === 'pending' && wait.isChanged(route);
       return isUnserved(route, wait) && elapsedMs < (isExpected ? PENDING_TIMEOUT_MS : GRACE_MS);
     });
-    screen.show(awaited?.State === 'pending' ? [problemOf(awaited)] : []);
+    screen.show(awaited?.State === 'pending' ? problemsOf([awaited]) : []);
     if (!awaited) return routes;
   }
 }
 
 /** Undefined from a release that lacks the endpoint. */
-async function fetchRoutes(
-  { api }: Context,
-  { id, kind }: RouteWait,
-): Promise<ApiRoute[] | undefined> {
-  const query = filtersQuery([`${kind}=${id}`]);
+async function fetchRoutes({ api }: Context, { filters }: Scope): Promise<ApiRoute[] | undefined> {
+  const query = filtersQuery(filters);
   try {
     return await api.get('/routes', { ...query, nodes: 1 });
   } catch (error) {
@@ -83,6 +109,16 @@ function routeLine(route: ApiRoute, wait: RouteWait): string {
   return escapeLine(`  ${route.URL} -> ${target}${state === 'serving' ? '' : ` (${state})`}`);
 }
 
-function problemOf({ Message, Name, State }: ApiRoute): string {
-  return escapeLine(`route ${Name} is ${State}: ${Message}`);
+/** One line per cause: a failed entry node affects every route. */
+function problemsOf(routes: readonly ApiRoute[]): string[] {
+  const causes = groupBy(routes, ({ State, Message }) => `${State}: ${Message}`);
+  return Array.from(causes, ([cause, group]) => {
+    const names = truncatedList(
+      group.map(({ Name }) => Name),
+      ROUTES_SHOWN,
+    );
+    return escapeLine(
+      group.length > 1 ? `routes ${names} are ${cause}` : `route ${names} is ${cause}`,
+    );
+  });
 }

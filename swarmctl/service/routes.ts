@@ -49,8 +49,8 @@ export async function waitForServiceRoutes(
   const { waitForRoutes } = await import('./route-wait.ts');
   const [old, wanted] = await Promise.all([routesOf(before), routesOf(spec)]);
   await waitForRoutes(context, {
-    kind: 'service',
-    id: serviceId,
+    filters: [`service=${serviceId}`],
+    outcome: 'The service stays deployed.',
     quiet,
     isChanged: ({ Name }) => old.get(Name) !== wanted.get(Name),
     isScaledToZero: () => spec?.Mode?.Replicated?.Replicas === 0,

@@ -72,8 +72,8 @@ export async function followPlan(
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
   const areRoutesServing = await waitForRoutes(context, {
-    kind: 'stack',
-    id: name,
+    filters: [`stack=${name}`],
+    outcome: 'The stack stays deployed.',
     quiet: flags.quiet,
     isChanged: (route) => Changes.some((change) => changesRoute(change, route)),
     isScaledToZero: ({ ServiceID }) =>

@@ -33,13 +33,17 @@ export function remoteProxies(call: ClusterCall): EntryProxies {
 
   return {
     async report(nodeId, hosts, signal) {
-      let error: string | undefined;
+      let header: JsonReader | undefined;
       const routes: RouteStats[] = [];
       for await (const line of post(nodeId, PROXY_STATS_PATH, { hosts }, signal)) {
-        if (error === undefined) error = line.string('error');
+        if (!header) header = line;
         else checkLimit(ROUTE_LIMITS.total, 'routes', routes.push(statsOf(line)));
       }
-      return { error: error ?? '', routes };
+      return {
+        error: header?.string('error') ?? '',
+        listeners: header?.string('listeners') ?? '',
+        routes,
+      };
     },
     async *logs(nodeId, query, signal) {
       for await (const line of post(nodeId, PROXY_LOGS_PATH, query, signal)) yield entryOf(line);

@@ -14,7 +14,7 @@ export const FACTS_PATH = '/cluster/facts';
 export const USAGE_PATH = '/cluster/usage';
 /** Returns the `AuditResult` for the `AuditQuery` in `?query=`. */
 export const AUDIT_PATH = '/cluster/audit';
-/** Takes `{hosts}` in the body. Returns JSON lines: `{error}`, then the `RouteStats` of those hosts. */
+/** Takes `{hosts}` in the body. Returns JSON lines: `{error, listeners}`, then the `RouteStats` of those hosts. */
 export const PROXY_STATS_PATH = '/cluster/proxy-stats';
 /** Takes an `AccessLogQuery` in the body, and returns the entries as JSON lines. */
 export const PROXY_LOGS_PATH = '/cluster/proxy-logs';

@@ -35,8 +35,8 @@ async function* reportLines(
   proxy: EntryProxy,
   { hosts }: { readonly hosts: readonly string[] },
 ): AsyncGenerator<object> {
-  const { error, routes } = await proxyReport(proxy, hosts);
-  yield { error };
+  const { routes, ...header } = await proxyReport(proxy, hosts);
+  yield header;
   yield* routes;
 }
 

@@ -22,6 +22,7 @@ test('cert renew waits for a new serial, or fails with the cause', async (t) => 
       'GET /certificates': () => ({
         json: [{ Host: 'a.test', Serial: '1', State: 'valid', ...states.shift() }],
       }),
+      'GET /routes': { json: [] },
       'POST /certificates/a.test/renew': { status: 204 },
     });
     const { code, stdout, stderr } = await run(engine, ['cert', 'renew', ...flags, 'A.test']);

@@ -191,3 +191,66 @@ test('a deploy shows its routes, and fails for one that its plan changed', async
   assert.match((await deploy('failing', 'update', 'Route[a.test]')).stderr, /stack stays deployed/);
   assert.match((await deploy('failing', 'update', 'Labels.a')).stdout, /deployed with warnings/);
 });
+
+const SETTINGS = { json: { Constraints: [], TrustedProxies: [] } };
+const CONFIG = { 'GET /routes/config': SETTINGS, 'POST /routes/config': SETTINGS };
+
+test('route config waits for the entry nodes, and keeps formatted output clean', async () => {
+  const states: ApiRoute['State'][] = ['failing', 'pending', 'serving', 'failing'];
+  serve(states, CONFIG);
+  const { code, stdout, stderr } = await swarmctl('route config --http-port 81 --format json');
+  assert.deepEqual([code, JSON.parse(stdout), stderr, states], [0, SETTINGS.json, '', ['failing']]);
+});
+
+test('route config fails only if a route stops serving, and names each cause once', async (t) => {
+  skipTimeouts(t);
+  const configure = async (states: ApiRoute['State'][], flags = '') => {
+    const routes = (State = 'failing') =>
+      [...'abcde'].map((Name) => ({ Name, Host: Name, State, Message: 'busy' }));
+    serve([], { ...CONFIG, 'GET /routes': () => ({ json: routes(states.shift()) }) });
+    const { code, stderr } = await swarmctl(`route config --http-port 81${flags}`);
+    return `${code} ${stderr}`;
+  };
+  const problem = 'routes a, b, c and 2 more are failing: busy\n';
+  assert.match(await configure(['serving']), new RegExp(`^1 ${problem}The settings are saved`));
+  assert.equal(await configure(['failing']), `0 WARNING: ${problem}`);
+  assert.equal(await configure(['serving'], ' -d'), '0 ');
+});
+
+test('cert renew and secret rotate fail if the entry nodes refuse the certificate', async (t) => {
+  skipTimeouts(t);
+  let serial = 0;
+  serve(['serving', 'failing'], {
+    'GET /certificates': () => ({ json: [{ Host: 'a.test', Serial: `${++serial}` }] }),
+    'POST /certificates/a.test/renew': { status: 204 },
+  });
+  assert.match((await swarmctl('cert renew a.test')).stderr, /^route a\.test is failing/);
+
+  const secrets = ['pem', 'pem.v2'].map((Name, index) => ({
+    ID: Name,
+    Spec: { Name, Labels: { 'swarm.version.of': 'pem', 'swarm.version': `${index + 1}` } },
+  }));
+  let service = { ...web, Spec: withRoutes('a.test:80,cert=pem') };
+  serve(['failing'], {
+    'POST /secrets/pem/rotate': { json: secrets[1] },
+    'GET /secrets/pem.v2': { json: secrets[1] },
+    'GET /secrets': { json: secrets },
+    'GET /services': () => ({ json: [service] }),
+    'GET /services/svc1': () => ({ json: service }),
+    'POST /services/svc1/update': () => {
+      service = { ...web, Spec: withRoutes('a.test:80,cert=pem.v2') };
+      return { json: {} };
+    },
+  });
+  const { code, stderr } = await run(engine, ['secret', 'rotate', 'pem', '-'], { stdin: 'new' });
+  assert.match(`${code} ${stderr}`, /^1 web: route a\.test is failing/);
+});
+
+test('a guessed command or flag names the real one', async () => {
+  for (const line of [
+    'route add a.test:80',
+    'route rm a.test',
+    'service update --route a.test:80 web',
+  ])
+    assert.match((await swarmctl(line)).stderr, /^error: unknown .*\n.*--route-add.*--route-rm/);
+});

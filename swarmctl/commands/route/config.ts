@@ -14,6 +14,7 @@ import { collect, collectCsv, parseBoolean } from '../../options/parse.ts';
 import { linePrinter } from '../../output/list.ts';
 import { retryStale } from '../../retry-stale.ts';
 import { changeList, constraintKey } from '../../service/list-changes.ts';
+import { applyToRoutes } from '../../service/route-wait.ts';
 
 const PATH = '/routes/config';
 
@@ -34,6 +35,7 @@ interface ConfigFlags {
   readonly acmeProfile?: string;
   readonly acmeEabKeyId?: string;
   readonly acmeEabHmacKeyFile?: string;
+  readonly detach?: boolean;
   readonly format?: string;
 }
 
@@ -76,13 +78,26 @@ export function register(parent: Command, context: Context): void {
       '--acme-eab-hmac-key-file <file>',
       'file with the HMAC key for external account binding, or - for standard input',
     )
+    .option('-d, --detach', 'do not wait for the entry nodes and for certificates')
     .option('--format <template>', 'output format: a Go template or "json"')
     .action(async (flags: ConfigFlags) => {
       // An invalid template fails before anything changes.
       const show = flags.format ? linePrinter(flags.format, describe) : describe;
+      if (!isChange(flags)) return print(context, show(await context.api.get(PATH)));
       const values = await valuesOf(context, flags);
-      print(context, show(await retryStale(() => update(context, flags, values))));
+      const save = async () =>
+        print(context, show(await retryStale(() => update(context, flags, values))));
+      const scope = {
+        filters: [],
+        outcome: 'The settings are saved.',
+        quiet: Boolean(flags.format),
+      };
+      await (flags.detach ? save() : applyToRoutes(context, scope, save));
     });
+}
+
+function isChange({ detach: _detach, format: _format, ...settings }: ConfigFlags): boolean {
+  return Object.values(settings).flat().length > 0;
 }
 
 async function update(
@@ -92,7 +107,6 @@ async function update(
 ): Promise<ApiRouteConfig> {
   const stored = await api.get<ApiRouteConfig>(PATH);
   const patch = { ...values, ...listsOf(stored, flags) };
-  if (Object.values(patch).every((value) => value === undefined)) return stored;
   return api.post<ApiRouteConfig>(PATH, { body: { ...patch, Version: stored.Version } });
 }
 

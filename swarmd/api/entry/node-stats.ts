@@ -2,9 +2,15 @@ import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import type { ApiRoute, ApiRouteNode } from '../../../common/docker/api-routes.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { certificateStatus, type ReadTx } from '../../../manager/index.ts';
+import { certificateStatus, entryListenersOf, type ReadTx } from '../../../manager/index.ts';
 import type { RouteStats } from '../../../netdriver/index.ts';
-import { type EntryNode, type EntryProxies, listEntryNodes, queryNodes } from './proxies.ts';
+import {
+  type EntryNode,
+  type EntryProxies,
+  listEntryNodes,
+  listenersKey,
+  queryNodes,
+} from './proxies.ts';
 
 interface Components extends Pacing {
   readonly proxies: EntryProxies;
@@ -15,6 +21,12 @@ interface Components extends Pacing {
 interface NodeState {
   readonly state?: ApiRoute['State'];
   readonly error: string;
+}
+
+interface NodeReport {
+  readonly error: string;
+  readonly hasCurrentSettings: boolean;
+  readonly stats: ReadonlyMap<string, RouteStats>;
 }
 
 interface NodeRoute extends NodeState {
@@ -32,11 +44,13 @@ export async function withNodes(
   const nodes = listEntryNodes(tx);
   checkLimit(ROUTE_LIMITS.nodeRows, 'nodes', nodes.length * routes.length);
   const hosts = [...new Set(routes.map(({ Host }) => Host))];
-  const reports = new Map<EntryNode, { error: string; stats: Map<string, RouteStats> }>();
+  const listeners = listenersKey(entryListenersOf(tx));
+  const reports = new Map<EntryNode, NodeReport>();
   const failures = await queryNodes(components, nodes, async (node, signal) => {
     const report = await components.proxies.report(node.id, hosts, signal);
     reports.set(node, {
       error: report.error,
+      hasCurrentSettings: report.listeners === listeners,
       stats: new Map(report.routes.map((stats) => [stats.route, stats])),
     });
   });
@@ -50,9 +64,12 @@ export async function withNodes(
       const stats = report?.stats.get(route.Name);
       if (!report) return { node, stats, error: `cannot query the node: ${failures.get(node)}` };
       if (report.error) return { node, stats, state: 'failing', error: report.error };
+      if (stats && !report.hasCurrentSettings)
+        return { node, stats, state: 'pending', error: 'the changed settings are not loaded yet' };
       return { node, stats, ...loadedState(route, serial, stats) };
     });
-    result.push({ ...route, ...overallState(route, rows), Nodes: rows.map(nodeToApi) });
+    const overall = recoveryState(tx, route, rows) ?? overallState(route, rows);
+    result.push({ ...route, ...overall, Nodes: rows.map(nodeToApi) });
     if (slices.isUsedUp) await slices.next();
   }
   return result;
@@ -72,6 +89,22 @@ function loadedState(route: ApiRoute, serial: string, stats: RouteStats | undefi
   // A redirect has no port, and needs no backend.
   if (route.Port !== 0 && stats.backends === 0) return pending('the route has no backend yet');
   return { state: 'serving', error: '' };
+}
+
+/** A stored failure outlasts its fix by a heartbeat, and must not fail the command that fixed it. */
+function recoveryState(
+  tx: ReadTx,
+  route: ApiRoute,
+  rows: readonly NodeRoute[],
+): Partial<ApiRoute> | undefined {
+  if (route.State !== 'failing' || rows.some(({ state }) => state === 'failing')) return undefined;
+  const row = rows.find(({ node, state }) => {
+    const stored = state && tx.get('node', node.id);
+    return (
+      stored?.proxyError || stored?.refusedRoutes?.routes.some(({ name }) => name === route.Name)
+    );
+  });
+  return row && { State: 'pending', Message: `entry node ${row.node.name} is recovering` };
 }
 
 /** The worst state wins. Among equals the store's does, because it knows the cause. */

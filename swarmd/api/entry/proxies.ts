@@ -12,12 +12,15 @@ import type {
   EntryProxy,
   RouteStats,
 } from '../../../netdriver/index.ts';
+import { EntryListeners } from '../../../proto/gen/swarm/routes.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 
 export interface ProxyReport {
   /** Why the node serves no route; empty if it does. */
   readonly error: string;
+  /** The loaded listener settings: see `listenersKey`. */
+  readonly listeners: string;
   readonly routes: readonly RouteStats[];
 }
 
@@ -52,7 +55,12 @@ export async function proxyReport(
 ): Promise<ProxyReport> {
   const wanted = new Set<string | undefined>(hosts);
   const routes = (await proxy.stats()).filter(({ route }) => wanted.has(route.split('/', 1)[0]));
-  return { error: proxy.error() ?? '', routes };
+  return { error: proxy.error() ?? '', listeners: listenersKey(proxy.listeners()), routes };
+}
+
+/** Equal for equal settings. */
+export function listenersKey(listeners = EntryListeners.create()): string {
+  return Buffer.from(EntryListeners.encode(listeners).finish()).toString('base64');
 }
 
 /** Without the cluster API, a manager reaches only its own proxy. */

@@ -5,8 +5,9 @@ import type {
   EntryProxy,
   RouteStats,
 } from '../../../netdriver/index.ts';
+import { EntryListeners } from '../../../proto/gen/swarm/routes.ts';
 
-export class FakeProxy implements Pick<EntryProxy, 'error' | 'stats' | 'logs'> {
+export class FakeProxy implements Pick<EntryProxy, 'error' | 'listeners' | 'stats' | 'logs'> {
   routes: RouteStats[] = [];
   failure: string | undefined;
   readonly #entries: AccessLogEntry[] = [];
@@ -18,6 +19,10 @@ export class FakeProxy implements Pick<EntryProxy, 'error' | 'stats' | 'logs'> {
 
   error(): string | undefined {
     return this.failure;
+  }
+
+  listeners(): EntryListeners {
+    return EntryListeners.create({ httpPort: 80, httpsPort: 443 });
   }
 
   async stats(): Promise<readonly RouteStats[]> {

@@ -91,6 +91,36 @@ test('a route is pending until every reachable node has loaded it', async (t) =>
   assert.match(await state(), /^serving .*cannot query/);
 });
 
+test('a route is pending while its listeners or a stored failure are out of date', async (t) => {
+  const { manager, worker } = await testCluster(t);
+  const spec = 'host=shop.test,tls=off,redirect=b.test';
+  const stats = loaded(await addRoutes(manager, 'a', spec), spec);
+  for (const { node } of [manager, worker]) node.drivers.proxy.routes = [stats];
+  const state = async () => {
+    const [{ State, Message }] = (await manager.call('GET', '/routes?nodes=1')).json;
+    return `${State} ${Message}`;
+  };
+  const report = (condition: object) =>
+    manager.control.store.update((tx) => {
+      const [node] = tx.all('node');
+      tx.update('node', {
+        ...node!,
+        proxyError: undefined,
+        refusedRoutes: undefined,
+        ...condition,
+      });
+    });
+  const refusedRoutes = { routes: [{ name: 'shop.test', error: 'weak key' }] };
+  for (const condition of [{ proxyError: 'port 80 is in use' }, { refusedRoutes }]) {
+    await report(condition);
+    assert.match(await state(), /^pending .*recovering/);
+  }
+  await report({});
+  assert.match(await state(), /^serving/);
+  await manager.call('POST', '/routes/config', { TrustedProxies: ['10.0.0.0/8'] });
+  assert.match(await state(), /^pending .*settings are not loaded/);
+});
+
 test("without the cluster API the manager's own proxy decides, which needs a backend", async (t) => {
   const { manager } = await testCluster(t);
   const spec = 'shop.test:80,tls=off';

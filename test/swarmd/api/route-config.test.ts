@@ -25,7 +25,7 @@ async function setUp(t: TestContext) {
   });
   await upgradeNodes(manager);
   const config = (flags: string, stdin?: string) =>
-    swarmctlAt(socketPath)(`route config ${flags}`.trim(), stdin);
+    swarmctlAt(socketPath)(`route config -d ${flags}`.trim(), stdin);
   return { manager, config, stored: () => manager.control.store.view(routeSettingsOf) };
 }
 
