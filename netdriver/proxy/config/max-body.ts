@@ -2,6 +2,8 @@ import { respond, when } from './syntax.ts';
 import type { HaproxyVersion } from './types.ts';
 import { supports } from './version.ts';
 
+const LINGER_MS = 5_000;
+
 /** HAProxy's rules see only the first buffer of a body. This filter counts one of unknown length. */
 export const MAX_BODY_SCRIPT = `local MaxBody = { id = "max-body", flags = filter.FLT_CFG_FL_HTX }
 MaxBody.__index = MaxBody
@@ -22,8 +24,18 @@ end
 
 function MaxBody:http_payload(txn, message)
   if not self.left or message:is_resp() then return end
-  self.left = self.left - #(message:body() or "")
+  local size = #(message:body() or "")
+  self.left = self.left - size
   if self.left >= 0 then return end
+  -- An unread upload is reset, and its sender misses the reply. So discard the rest for a while.
+  local now = txn.f:date(0, "ms")
+  self.deadline = self.deadline or now + ${LINGER_MS}
+  if now < self.deadline and not message:eom() then
+    -- The byte that is held back keeps the task from seeing the end of the body.
+    if size > 1 then message:remove(1, size - 1) end
+    filter.wake_time(self.deadline - now)
+    return 0
+  end
   txn:set_var("txn.too_large", true)
   -- HAProxy ignores filter.ERROR here, and loses the reply of txn:done.
   error("the request exceeds max-body", 0)

@@ -164,7 +164,7 @@ export function optionCases(open: OpenSite): void {
     await assertEchoes(await site.webSocket('x.test'), 'a'.repeat(50_000));
   });
 
-  it('aborts an upload as soon as it exceeds max-body', async (t) => {
+  it('aborts an upload that exceeds max-body, and lets its sender finish', async (t) => {
     const site = await open(t);
     if (!supports(site.proxy.environment.version, 'luaFilters')) return t.skip('needs HAProxy 2.6');
     const server = createServer();
@@ -177,8 +177,21 @@ export function optionCases(open: OpenSite): void {
       const upload: Writable = start();
       upload.write('12345');
       const [request] = await once(server, 'request');
-      upload.end('6');
-      await assert.rejects(text(request), /aborted/);
+      let received = '';
+      request.on('data', (chunk: Buffer) => {
+        received += chunk;
+      });
+      const [[error], [reply]] = await Promise.all([
+        once(request, 'error'),
+        once(upload, 'response'),
+        new Promise((resolve, reject) =>
+          upload.write(Buffer.alloc(6_000_000), (failure) =>
+            failure ? reject(failure) : resolve(upload.end()),
+          ),
+        ),
+      ]);
+      assert.deepEqual([error.message, reply.statusCode ?? reply[':status']], ['aborted', 413]);
+      assert.ok(received.length <= 5);
     }
   });
 

@@ -174,7 +174,7 @@ export function trafficCases(open: OpenSite): void {
     const site = await open(t);
     await site.serve([route('x.test:80,tls=internal')]);
     await site.proxy.startRelaying();
-    const { session = assert.fail() } = site.stream('x.test', '/', 'POST');
+    const session = site.stream('x.test', '/', 'POST').session as http2.ClientHttp2Session;
     for (let count = 0; count < 2; count++) {
       const request = session.request({ ':authority': 'x.test', 'swarm-relay': 'canary/http/no' });
       const { headers } = JSON.parse(await text(request));
