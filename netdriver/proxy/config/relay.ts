@@ -38,10 +38,7 @@ export function relaySection({ relayTarget }: ProxyEnvironment): string {
     'http-request set-log-level silent',
     `timeout server ${ROUTE_LIMITS.timeout.max}s`,
     `timeout tunnel ${ROUTE_LIMITS.timeout.max}s`,
-    // One attempt per second, while a killed worker is replaced.
-    'retry-on conn-failure',
-    'retries 10',
-    'no option redispatch',
+    'retry-on none',
     'http-reuse never',
     'option http-server-close',
     `http-request set-header ${HEADER} %[var(sess.peer)]/%[var(sess.proto)]/%[var(sess.proxied)]`,

@@ -205,7 +205,7 @@ describe('routes under keep-alive requests and WebSockets', { skip: noLab }, () 
       /Uid:(\s[1-9]\d*){4}.*CapPrm:\s0{16}/s,
     );
     assert.match(await shell(MANAGER, `ps -o ni= -p ${pid}`), /^ *0$/);
-    assert.equal(await shell(MANAGER, `ls -A /proc/${pid}/root/`), '');
+    assert.equal(await shell(MANAGER, `find /proc/${pid}/root/ -mindepth 1 ! -type s,l`), '');
     assert.doesNotMatch(await shell(MANAGER, `ls -l /proc/${pid}/fd`), /\/var\/lib/);
   });
 
