@@ -86,7 +86,10 @@ export function nextAttemptTime(
   record: HostCertificate | undefined,
 ): number {
   const failure = failureAt(source, record);
-  const backoffEnd = failure?.settings === settingsDigest(tx) ? timeOf(failure.retryAt) : 0;
+  const backoffEnd =
+    failure?.settings === settingsDigest(tx)
+      ? timeOf(failure.retryAt)
+      : rejectionLimitEnd(failure?.rejections ?? []);
   return Math.max(renewalTime(source, record), backoffEnd, retryAfterOf(tx, source, record));
 }
 

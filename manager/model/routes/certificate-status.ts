@@ -62,7 +62,8 @@ function acmeProblem(tx: ReadTx, host: string, directory: string, now: number): 
   if (timeOf(pause?.until) > now) return pause?.message;
   const failure = failureAt(directory, record);
   // After changed settings or `cert renew`, the last failure says nothing about the new attempt.
-  const isCurrent = failure?.settings === settingsDigest(tx) || timeOf(failure?.retryAfter) > now;
+  const isCurrent =
+    failure?.settings === settingsDigest(tx) || nextAttemptTime(tx, directory, record) > now;
   return isCurrent ? failure?.message : undefined;
 }
 

@@ -32,6 +32,19 @@ test('manual retries stay within four rejections per hour', async (t) => {
   assert.equal(world.ca.orders.length, 4);
 });
 
+test('changed settings stay within four rejections per hour too', async (t) => {
+  const world = await CertificateWorld.start(t);
+  world.ca.wrongDns.add(HOST);
+  await world.serve();
+  for (let i = 0; i < 6; i++) {
+    await world.configure({ email: `${i}@example.com` });
+    assert.equal((await world.after()).State, 'failing');
+  }
+  assert.equal(world.ca.orders.length, 4);
+  world.ca.wrongDns.clear();
+  assert.equal((await world.after(HOUR)).State, 'valid');
+});
+
 test('manual renewals stay within three per week, whatever happens to the route', async (t) => {
   const world = await CertificateWorld.start(t);
   await world.serve();
