@@ -11,8 +11,8 @@ import type { WorkerRecord } from './saved-state.ts';
 /** Finding a port's owner reads the descriptors of all processes. */
 const OWNER_CACHE_MS = 60_000;
 const CHANGE_PORT = {
-  http: '"swarmctl route config --http-port 8080"',
-  https: '"swarmctl route config --https-port 8443"',
+  http: (busy: number) => `"swarmctl route config --http-port ${busy === 8080 ? 9080 : 8080}"`,
+  https: (busy: number) => `"swarmctl route config --https-port ${busy === 8443 ? 9443 : 8443}"`,
 } as const;
 
 export interface HostListener {
@@ -51,7 +51,7 @@ export class HostListeners {
       return listener;
     } catch (error) {
       const cause = isKernelError(error, 'EADDRINUSE')
-        ? `it is in use by ${this.#ownerOf(port)}; stop that, or choose another port, as in ${CHANGE_PORT[scheme]}`
+        ? `it is in use by ${this.#ownerOf(port)}; stop that, or choose another port, as in ${CHANGE_PORT[scheme](port)}`
         : errorMessage(error);
       throw new Error(`cannot listen on port ${port}: ${cause}`);
     }

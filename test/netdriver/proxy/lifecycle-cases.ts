@@ -139,7 +139,7 @@ export function lifecycleCases(program: string): void {
     const node = await EntryNode.start(t, program, { isInstalled: false });
     const other = spawn(process.execPath, [
       '-e',
-      "require('net').createServer().listen(81, console.log)",
+      "require('net').createServer().listen(8080, console.log)",
     ]);
     onEnd(t, () => other.kill());
     await once(other.stdout, 'data');
@@ -147,8 +147,8 @@ export function lifecycleCases(program: string): void {
     await eventually(() => assert.match(node.proxy.error() ?? '', /apt install haproxy/));
     node.install();
     await eventually(() => assert.equal(node.proxy.error(), undefined));
-    await node.serve(tableOf([X, Y], { listeners: { httpPort: 81 } }));
-    const busy = new RegExp(`port 81: .*pid ${other.pid}.*--http-port`);
+    await node.serve(tableOf([X, Y], { listeners: { httpPort: 8080 } }));
+    const busy = new RegExp(`port 8080: .*pid ${other.pid}.*--http-port 9080`);
     await eventually(() => assert.match(node.proxy.error() ?? '', busy));
     assert.equal(await node.get('y.test'), 'one');
     process.kill(node.currentPid(), 'SIGKILL');
@@ -156,7 +156,7 @@ export function lifecycleCases(program: string): void {
     assert.equal(await node.get('y.test'), 'one');
     other.kill();
     await eventually(() => assert.equal(node.proxy.error(), undefined));
-    assert.equal(await node.get('y.test', { port: 81 }), 'one');
+    assert.equal(await node.get('y.test', { port: 8080 }), 'one');
     await eventually(() =>
       assert.rejects(node.get('y.test', { signal: AbortSignal.timeout(1000) }), /ECONNREFUSED/),
     );
