@@ -53,7 +53,7 @@ const DEPLOY_LATER = `
 
 /** The terms stay unagreed, so nothing contacts the directory. */
 const DEPLOY_ROUTES = `
-  echo a2V5 | swarmctl route config --constraint-add node.role==worker --http-port 8780 --https-port 8743 \\
+  echo a2V5 | swarmctl route config -d --constraint-add node.role==worker --http-port 8780 --https-port 8743 \\
     --trusted-proxy-add 192.0.2.0/24 --proxy-protocol --acme-directory https://127.0.0.1:14000/dir \\
     --acme-email admin@shop.test --acme-profile shortlived --acme-eab-key-id id --acme-eab-hmac-key-file -
   ${SERVICE} --name routed --replicas 0 --route shop.test/api:80,strip-prefix,sticky,hsts ${HTTPD}

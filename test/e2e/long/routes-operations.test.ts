@@ -200,7 +200,7 @@ describe('operating routes', { skip: noLab }, () => {
   test('changed ports take effect, on a node whose port is held as soon as it is free', async () => {
     await assert.rejects(swarmctl('route config --https-port 2377'), /2377\/tcp is used by/);
     const release = await lab.occupy(WORKER, 8443);
-    await swarmctl('route config --http-port 8080 --https-port 8443');
+    await swarmctl('route config -d --http-port 8080 --https-port 8443');
     await answers(MANAGER, 'https://shop.test:8443/hostname');
     await shows('route ls', /failing +entry node worker-1.*8443/);
     await release();
