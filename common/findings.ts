@@ -72,6 +72,7 @@ export type FindingKind =
   | 'certificate-expiring'
   | 'certificate-expired'
   | 'no-route'
+  | 'redirect-loop'
   | 'route-errors'
   | 'route-not-loaded'
   | 'route-not-ready'

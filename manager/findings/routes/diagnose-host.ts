@@ -62,7 +62,7 @@ function factsOf(tx: ReadTx, { host, routedHost, path }: HostTarget): HostFacts 
   // Sorted by path, the longest matching prefix is the last.
   const selected = path ? all.filter(({ route }) => matchesPath(route.path, path)).slice(-1) : all;
   const name = routeName({ host, path: path ?? '/' });
-  return { object: { type: 'host', id: host, name }, entry: entryStatus(tx), all, selected };
+  return { object: { type: 'host', id: host, name }, path, entry: entryStatus(tx), all, selected };
 }
 
 async function lookUp(

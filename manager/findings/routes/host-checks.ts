@@ -17,6 +17,7 @@ import type { Context } from '../context.ts';
 import { listOf, serviceRef } from '../describe.ts';
 import { diagnoseTasks } from '../service-findings.ts';
 import { type Outcome, skipped } from './check.ts';
+import { redirectLoop } from './redirect-loop.ts';
 import { addRouteAdvice } from './resolve-host.ts';
 import {
   entryFindings,
@@ -29,6 +30,7 @@ const NODE_ERRORS_SHOWN = 5;
 
 export interface HostFacts {
   readonly object: ObjectRef;
+  readonly path: string | undefined;
   readonly entry: EntryStatus;
   /** All routes of the host. */
   readonly all: readonly ServiceRoute[];
@@ -74,6 +76,8 @@ export function routeCheck(context: Context, facts: HostFacts, live: readonly Ap
     };
   }
   const findings = selected.flatMap((target) => {
+    const loop = redirectLoop(context.tx, target.route, facts.path);
+    if (loop) return faultFinding('redirect-loop', object, loop);
     const reported = live.find(({ Name }) => Name === routeName(target.route));
     const refusal = refusalFinding(context.tx, facts.entry, target.route, object);
     if (refusal || !reported) return refusal ?? [];

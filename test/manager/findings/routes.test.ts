@@ -213,3 +213,16 @@ test('the advice on a failed order blames port 80 only after a rejection', async
   await world.patch('certificate', HOST, { failure: { ...failure, rejections: [new Date(0)] } });
   assert.match(await advice(), /on port 80/);
 });
+
+test('a redirect loop is an error, and a chain is not', async (t) => {
+  const hop = (from: string, to: string) => `${from},redirect=${to},tls=off`;
+  const routes = [
+    hop('a.test', 'b.test'),
+    hop('b.test', 'a.test'),
+    hop('c.test/x', 'a.test'),
+    'b.test/x:80,tls=off',
+  ];
+  const world = await routedWorld(t, routes.join(' '));
+  assert.deepEqual(await verdict(world, 'a.test'), [false, 'error redirect-loop']);
+  for (const ref of ['c.test', 'a.test/x']) assert.deepEqual(await verdict(world, ref), [true]);
+});
