@@ -4,6 +4,7 @@ import { prefixRules } from './matching.ts';
 import { maxBodyRules } from './max-body.ts';
 import { literal, rangeAcl, respond, section, when, word } from './syntax.ts';
 import type { HaproxyVersion } from './types.ts';
+import { unansweredRules } from './unanswered.ts';
 
 /** Long, because it also bounds the pauses in a streamed response. */
 const DEFAULT_TIMEOUT_MS = 3_600_000;
@@ -69,8 +70,7 @@ function proxyRules(name: string, route: Route, version: HaproxyVersion): string
     `timeout server ${timeoutOf(route)}`,
     `timeout tunnel ${idleTimeoutMs}`,
     `http-request set-timeout server ${idleTimeoutMs} if { req.hdr(accept) -m beg text/event-stream }`,
-    // A task may have acted on a request that it did not answer.
-    'http-request disable-l7-retry unless { method GET HEAD OPTIONS }',
+    ...unansweredRules(route),
     // On a shared HTTP/2 connection, a client that stops reading would block the others.
     ...when(route.h2c, 'http-reuse safe'),
     ...maxBodyRules(route.maxBodyBytes, version),

@@ -9,6 +9,7 @@ import { relaySection } from './relay.ts';
 import { serverArguments, serversOf } from './servers.ts';
 import { CONFIG_FILE, digest, FILES, fileOf, indented, respond, section, when } from './syntax.ts';
 import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
+import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
 
 const CLIENT_TIMEOUT_MS = 300_000;
@@ -72,6 +73,7 @@ export function renderConfig(
     ...certificateFiles(hosts, environment),
     ...lookups,
     [FILES.maxBody, MAX_BODY_SCRIPT],
+    [FILES.unanswered, UNANSWERED_SCRIPT],
     [CONFIG_FILE, shared + sections.join('')],
   ]);
   const structure = backends.map((backend) => backend.section);
@@ -119,6 +121,7 @@ function sharedSections(
       // The cache of pattern matches costs more memory and CPU than the patterns here do.
       'tune.pattern.cache-size 0',
       ...when(usesLua, `lua-load-per-thread ${environment.directory}/${FILES.maxBody}`),
+      ...unansweredGlobals(environment.directory),
     ]),
     DEFAULTS,
     frontendSections(settings, clientTimeoutMs, environment),

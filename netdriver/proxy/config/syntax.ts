@@ -16,6 +16,7 @@ export const FILES = {
   certificates: 'crt.list',
   fallbackCertificate: 'fallback.pem',
   maxBody: 'max-body.lua',
+  unanswered: 'unanswered.lua',
 } as const;
 
 /** One word of the configuration, whatever `text` contains. */

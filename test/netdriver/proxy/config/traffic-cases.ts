@@ -228,6 +228,49 @@ export function trafficCases(open: OpenSite): void {
     assert.deepEqual(methods, ['POST', 'GET', 'GET']);
   });
 
+  it('answers 502 on reused connections too, so that clients do not repeat a POST', async (t) => {
+    const site = await open(t);
+    const server = createServer(async (request, response) => {
+      const { url, socket } = request;
+      await once(request.resume(), 'end');
+      if (url === '/') response.end();
+      if (url === '/reset') socket.resetAndDestroy();
+      if (url === '/close') socket.end();
+    });
+    await site.addTask('web', 'web', server);
+    await site.serve([
+      route('x.test:80', 'web'),
+      route('slow.test:80', 'web', { timeoutMs: 100 }),
+      route('filtered.test:80,max-body=1m', 'web'),
+    ]);
+    const agent = new Agent({ keepAlive: true });
+    t.after(() => agent.destroy());
+    for (const path of ['/close', '/reset']) {
+      await site.http('x.test', '/', { agent });
+      assert.equal(await site.outcome('x.test', path, { method: 'POST', agent }), 502);
+      await site.h2('x.test');
+      assert.equal((await site.h2('x.test', path, 'order')).status, 502);
+    }
+    assert.equal((await site.h2('slow.test', '/silent', 'order')).status, 504);
+    assert.equal(await site.outcome('filtered.test', '/close', { method: 'POST' }), 502);
+    // HAProxy logs a stream when it frees it.
+    await eventually(() =>
+      assert.equal(site.proxy.log.filter((line) => / web:\S+ 50[24] /.test(line)).length, 6),
+    );
+  });
+
+  it('does not log a request that its client cancels as a server error', async (t) => {
+    const site = await open(t);
+    const server = createServer();
+    await site.addTask('web', 'web', server);
+    await site.serve([route('x.test:80', 'web')]);
+    const stream = site.stream('x.test', '/', 'POST').end('order');
+    const [request] = await once(server, 'request');
+    await once(request.resume(), 'end');
+    stream.close(http2.constants.NGHTTP2_CANCEL);
+    await eventually(() => assert.match(site.proxy.log.join('\n'), / web:\S+ (-1|400) /));
+  });
+
   it('honours the sticky cookie of another node, until its task stops', async (t) => {
     const [one, two] = [await open(t), await open(t)];
     const routes = [route('x.test/app:80,sticky=seat', 'web')];
