@@ -6,8 +6,8 @@ import {
 } from '@grpc/grpc-js';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { toServiceError } from '../../common/grpc/errors.ts';
+import { removedFromSwarm } from '../../common/removed-node.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { removedFromSwarm } from '../rpc/removed-node.ts';
 import type { AnonymousRateLimit } from './anonymous-rate-limit.ts';
 import {
   callerOf,

@@ -5,6 +5,7 @@ import { unaryHandler } from '../../common/grpc/stream.ts';
 import { newId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import { removedFromSwarm } from '../../common/removed-node.ts';
 import type {
   CAServer,
   IssueNodeCertificateRequest,
@@ -15,7 +16,6 @@ import type {
 import { type Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability, NodeSpec_Membership } from '../../proto/gen/swarm/specs.ts';
 import { type Certificate, IssuanceState, NodeRole } from '../../proto/gen/swarm/types.ts';
-import { removedFromSwarm } from '../rpc/removed-node.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { type Caller, callerOf, findCaller } from './caller.ts';
 import { signingRootOf, trustBundleOf } from './cluster-root.ts';

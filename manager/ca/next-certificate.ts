@@ -2,7 +2,7 @@ import { type ChannelCredentials, Client } from '@grpc/grpc-js';
 import type { Clock } from '../../common/async/clock.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
-import { isRemovedFromSwarm } from '../rpc/removed-node.ts';
+import { isRemovedFromSwarm } from '../../common/removed-node.ts';
 import { isValidAt, type Validity, validityOf } from './clock-skew.ts';
 import { anonymousCredentials } from './credentials.ts';
 import { identityOfCertificate } from './identity.ts';

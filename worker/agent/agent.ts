@@ -7,6 +7,7 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
+import { isRemovedFromSwarm } from '../../common/removed-node.ts';
 import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
@@ -302,6 +303,8 @@ export class Agent implements AgentApi {
         }
         if (attempt) this.#dialer.failed(attempt, error);
         if (isSwarmError(error, 'SWM_PERMISSION_DENIED')) this.#init.onRefused?.(error.message);
+        // Cut off from gossip, the proxy would answer 503, and hold the keys of all hosts.
+        if (isRemovedFromSwarm(errorMessage(error))) this.#routes.clear();
         this.#connectionError = `${attempt ? `${attempt.addr}: ` : ''}${errorMessage(error)}`;
         this.#init.onSessionFailed?.();
         logger.info({ manager: attempt?.addr, err: errorMessage(error) }, 'session ended');

@@ -21,6 +21,13 @@ export class AssignedRoutes {
     return this.#digest;
   }
 
+  clear(): void {
+    this.#hosts = new Map();
+    this.#staged = [];
+    this.#digest = undefined;
+    this.#apply(undefined);
+  }
+
   take({ type, routes }: AssignmentsMessage): void {
     if (type === Type.COMPLETE) this.#staged = [];
     if (!routes) return;

@@ -1,12 +1,12 @@
 import { type ClientDuplexStream, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
+import { isRemovedFromSwarm } from '../../../common/removed-node.ts';
 import type {
   RaftClient,
   RaftMessage,
   RaftMessageBatch,
   RaftStreamAck,
 } from '../../../proto/gen/swarm/raft.ts';
-import { isRemovedFromSwarm } from '../../rpc/removed-node.ts';
 import { type Dialer, type ManagerAddress, raftClient } from './dial.ts';
 import { FROM_KEY, MEMBER_REMOVED, SENDER_ADDR_KEY, TO_KEY } from './raft-metadata.ts';
 

@@ -3,7 +3,7 @@ import { grantKeyOf } from '../../../common/crypto/grants.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../../manager/logbroker/log-broker.ts';
-import type { Listener } from '../../../netdriver/index.ts';
+import type { Listener, RouteTable } from '../../../netdriver/index.ts';
 import type { StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { NodeDescription, type Peer, type TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
@@ -36,6 +36,7 @@ export class AgentWorld {
   /** The listening sockets of every container. */
   sockets: readonly Listener[] | undefined;
   socketReads = 0;
+  routes: RouteTable | undefined;
   isBackup = false;
   enableError: Error | undefined;
   #cut = new AbortController();
@@ -78,8 +79,8 @@ export class AgentWorld {
     await this.agent.start();
   }
 
-  cutLine(): void {
-    this.#cut.abort(new Error('the line is cut'));
+  cutLine(error = new Error('the line is cut')): void {
+    this.#cut.abort(error);
   }
 
   mendLine(): void {
@@ -105,6 +106,12 @@ export class AgentWorld {
       {
         engine: this.engine.api(),
         netdriver: {
+          proxy: {
+            setRoutes: (table) => {
+              this.routes = table;
+            },
+            error: () => undefined,
+          },
           listeners: () => {
             this.socketReads++;
             return this.sockets;

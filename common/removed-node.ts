@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from './errors.ts';
 
 /** The error that managers return to a removed node. Nodes of all releases match its text. */
 export function removedFromSwarm(nodeId: string): SwarmError {
