@@ -11,6 +11,8 @@ const CLOCK_MARGIN_MS = 5;
  * Lua can reply this early.
  */
 export const UNANSWERED_SCRIPT = `core.register_action("unanswered", { "tcp-res" }, function(txn)
+  -- The client has gone. HAProxy 2.4 cannot tell.
+  if txn.req.may_recv and not txn.req:may_recv() then return act.CONTINUE end
   local elapsed = txn.f:date(0, "ms") - txn:get_var("txn.started")
   local timed_out = elapsed + ${CLOCK_MARGIN_MS} >= txn.f:cur_server_timeout()
   txn:done(txn:reply({

@@ -264,11 +264,18 @@ export function trafficCases(open: OpenSite): void {
     const server = createServer();
     await site.addTask('web', 'web', server);
     await site.serve([route('x.test:80', 'web')]);
-    const stream = site.stream('x.test', '/', 'POST').end('order');
-    const [request] = await once(server, 'request');
-    await once(request.resume(), 'end');
-    stream.close(http2.constants.NGHTTP2_CANCEL);
-    await eventually(() => assert.match(site.proxy.log.join('\n'), / web:\S+ (-1|400) /));
+    for (const start of [
+      () => site.stream('x.test', '/', 'POST'),
+      () => site.request('x.test', '/', { method: 'POST' }),
+    ]) {
+      site.proxy.log.length = 0;
+      const client = start().end('order');
+      const [request] = await once(server, 'request');
+      await once(request.resume(), 'end');
+      client.destroy(new Error('cancelled'));
+      const line = await eventually(() => site.proxy.log.find((text) => text.includes(' web:')) ?? assert.fail());
+      assert.match(line, / web:\S+ (-1|400) /);
+    }
   });
 
   it('honours the sticky cookie of another node, until its task stops', async (t) => {

@@ -214,7 +214,7 @@ test('without Lua filters, max-body requires a length', { skip: noHaproxy }, asy
     ...site.proxy.environment,
     version: old,
   });
-  assert.doesNotMatch(config.files.get(CONFIG_FILE) ?? '', /lua[.-]/);
+  assert.doesNotMatch(config.files.get(CONFIG_FILE) ?? '', /max-body\.lua|filter lua/);
   await site.proxy.load(config);
   assert.equal((await site.http('x.test', '/', { method: 'POST' }, 'a')).status, 200);
   assert.equal((await site.h2('x.test')).status, 200);
