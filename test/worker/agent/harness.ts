@@ -111,6 +111,7 @@ export class AgentWorld {
               this.routes = table;
             },
             error: () => undefined,
+            refusedRoutes: () => [],
           },
           listeners: () => {
             this.socketReads++;

@@ -261,6 +261,7 @@ export function trafficCases(open: OpenSite): void {
 
   it('does not log a request that its client cancels as a server error', async (t) => {
     const site = await open(t);
+    if (!supports(site.proxy.environment.version, 'luaFilters')) return t.skip('needs HAProxy 2.6');
     const server = createServer();
     await site.addTask('web', 'web', server);
     await site.serve([route('x.test:80', 'web')]);
