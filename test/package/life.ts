@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
-import { converges, LAB_NAME } from '../e2e/lab.ts';
+import { converges, image, LAB_NAME } from '../e2e/lab.ts';
 import { formSwarm, inMachine, install, processes, withMachines } from './installation.ts';
 import type { Machine } from './machine.ts';
 import { ask } from './requests.ts';
+
+/** The service of `formSwarm` publishes port 80. */
+const HTTP_PORT = 8080;
 
 /** A swarm of two, the same package installed again, a power cut, removal and purge. */
 export async function live(suite: string, deb: string): Promise<void> {
@@ -12,13 +15,20 @@ export async function live(suite: string, deb: string): Promise<void> {
     await Promise.all(machines.map((machine) => install(machine, deb)));
     step('installed');
     await formSwarm(first, second);
+    await addRoute(first);
     await serves(machines);
     await first.run('systemctl', 'reload', 'swarmd');
-    step('a service answers on both machines');
+    step('a published port and a route answer on both machines');
+    const proxy = await proxyPid(first);
     const before = await processes(first);
     await install(first, deb);
     assert.deepEqual(await processes(first), before);
-    step('an upgrade leaves containers running');
+    await first.run('systemctl', 'stop', 'swarmd.socket', 'swarmd');
+    await requestRoute(first);
+    await first.run('systemctl', 'start', 'swarmd');
+    await serves(machines);
+    assert.equal(await proxyPid(first), proxy);
+    step('an upgrade and a daemon restart leave containers and HAProxy running');
     for (const machine of machines) await machine.powerOff();
     await Promise.all(machines.map((machine) => machine.boot()));
     await serves(machines);
@@ -31,7 +41,32 @@ export async function live(suite: string, deb: string): Promise<void> {
 }
 
 async function serves(machines: readonly Machine[]): Promise<void> {
-  for (const machine of machines) await converges(() => ask(machine));
+  for (const machine of machines) {
+    await converges(() => ask(machine));
+    await converges(() => requestRoute(machine));
+  }
+}
+
+async function addRoute(manager: Machine): Promise<void> {
+  await manager.run('swarmctl', 'route', 'config', '--http-port', `${HTTP_PORT}`);
+  const flags = ['--name', 'site', '--route', 'site.test:80,tls=off'];
+  await manager.run('swarmctl', 'service', 'create', ...flags, image('whoami'));
+}
+
+/** With bash, because the machines have no HTTP client. */
+async function requestRoute(machine: Machine): Promise<void> {
+  const script = `exec <>/dev/tcp/${machine.address}/${HTTP_PORT}; printf %s "$0" >&0; timeout 30 cat`;
+  const request = 'GET / HTTP/1.0\r\nHost: site.test\r\n\r\n';
+  assert.match(await machine.run('bash', '-c', script, request), /host=/);
+}
+
+/** Waits until old workers have exited. */
+function proxyPid(machine: Machine): Promise<string> {
+  return converges(async () => {
+    const pids = await machine.run('sh', '-c', 'cat /run/swarm/proxy/*.pid');
+    assert.match(pids, /^\d+$/);
+    return pids;
+  });
 }
 
 async function refusesDowngrade(machine: Machine, deb: string): Promise<void> {
