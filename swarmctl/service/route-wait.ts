@@ -23,18 +23,18 @@ interface Scope {
 }
 
 interface RouteWait extends Scope {
-  /** Whether the route's state is this command's doing. Other routes only cause warnings. */
-  isChanged(route: ApiRoute): boolean;
+  /** Whether the command fails unless the route serves. Other routes only cause warnings. */
+  isRequired(route: ApiRoute): boolean;
   isScaledToZero(route: ApiRoute): boolean;
 }
 
-/** Prints the URLs, and throws if a changed route is failing. Resolves to false after a warning. */
-export async function waitForRoutes(context: Context, wait: RouteWait): Promise<boolean> {
+/** Prints the URLs, and throws if a required route does not serve. */
+export async function waitForRoutes(context: Context, wait: RouteWait): Promise<void> {
   const routes = await settledRoutes(context, wait);
   if (!wait.quiet && routes.length > 0) {
     print(context, ['Routes:', ...routes.map((route) => routeLine(route, wait))].join('\n'));
   }
-  return reportProblems(context, routes, wait);
+  reportProblems(context, routes, wait);
 }
 
 /** Runs `change`, and waits until the entry nodes have loaded it. Throws if a route stops serving. */
@@ -48,21 +48,21 @@ export async function applyToRoutes(
   await change();
   const wait: RouteWait = {
     ...scope,
-    isChanged: ({ Name, State }) =>
+    isRequired: ({ Name, State }) =>
       before.get(Name) === 'serving' || (before.get(Name) === 'failing' && State === 'pending'),
     isScaledToZero: () => false,
   };
   reportProblems(context, await settledRoutes(context, wait), wait);
 }
 
-function reportProblems(context: Context, routes: readonly ApiRoute[], wait: RouteWait): boolean {
+function reportProblems(context: Context, routes: readonly ApiRoute[], wait: RouteWait): void {
   const unserved = routes.filter((route) => isUnserved(route, wait));
-  const isFatal = (route: ApiRoute) => route.State === 'failing' && wait.isChanged(route);
-  for (const problem of problemsOf(unserved.filter((route) => !isFatal(route))))
+  for (const problem of problemsOf(unserved.filter((route) => !wait.isRequired(route))))
     context.err.write(`WARNING: ${problem}\n`);
-  const failed = unserved.filter(isFatal);
-  if (!failed[0]) return unserved.length === 0;
-  const remedy = `${wait.outcome} Fix the cause, then check with "swarmctl why ${failed[0].Host}".`;
+  const failed = unserved.filter(wait.isRequired);
+  if (!failed[0]) return;
+  const step = failed.some(({ State }) => State === 'failing') ? 'Fix the cause' : 'Wait';
+  const remedy = `${wait.outcome} ${step}, then check with "swarmctl why ${failed[0].Host}".`;
   throw new CliError([...problemsOf(failed), remedy].join('\n'));
 }
 
@@ -74,7 +74,7 @@ async function settledRoutes(context: Context, wait: RouteWait): Promise<readonl
     const { value: routes = [] } = await answers.next();
     const elapsedMs = performance.now() - began;
     const awaited = routes.find((route) => {
-      const isExpected = route.State === 'pending' && wait.isChanged(route);
+      const isExpected = route.State === 'pending' && wait.isRequired(route);
       return isUnserved(route, wait) && elapsedMs < (isExpected ? PENDING_TIMEOUT_MS : GRACE_MS);
     });
     screen.show(awaited?.State === 'pending' ? problemsOf([awaited]) : []);

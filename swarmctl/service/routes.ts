@@ -38,7 +38,7 @@ export async function requireRouteSupport({ api }: Context): Promise<void> {
   );
 }
 
-/** Throws if a route that `spec` adds to `before`, or changes, is failing. */
+/** Throws if a route does not serve, except one that is the same in `before`. */
 export async function waitForServiceRoutes(
   context: Context,
   serviceId: string,
@@ -52,7 +52,7 @@ export async function waitForServiceRoutes(
     filters: [`service=${serviceId}`],
     outcome: 'The service stays deployed.',
     quiet,
-    isChanged: ({ Name }) => old.get(Name) !== wanted.get(Name),
+    isRequired: ({ Name }) => old.get(Name) !== wanted.get(Name),
     isScaledToZero: () => spec?.Mode?.Replicated?.Replicas === 0,
   });
 }

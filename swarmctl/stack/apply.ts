@@ -1,9 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { ApiRoute } from '../../common/docker/api-routes.ts';
 import {
-  ROUTE_FIELD,
   type StackApplyOptions,
-  type StackChange,
   type StackObject,
   type StackPlan,
 } from '../../common/docker/api-stack.ts';
@@ -71,21 +68,16 @@ export async function followPlan(
   const stack = await waitUntilDeployed(context, name, Revision, flags);
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
-  const areRoutesServing = await waitForRoutes(context, {
+  await waitForRoutes(context, {
     filters: [`stack=${name}`],
     outcome: 'The stack stays deployed.',
     quiet: flags.quiet,
-    isChanged: (route) => Changes.some((change) => changesRoute(change, route)),
+    isRequired: () => true,
     isScaledToZero: ({ ServiceID }) =>
       stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
   });
-  const outcome = faulty.length === 0 && areRoutesServing ? 'healthy' : 'deployed with warnings';
+  const outcome = faulty.length === 0 ? 'healthy' : 'deployed with warnings';
   say(`Stack ${name} is ${outcome} at revision ${Revision}.`);
-}
-
-function changesRoute({ Action, Fields = [], Kind, Name }: StackChange, route: ApiRoute): boolean {
-  if (Kind !== 'service' || Name !== route.ServiceName) return false;
-  return Action === 'create' || Fields.some(({ Path }) => Path === `${ROUTE_FIELD}[${route.Name}]`);
 }
 
 /** Resolves with the stack, unless a later revision has replaced this one. */

@@ -152,20 +152,16 @@ test('the wait does without the entry nodes when their answers exceed a limit', 
   assert.match((await swarmctl(`${CREATE} --route a.test:80 nginx`)).stdout, /https:.*\n$/);
 });
 
-test('only a failing route that the command changed fails it', async (t) => {
+test('a route that does not serve fails the command, also when it is repeated', async (t) => {
   skipTimeouts(t);
   const failure = /^route a\.test is failing: the cause\nThe service stays deployed/;
   const cases: [string, ApiRoute['State'], number, RegExp][] = [
     [`${CREATE} --route a.test:80 nginx`, 'failing', 1, failure],
     ['service update --route-add a.test:90 svc1', 'failing', 1, failure],
     ['service rollback svc1', 'failing', 1, failure],
-    [
-      'service update --route-add b.test:80 svc1',
-      'failing',
-      0,
-      /^WARNING: route a\.test is failing/,
-    ],
-    [`${CREATE} --route a.test:80 nginx`, 'pending', 0, /^WARNING: route a\.test is pending/],
+    ['service update --route-add b.test:80 svc1', 'failing', 1, failure],
+    ['service scale svc1=1', 'failing', 1, /route a\.test is failing/],
+    [`${CREATE} --route a.test:80 nginx`, 'pending', 1, /^route a\.test is pending/],
     [`${CREATE} --route a.test:80 --replicas 0 nginx`, 'failing', 0, /^$/],
   ];
   for (const [line, state, expected, message] of cases) {
@@ -176,7 +172,7 @@ test('only a failing route that the command changed fails it', async (t) => {
   }
 });
 
-test('a deploy shows its routes, and fails for one that its plan changed', async (t) => {
+test('a deploy shows its routes, and fails for one that does not serve', async (t) => {
   skipTimeouts(t);
   const deploy = (state: ApiRoute['State'], Action: string, Path: string) => {
     const Changes = [{ Kind: 'service', Name: 'web', Action, Fields: [{ Path, To: 'new' }] }];
@@ -189,7 +185,7 @@ test('a deploy shows its routes, and fails for one that its plan changed', async
   const { stdout } = await deploy('serving', 'create', 'Route[a.test]');
   assert.match(stdout, /Route\[a\.test\]: new\nRoutes:\n.*web:80\nStack app is healthy/);
   assert.match((await deploy('failing', 'update', 'Route[a.test]')).stderr, /stack stays deployed/);
-  assert.match((await deploy('failing', 'update', 'Labels.a')).stdout, /deployed with warnings/);
+  assert.match((await deploy('failing', 'update', 'Labels.a')).stderr, /stack stays deployed/);
 });
 
 const SETTINGS = { json: { Constraints: [], TrustedProxies: [] } };

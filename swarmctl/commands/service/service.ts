@@ -13,7 +13,7 @@ import { bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
-import { hasRoutes, routesOf } from '../../service/routes.ts';
+import { hasRoutes, routesOf, waitForServiceRoutes } from '../../service/routes.ts';
 import { printServiceWarnings, printWarnings, type Warned } from '../../service/warnings.ts';
 
 const COLUMNS: readonly Column<ServiceObject>[] = [
@@ -151,7 +151,7 @@ async function inspect(
 }
 
 async function scale(context: Context, pairs: readonly string[], flags: { detach?: boolean }) {
-  const scaled: string[] = [];
+  const scaled = new Map<string, ServiceObject['Spec']>();
   await forEachName(context, pairs, async (pair) => {
     const [name, count] = parseScale(pair);
     const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
@@ -162,16 +162,20 @@ async function scale(context: Context, pairs: readonly string[], flags: { detach
     const Mode = mode?.ReplicatedJob
       ? { ReplicatedJob: { ...mode.ReplicatedJob, TotalCompletions: count } }
       : { Replicated: { Replicas: count } };
+    const spec = { ...service.Spec, Mode };
     const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
       query: { version: service.Version.Index },
-      body: { ...service.Spec, Mode },
+      body: spec,
     });
     printWarnings(context, answer);
     print(context, `${name} scaled to ${count}`);
-    scaled.push(service.ID);
+    scaled.set(service.ID, spec);
   });
   if (flags.detach) return;
-  for (const id of scaled) await waitUntilConverged(context, id);
+  for (const [id, spec] of scaled) {
+    await waitUntilConverged(context, id);
+    await waitForServiceRoutes(context, id, { spec }, { quiet: true });
+  }
 }
 
 function parseScale(pair: string): [string, number] {

@@ -188,7 +188,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags, service);
-  await waitForServiceRoutes(context, service.ID, { spec: changed, before: service.Spec }, flags);
+  await waitForServiceRoutes(context, service.ID, { spec: changed }, flags);
 }
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
@@ -201,8 +201,7 @@ async function rollback(context: Context, name: string, flags: CommonFlags): Pro
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags);
-  const specs = { spec: service.PreviousSpec, before: service.Spec };
-  await waitForServiceRoutes(context, service.ID, specs, flags);
+  await waitForServiceRoutes(context, service.ID, { spec: service.PreviousSpec }, flags);
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };
