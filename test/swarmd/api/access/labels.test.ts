@@ -18,6 +18,8 @@ const NOT_LABELS = [
   ...Object.values(ROUTE_TABLE).map(([, action]) => action),
   // An OCI annotation, and a host name in a help text.
   ...['swarm.reserved-devices', 'swarm.example.com'],
+  // A user's label that is no typo of `swarm.routes`.
+  'swarm.roles',
 ];
 
 const withVolume = (Labels: object) => ({
