@@ -7,6 +7,7 @@ import type { LogBroker } from '../../manager/logbroker/log-broker.ts';
 import { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import { Agent } from '../../worker/agent/agent.ts';
 import type { EngineApi } from '../../worker/engine/types.ts';
+import { idleNetdriver } from '../support/idle-netdriver.ts';
 import { directConnection } from '../worker/agent/direct-connection.ts';
 import { FakeEngine } from '../worker/agent/fake-engine.ts';
 import { MemoryTaskDb } from '../worker/agent/memory-task-db.ts';
@@ -85,16 +86,7 @@ export class SimNode {
     return new Agent(
       {
         engine: slow(this.volumes.api(), clock),
-        netdriver: {
-          listeners: () => undefined,
-          setBackup: () => undefined,
-          enableService: async () => undefined,
-          setDataPathPort: async () => undefined,
-          renewGrant: () => undefined,
-          setStackNames: () => undefined,
-          readGrantsFrom: () => undefined,
-          disableService: () => sleep(clock, DRAIN_MS),
-        },
+        netdriver: { ...idleNetdriver, disableService: () => sleep(clock, DRAIN_MS) },
         dial: () => directConnection(dispatcher, caller, this.#cut.signal, broker),
         db: this.#db,
         clock,

@@ -55,7 +55,7 @@ export interface AgentComponents {
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'
-  > & { readonly proxy?: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes'> };
+  > & { readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes'> };
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -123,7 +123,7 @@ export class Agent implements AgentApi {
   #shutdown = HostShutdown.NONE;
   readonly #stackNames = new AssignedStackNames();
   readonly #routes = new AssignedRoutes((table) =>
-    this.#components.netdriver.proxy?.setRoutes(table),
+    this.#components.netdriver.proxy.setRoutes(table),
   );
   readonly #grantRenewal: GrantRenewal;
   #loop: Promise<void> = Promise.resolve();
@@ -418,8 +418,8 @@ export class Agent implements AgentApi {
     const diskUsedPercent = this.#init.diskUsedPercent?.();
     const ids = this.#init.unreachablePeers?.() ?? [];
     const { proxy } = this.#components.netdriver;
-    const proxyError = proxy?.error();
-    const refusedRoutes = boundedRefusals(proxy?.refusedRoutes());
+    const proxyError = proxy.error();
+    const refusedRoutes = boundedRefusals(proxy.refusedRoutes());
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,

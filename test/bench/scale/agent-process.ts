@@ -2,6 +2,7 @@
  * Runs many worker nodes in one process. Each has its own certificate, connection and agent. Its
  * container engine and its network driver are fakes, and its task database is in memory.
  */
+
 import { join } from 'node:path';
 import { systemClock as clock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
@@ -19,6 +20,7 @@ import { describeNode } from '../../../swarmd/membership/node-description.ts';
 import { Agent, type AgentComponents } from '../../../worker/agent/agent.ts';
 import type { Dial } from '../../../worker/agent/connection.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
+import { idleNetdriver } from '../../support/idle-netdriver.ts';
 import { FakeEngine } from '../../worker/agent/fake-engine.ts';
 import { MemoryTaskDb } from '../../worker/agent/memory-task-db.ts';
 
@@ -51,14 +53,9 @@ const agents: Agent[] = [];
 const counts = { connected: 0, sessions: 0, started: 0, stopped: 0 };
 
 const netdriver: AgentComponents['netdriver'] = {
-  listeners: () => undefined,
-  setBackup: () => undefined,
+  ...idleNetdriver,
   enableService: async () => void counts.started++,
   disableService: async () => void counts.stopped++,
-  setDataPathPort: async () => undefined,
-  renewGrant: () => undefined,
-  setStackNames: () => undefined,
-  readGrantsFrom: () => undefined,
 };
 
 // As every daemon does. Below the managers' priority, the agents would starve and miss heartbeats.

@@ -6,6 +6,7 @@ import { NodeDescription, NodeRole, type Peer } from '../../../proto/gen/swarm/t
 import { Agent } from '../../../worker/agent/agent.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
 import type { TaskDb } from '../../../worker/agent/task-db.ts';
+import { idleNetdriver } from '../../support/idle-netdriver.ts';
 import { MemoryTaskDb } from '../../worker/agent/memory-task-db.ts';
 import type { SimGrpc } from '../world/grpc.ts';
 import { SimProcess } from '../world/sim-process.ts';
@@ -133,16 +134,7 @@ export class SimWorker {
     return new Agent(
       {
         engine: this.engine.api(process),
-        netdriver: {
-          listeners: () => undefined,
-          setBackup: () => undefined,
-          enableService: async () => undefined,
-          setDataPathPort: async () => undefined,
-          renewGrant: () => undefined,
-          setStackNames: () => undefined,
-          readGrantsFrom: () => undefined,
-          disableService: async () => undefined,
-        },
+        netdriver: idleNetdriver,
         dial: grpcDial(
           () => ChannelCredentials.createInsecure(),
           this.#components.grpc.clientOptions(end),

@@ -8,9 +8,10 @@ import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger as logger } from '../../../common/logger.ts';
 import { SessionMessage, SessionRequest } from '../../../proto/gen/swarm/dispatcher.ts';
 import { NodeDescription } from '../../../proto/gen/swarm/types.ts';
-import { Agent, type AgentComponents } from '../../../worker/agent/agent.ts';
+import { Agent } from '../../../worker/agent/agent.ts';
 import type { Dial, ManagerConnection } from '../../../worker/agent/connection.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
+import { idleNetdriver } from '../../support/idle-netdriver.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { FakeEngine } from './fake-engine.ts';
@@ -49,17 +50,12 @@ function dialOf(clock: VirtualClock, register: Register): Dial {
 async function lastRegistration(register: Register): Promise<number> {
   const clock = new VirtualClock();
   const start = clock.monotonic();
-  const netdriver = {
-    setDataPathPort: async () => undefined,
-    setStackNames: () => undefined,
-    readGrantsFrom: () => undefined,
-  };
   const peers = ['frozen', 'b', 'c'].map((addr) => ({ nodeId: addr, addr }));
   const times = Array.from({ length: AGENTS }, async (_, seed) => {
     const agent = new Agent(
       {
         engine: new FakeEngine().api(),
-        netdriver: netdriver as unknown as AgentComponents['netdriver'],
+        netdriver: idleNetdriver,
         dial: dialOf(clock, register),
         db: new MemoryTaskDb(),
         random: seededRandom(seed),

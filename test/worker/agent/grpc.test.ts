@@ -12,6 +12,7 @@ import { Agent } from '../../../worker/agent/agent.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
 import { cluster, node, task } from '../../manager/dispatcher/objects.ts';
 import { eventually } from '../../support/eventually.ts';
+import { idleNetdriver } from '../../support/idle-netdriver.ts';
 import { localStore } from '../../support/local-store.ts';
 import { LOOPBACK } from '../../support/loopback.ts';
 import { FakeEngine } from './fake-engine.ts';
@@ -33,20 +34,10 @@ test('dispatcher and agent meet over gRPC, and again after the server was away',
 
   const engine = new FakeEngine();
   engine.images = { busybox: { local: true } };
-  const netdriver = {
-    listeners: () => undefined,
-    setBackup: () => undefined,
-    enableService: async () => {},
-    disableService: async () => {},
-    setDataPathPort: async () => undefined,
-    renewGrant: () => {},
-    setStackNames: () => undefined,
-    readGrantsFrom: () => {},
-  };
   const agent = new Agent(
     {
       engine: engine.api(),
-      netdriver,
+      netdriver: idleNetdriver,
       dial: grpcDial(() => credentials.createInsecure()),
       db: new MemoryTaskDb(),
       ...world,

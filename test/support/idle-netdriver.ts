@@ -1,0 +1,14 @@
+import type { AgentComponents } from '../../worker/agent/agent.ts';
+
+/** The network driver of an agent whose containers are simulated. */
+export const idleNetdriver: AgentComponents['netdriver'] = {
+  listeners: () => undefined,
+  setBackup: () => undefined,
+  enableService: async () => undefined,
+  disableService: async () => undefined,
+  setDataPathPort: async () => undefined,
+  renewGrant: () => undefined,
+  setStackNames: () => undefined,
+  readGrantsFrom: () => undefined,
+  proxy: { setRoutes: () => undefined, error: () => undefined, refusedRoutes: () => [] },
+};
