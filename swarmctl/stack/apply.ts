@@ -1,9 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import {
-  type StackApplyOptions,
-  type StackObject,
-  type StackPlan,
-} from '../../common/docker/api-stack.ts';
+import type { StackApplyOptions, StackObject, StackPlan } from '../../common/docker/api-stack.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';

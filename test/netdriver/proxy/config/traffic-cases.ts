@@ -274,7 +274,9 @@ export function trafficCases(open: OpenSite): void {
       const [request] = await once(server, 'request');
       await once(request.resume(), 'end');
       client.destroy(new Error('cancelled'));
-      const line = await eventually(() => site.proxy.log.find((text) => text.includes(' web:')) ?? assert.fail());
+      const line = await eventually(
+        () => site.proxy.log.find((text) => text.includes(' web:')) ?? assert.fail(),
+      );
       assert.match(line, / web:\S+ (-1|400) /);
     }
   });
