@@ -23,6 +23,15 @@ export {
   type WaitingTask,
 } from './allocator/usage.ts';
 export { type RestoredManager, restoreBackup } from './backup/restore-backup.ts';
+export type {
+  BackupExecutor,
+  BackupJob,
+  ClusterArchiver,
+  Expiry,
+  RepositoryKind,
+  RestoreJob,
+  RunRef,
+} from './backup-runs/executor.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
@@ -50,6 +59,7 @@ export { nextRunOf, readCronSettings } from './cron/advance.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';
 export type { HostProbes } from './findings/routes/diagnose-host.ts';
+export type { DataPorts } from './leader/components.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
@@ -103,6 +113,7 @@ export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/cop
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
+export { policiesOf } from './model/volumes/protection.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { loadNodes } from './orchestrator/placement.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
@@ -116,6 +127,13 @@ export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { withStackLabel } from './stacks/validate.ts';
+export type {
+  Promotion,
+  StandbyCopier,
+  StandbyRef,
+  StandbySync,
+  StoredStandby,
+} from './standby/copier.ts';
 export type { ManagerInit, ManagerMode } from './startup/init.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { outOfSequence } from './store/errors.ts';

@@ -96,6 +96,9 @@ export const FEATURES: readonly Feature[] = [
   ROUTES,
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
+  feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
+  feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
+  feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {

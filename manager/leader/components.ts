@@ -3,13 +3,15 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { PostWebhook } from '../alerts/post-webhook.ts';
+import type { BackupExecutor, ClusterArchiver } from '../backup-runs/executor.ts';
 import type { ManagerSecurity } from '../ca/index.ts';
 import type { CertificatePorts } from '../certificates/controller.ts';
 import type { GossipOpinion } from '../dispatcher/liveness.ts';
+import type { StandbyCopier } from '../standby/copier.ts';
 import type { VolumeCopier } from '../volumes/moves/copier.ts';
 
 /** What the leader needs from the daemon. */
-export interface LeaderComponents extends Pacing, CertificatePorts {
+export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -22,6 +24,12 @@ export interface LeaderComponents extends Pacing, CertificatePorts {
   readonly postWebhook?: PostWebhook | undefined;
   /** Multiplies the hold-down times of alerts, which are longer than a simulated run. */
   readonly alertTimeScale?: number | undefined;
-  /** Absent on a node that cannot call other nodes: volume moves fail while it leads. */
+}
+
+/** Absent on a node that cannot call other nodes: the jobs that need them fail while it leads. */
+export interface DataPorts {
   readonly volumeCopier?: VolumeCopier | undefined;
+  readonly standbyCopier?: StandbyCopier | undefined;
+  readonly backupExecutor?: BackupExecutor | undefined;
+  readonly clusterArchiver?: ClusterArchiver | undefined;
 }

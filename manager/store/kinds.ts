@@ -1,4 +1,5 @@
 import { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
+import { BackupRun, BackupTarget } from '../../proto/gen/swarm/backups.ts';
 import {
   Cluster,
   Config,
@@ -13,6 +14,7 @@ import {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import { VolumeProtection } from '../../proto/gen/swarm/protection.ts';
 import { HostCertificate, RouteConfig } from '../../proto/gen/swarm/routes.ts';
 import { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
@@ -43,6 +45,9 @@ const messages = {
   stackLimits: StackLimits,
   routeConfig: RouteConfig,
   certificate: HostCertificate,
+  protection: VolumeProtection,
+  backupTarget: BackupTarget,
+  backupRun: BackupRun,
 } satisfies Record<Kind, unknown>;
 
 /** Every kind, in the order in which a snapshot holds them. */

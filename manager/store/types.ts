@@ -1,5 +1,6 @@
 import type { Alert, Webhook } from '../../proto/gen/swarm/alerts.ts';
 import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
+import type { BackupRun, BackupTarget } from '../../proto/gen/swarm/backups.ts';
 import type {
   Cluster,
   Config,
@@ -14,6 +15,7 @@ import type {
   VolumeHold,
   VolumeMove,
 } from '../../proto/gen/swarm/objects.ts';
+import type { VolumeProtection } from '../../proto/gen/swarm/protection.ts';
 import type { HostCertificate, RouteConfig } from '../../proto/gen/swarm/routes.ts';
 import type { StackLimits } from '../../proto/gen/swarm/stack_limits.ts';
 import type { Stack, StackPart } from '../../proto/gen/swarm/stacks.ts';
@@ -44,6 +46,9 @@ export interface ObjectTypes {
   stackLimits: StackLimits;
   routeConfig: RouteConfig;
   certificate: HostCertificate;
+  protection: VolumeProtection;
+  backupTarget: BackupTarget;
+  backupRun: BackupRun;
 }
 
 export type Kind = keyof ObjectTypes;

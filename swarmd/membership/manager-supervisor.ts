@@ -4,6 +4,7 @@ import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import {
+  type DataPorts,
   type KeyFile,
   Manager,
   type ManagerComponents,
@@ -19,7 +20,7 @@ import { WorkQueue } from './work-queue.ts';
 
 const RETRY_MS = 2_000;
 
-export interface ManagerSupervisorComponents extends Pacing {
+export interface ManagerSupervisorComponents extends Pacing, DataPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -30,7 +31,6 @@ export interface ManagerSupervisorComponents extends Pacing {
   readonly acceptApiTunnel?: ManagerComponents['acceptApiTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
   readonly acmeNetwork?: ManagerComponents['acmeNetwork'];
-  readonly volumeCopier?: ManagerComponents['volumeCopier'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }
 

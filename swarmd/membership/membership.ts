@@ -11,11 +11,11 @@ import type { Random } from '../../common/random.ts';
 import type {
   AcceptApiTunnel,
   AcmeNetwork,
+  DataPorts,
   KeyFile,
   Manager,
   ManagerMode,
   SecurityConfig,
-  VolumeCopier,
 } from '../../manager/index.ts';
 import type { ManagerTunnels, MemberLinks, NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -70,7 +70,7 @@ export interface MembershipComponents extends Pacing {
   readonly systemInfo: () => SystemInfo;
   /** For metrics, see `ManagerComponents`. */
   readonly onProposed?: ((ms: number) => void) | undefined;
-  readonly volumeCopier?: VolumeCopier | undefined;
+  readonly dataPorts?: DataPorts;
   readonly acmeNetwork?: AcmeNetwork | undefined;
 }
 
@@ -130,15 +130,7 @@ export class Membership {
       record: () => this.#record,
       onMoved: (record) => init.restart(this, movedFrom(this.#record, record)),
     });
-    const {
-      clock,
-      random,
-      logger,
-      netdriver: gossip,
-      yieldTurn,
-      onProposed,
-      volumeCopier,
-    } = components;
+    const { clock, random, logger, netdriver: gossip, yieldTurn, onProposed } = components;
     const { securityConfig, keys, onChange } = init;
     const acceptGossipTunnel = components.tunnels?.accept.bind(components.tunnels);
     this.#supervisor = new ManagerSupervisor(
@@ -151,7 +143,7 @@ export class Membership {
         acceptApiTunnel: components.acceptApiTunnel,
         yieldTurn,
         onProposed,
-        volumeCopier,
+        ...components.dataPorts,
         acmeNetwork: components.acmeNetwork,
         securityConfig,
       },

@@ -5,9 +5,9 @@ import type { DaemonContext } from '../daemon-context.ts';
 import type { Network } from '../engine/network.ts';
 import type { TcpListener } from '../machine/addresses.ts';
 import type { MachineInfo } from '../machine/system-info.ts';
-import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
 import { registrySettings } from '../options/registry-options.ts';
 import { HttpAcmeNetwork } from './acme-network.ts';
+import { createDataPorts } from './data-ports.ts';
 import { SwarmNode } from './swarm-node.ts';
 
 export function createNode(
@@ -17,7 +17,7 @@ export function createNode(
   listeners: readonly TcpListener[],
 ): SwarmNode {
   const { parts, metrics } = context;
-  const { stateDir, gossipPort, clusterApi } = context.options;
+  const { stateDir, gossipPort } = context.options;
   const manager = () => parts.node?.manager;
   const apiTunnels = new TunnelServer({ manager, route: () => parts.api?.route });
   const node = new SwarmNode(
@@ -30,11 +30,7 @@ export function createNode(
       listeners,
       acceptApiTunnel: apiTunnels.accept,
       systemInfo: () => ({ ...(context.machine as MachineInfo), ...engine.runtimeInfo() }),
-      volumeCopier: leaderVolumeCopier({
-        hasClusterApi: clusterApi === 'true',
-        engines: () => parts.clusterApi?.engines,
-        manager,
-      }),
+      dataPorts: createDataPorts(context),
       acmeNetwork: new HttpAcmeNetwork(() => registrySettings(context.options, process.env).proxy),
       onProposed: (ms) => metrics.proposed(ms),
     },

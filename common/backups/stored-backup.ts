@@ -1,0 +1,19 @@
+/** What a repository records about a backup, besides its files. */
+export interface BackupTags {
+  readonly clusterId: string;
+  /** The same for all volumes that shared a pause. */
+  readonly snapshotId: string;
+  /** Empty for the cluster's state. */
+  readonly volume: string;
+  /** The volume's owner at that time; empty for the admins. */
+  readonly stack: string;
+  /** All volumes of the snapshot. An interrupted run may have stored only some of them. */
+  readonly group: readonly string[];
+}
+
+export interface StoredBackup extends BackupTags {
+  /** restic's snapshot ID. */
+  readonly id: string;
+  readonly takenAtMs: number;
+  readonly bytes: number;
+}
