@@ -187,13 +187,18 @@ export class StampTable {
     await this.#update(change.name, (stamp) => changedStamp(stamp, change));
   }
 
-  /** On a cloned machine: makes each local copy separate data, which no slot uses and no prune removes. */
+  /** On a cloned machine. */
   async disown(): Promise<void> {
     for (const { name, stamp } of this.inventory()) {
-      if (stamp?.isRemote) continue;
-      const entry: StampEntry = { stamp: this.#newStamp(stamp?.origin), isRebuilt: true };
-      await this.#locks.run(name, () => this.#save(name, entry));
+      if (!stamp?.isRemote) await this.separate(name);
     }
+  }
+
+  /** Makes a copy separate data, which no slot uses and no prune removes. */
+  separate(name: string): Promise<void> {
+    return this.#locks.run(name, () =>
+      this.#save(name, { stamp: this.#newStamp(this.get(name)?.origin), isRebuilt: true }),
+    );
   }
 
   /** Gives a move that is being committed time to end. */
