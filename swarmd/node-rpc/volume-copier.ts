@@ -1,18 +1,13 @@
-import type { ClientRequest, IncomingMessage } from 'node:http';
-import { onAbort, unlessAborted } from '../../common/async/abort.ts';
-import { errorMessage, isErrorCode, isSwarmError, SwarmError } from '../../common/errors.ts';
-import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
+import type { IncomingMessage } from 'node:http';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
 import type { ErrorBody } from '../api/http/errors.ts';
-import type { NodeApiClient } from './client.ts';
+import { safeCount } from './node-job.ts';
+import { type NodeAccess, readText, transferError, withNodeSession } from './node-session.ts';
 import { COPY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
 import { jsonLines, responseText } from './response.ts';
 
-export interface NodeVolumeCopierComponents {
-  /** Throws if this node cannot call other nodes. */
-  readonly engines: () => Pick<NodeApiClient, 'request'>;
-  readonly nodeName: (nodeId: string) => string;
+export interface NodeVolumeCopierComponents extends NodeAccess {
   /** The images of the tasks that will follow the volume. */
   readonly imagesOf: (transfer: Transfer) => readonly string[];
 }
@@ -82,75 +77,26 @@ export class NodeVolumeCopier implements VolumeCopier {
     }
   }
 
-  /** Runs `work`, whose requests fail together and do not outlive it. */
-  async #session(
+  #session(
     { epoch, id, isStamped = false, volume }: Transfer,
     signal: AbortSignal,
     work: (call: Call) => Promise<void>,
   ): Promise<void> {
-    const engines = this.#components.engines();
-    const requests: ClientRequest[] = [];
-    const failed = new AbortController();
-    const forget = onAbort(signal, () => failed.abort(signal.reason));
-    const call: Call = async (nodeId, step, body) => {
-      failed.signal.throwIfAborted();
-      const query = { step, id, volume, epoch: `${epoch}`, stamped: `${isStamped}` };
-      const path = `${TRANSFER_PATH}?${new URLSearchParams(query)}`;
-      const request = engines.request(nodeId, { method: 'POST', path });
-      requests.push(request);
-      const onError = (error: Error) => failed.abort(this.#unreachable(nodeId, error));
-      request.on('error', onError);
-      if (typeof body === 'object') body.pipe(request);
-      else request.end(body);
-      const response = await new Promise<IncomingMessage>((resolve) => {
-        request.once('response', (head) => resolve(head.on('error', onError)));
-      });
-      if (response.statusCode === 200) return response;
-      throw transferError(this.#components.nodeName(nodeId), JSON.parse(await readText(response)));
-    };
-    try {
-      await unlessAborted(work(call), failed.signal);
-    } catch (error) {
-      failed.abort(error);
-      for (const request of requests) request.destroy();
-      if (isSwarmError(error) || signal.aborted) throw error;
-      throw new SwarmError('SWM_UNAVAILABLE', `the transfer failed: ${errorMessage(error)}`);
-    } finally {
-      forget();
-    }
-  }
-
-  #unreachable(nodeId: string, cause: Error): SwarmError {
-    const name = this.#components.nodeName(nodeId);
-    const message = `no connection to node ${name}: ${cause.message.replaceAll(nodeId, name)}`;
-    return new SwarmError('SWM_UNAVAILABLE', message, { cause });
+    return withNodeSession(this.#components, signal, (call) =>
+      work((nodeId, step, body) => {
+        const query = { step, id, volume, epoch: `${epoch}`, stamped: `${isStamped}` };
+        return call(nodeId, `${TRANSFER_PATH}?${new URLSearchParams(query)}`, body);
+      }),
+    );
   }
 }
 
-/** Progress is stored, and managers cannot decode a Raft entry with an unsafe integer. */
 function withCounts(progress: CopyProgress, line: Partial<CopyProgress>): CopyProgress {
-  const count = (key: keyof CopyProgress) => {
-    const value = line[key] ?? -1;
-    return Number.isSafeInteger(value) && value >= 0 ? value : progress[key];
-  };
+  const count = (key: keyof CopyProgress) => safeCount(line[key], progress[key]);
   return {
     bytes: count('bytes'),
     totalBytes: count('totalBytes'),
     files: count('files'),
     totalFiles: count('totalFiles'),
   };
-}
-
-function readText(response: IncomingMessage): Promise<string> {
-  return responseText(response, TRANSFER_LIMITS.record.max);
-}
-
-/** The error for a failed step on the node `name`. */
-export function transferError(name: string, { code, message }: ErrorBody): SwarmError {
-  // The router of an older release.
-  if (message === 'page not found') {
-    const hint = 'Upgrade that node first.';
-    return new SwarmError('SWM_NOT_IMPLEMENTED', `node ${name} cannot transfer volumes`, { hint });
-  }
-  return new SwarmError(isErrorCode(code) ? code : 'SWM_INTERNAL', `node ${name}: ${message}`);
 }

@@ -29,10 +29,10 @@ import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { readReference } from '../../node-rpc/names.ts';
+import { transferError } from '../../node-rpc/node-session.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
 import { responseText } from '../../node-rpc/response.ts';
-import { transferError } from '../../node-rpc/volume-copier.ts';
 import { findVolume } from './volumes.ts';
 
 /** Backups and restores of any node's volumes, as tar streams. */
