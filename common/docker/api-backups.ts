@@ -1,0 +1,118 @@
+/** Only in requests. */
+export interface TargetCredentialsObject {
+  readonly AccessKeyID?: string;
+  readonly SecretAccessKey?: string;
+  readonly Region?: string;
+  readonly CACertificate?: string;
+  readonly SSHKey?: string;
+  readonly KnownHosts?: string;
+}
+
+/** Everything that opens a target. */
+export interface TargetAccess {
+  readonly Address: string;
+  readonly Password: string;
+  readonly Credentials: TargetCredentialsObject;
+}
+
+/** When the cluster's own state is backed up. */
+export interface ClusterBackupPolicy {
+  /** A cron expression; empty for manual backups only. */
+  readonly Schedule: string;
+  readonly TimeZone: string;
+  /** Such as `daily=7,weekly=4`; empty to keep all. */
+  readonly Keep: string;
+}
+
+export interface BackupTargetCreateRequest extends TargetAccess {
+  readonly Name: string;
+  readonly Cluster?: ClusterBackupPolicy;
+}
+
+/** An absent field keeps its value. */
+export interface BackupTargetUpdateRequest {
+  readonly Credentials?: TargetCredentialsObject;
+  readonly Cluster?: ClusterBackupPolicy;
+}
+
+export interface BackupTargetResult {
+  readonly ID: string;
+  /** False if the repository existed. */
+  readonly Initialized: boolean;
+  readonly Warnings: readonly string[];
+}
+
+export interface BackupTargetObject {
+  readonly ID: string;
+  readonly Name: string;
+  readonly CreatedAt: string;
+  readonly Address: string;
+  readonly Cluster: ClusterBackupPolicy;
+  readonly LastClusterBackupAt?: string;
+  /** Of the last backup of the cluster's state. */
+  readonly Error?: string;
+}
+
+/** A backup in a target's repository. */
+export interface BackupObject {
+  /** restic's snapshot ID. */
+  readonly ID: string;
+  readonly Target: string;
+  /** Empty for the cluster's state. */
+  readonly Volume: string;
+  readonly Stack: string;
+  readonly ClusterID: string;
+  /** The same for all volumes that shared a pause. */
+  readonly SnapshotID: string;
+  readonly Group: readonly string[];
+  /** False if the repository lacks another volume of the snapshot. */
+  readonly Complete: boolean;
+  readonly CreatedAt: string;
+  readonly Size: number;
+}
+
+export type BackupRunType = 'backup' | 'restore' | 'verify' | 'cluster-backup';
+
+export type BackupRunPhase =
+  | 'queued'
+  | 'snapshotting'
+  | 'transferring'
+  | 'stopping'
+  | 'installing'
+  | 'pruning'
+  | 'completed'
+  | 'failed'
+  | 'cancelled';
+
+export interface BackupRunVolume {
+  readonly Name: string;
+  /** The result of a backup, or the source of a restore. */
+  readonly BackupID?: string;
+  /** The volume with the data that a restore replaced. */
+  readonly KeptAs?: string;
+}
+
+/** As `GET /backup-runs` and `GET /backup-runs/{id}` return it. */
+export interface BackupRunObject {
+  readonly ID: string;
+  readonly CreatedAt: string;
+  readonly FinishedAt?: string;
+  readonly Type: BackupRunType;
+  readonly Phase: BackupRunPhase;
+  readonly Target: string;
+  readonly Volumes: readonly BackupRunVolume[];
+  readonly Node?: { readonly ID: string; readonly Name: string };
+  readonly Stack: string;
+  readonly Scheduled: boolean;
+  readonly Bytes: number;
+  readonly TotalBytes: number;
+  /** Of a backup of the cluster's state. */
+  readonly BackupID?: string;
+  /** Why it failed, or what it waits for. */
+  readonly Error?: string;
+  readonly Warnings: readonly string[];
+}
+
+export function hasRunEnded({ Phase }: Pick<BackupRunObject, 'Phase'>): boolean {
+  return Phase === 'completed' || Phase === 'failed' || Phase === 'cancelled';
+}
