@@ -6,16 +6,17 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/swarm/control.ts';
-import type { Node, VolumeMove, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
+import type { Node, VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { isGlobal } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { isDown } from '../../model/nodes.ts';
-import { claimId, includesOwner, ownerName } from '../../model/volumes/claims.ts';
+import { claimId, ownerName } from '../../model/volumes/claims.ts';
 import { copyState, hasStamps } from '../../model/volumes/copy-state.ts';
 import { slotOf } from '../../model/volumes/holds.ts';
-import { firstTask, localVolumesOf } from '../../model/volumes/local-volumes.ts';
+import { localVolumesOf } from '../../model/volumes/local-volumes.ts';
 import { isActive } from '../../model/volumes/moves.ts';
+import { type SlotGroup, slotGroup, volumesOfSlot } from '../../model/volumes/slot-group.ts';
 import { notFound } from '../../store/errors.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
@@ -35,10 +36,7 @@ export const BIND_HINT =
   'Scale its service to 0, copy the files, run "swarmctl volume release", and constrain the service to the new node.';
 
 /** Volumes that must move together, and the slots that use them. */
-export interface MoveGroup {
-  readonly volumes: string[];
-  readonly slots: VolumeOwner[];
-}
+export type MoveGroup = SlotGroup;
 
 type Ends = Pick<VolumeMove, 'fromNodeId' | 'toNodeId'>;
 
@@ -66,18 +64,13 @@ export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
 
 /** `wanted`, and transitively the other volumes of their slots, which would otherwise be left behind. */
 export function moveGroup(tx: ReadTx, nodeId: string, wanted: readonly string[]): MoveGroup {
-  const volumes = new Set(wanted);
-  const slots: VolumeOwner[] = [];
-  for (const volume of volumes) {
-    checkLimit(VOLUME_MOVE_LIMITS.volumes, `volume ${wanted[0]}`, volumes.size);
+  let count = 0;
+  const slotsOf = (volume: string) => {
+    checkLimit(VOLUME_MOVE_LIMITS.volumes, `volume ${wanted[0]}`, ++count);
     requireMovable(tx, { volume, nodeId });
-    for (const slot of slotsUsing(tx, { volume, nodeId })) {
-      if (includesOwner(slots, slot)) continue;
-      slots.push(slot);
-      for (const other of volumesOfSlot(tx, nodeId, slot)) volumes.add(other);
-    }
-  }
-  return { volumes: [...volumes], slots };
+    return slotsUsing(tx, { volume, nodeId });
+  };
+  return slotGroup(wanted, slotsOf, (slot) => volumesOfSlot(tx, nodeId, slot));
 }
 
 /** Throws unless the target can take the volumes and run their slots. */
@@ -161,17 +154,4 @@ function requireMovable(tx: ReadTx, copy: Copy): void {
       'A remote volume needs no move. For a local one, set volume-label=swarm.volume.policy=pin on the mount.',
     );
   }
-}
-
-/** A removed service may be created again, so its slots keep all of their volumes together. */
-function volumesOfSlot(tx: ReadTx, nodeId: string, slot: VolumeOwner): string[] {
-  const [service] = tx.find('service', { name: slot.service });
-  const names = service
-    ? localVolumesOf(service, { ...firstTask(service), slot: slot.slot }).map(({ name }) => name)
-    : tx.find('claim', { nodeId }).map(({ volume }) => volume);
-  return names.filter(
-    (name) =>
-      !isBindName(name) &&
-      includesOwner(tx.get('claim', claimId(nodeId, name))?.owners ?? [], slot),
-  );
 }

@@ -1,0 +1,42 @@
+// The labels that declare standby copies and backups. They are apart from the parser, which loads croner.
+
+export type Labels = Readonly<Record<string, string>>;
+
+export const POLICY_KINDS = ['standby', 'backup', 'snapshot'] as const;
+export type PolicyKind = (typeof POLICY_KINDS)[number];
+
+export const POLICY_LABELS = {
+  standby: 'swarm.volume.standby',
+  backup: 'swarm.volume.backup',
+  schedule: 'swarm.volume.backup.schedule',
+  timezone: 'swarm.volume.backup.timezone',
+  keep: 'swarm.volume.backup.keep',
+  maxPause: 'swarm.volume.snapshot.max-pause',
+  before: 'swarm.volume.snapshot.before',
+  after: 'swarm.volume.snapshot.after',
+  service: 'swarm.volume.snapshot.service',
+  timeout: 'swarm.volume.snapshot.timeout',
+} as const;
+
+/** Their values are commands, which may contain credentials. */
+export const HOOK_LABELS: readonly string[] = [POLICY_LABELS.before, POLICY_LABELS.after];
+
+export const DEFAULT_MAX_PAUSE_MS = 5_000;
+export const DEFAULT_HOOK_TIMEOUT_MS = 300_000;
+
+/** Also for an unknown label with a policy's prefix, so that the parser refuses it. */
+export function policyKindOf(label: string): PolicyKind | undefined {
+  return POLICY_KINDS.find((kind) => label.startsWith(`swarm.volume.${kind}`));
+}
+
+export function hasPolicyLabels(labels: Labels | undefined): boolean {
+  return labels !== undefined && Object.keys(labels).some(policyKindOf);
+}
+
+export function onlyPolicyLabels(labels: Labels = {}): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => policyKindOf(key)));
+}
+
+export function withoutPolicyLabels(labels: Labels = {}): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !policyKindOf(key)));
+}
