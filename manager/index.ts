@@ -69,6 +69,7 @@ export { isDirty } from './model/dirty.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
 export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
+export { isInLineage } from './model/lineage.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';

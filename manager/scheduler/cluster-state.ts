@@ -237,6 +237,10 @@ export class ClusterState {
 /** A volume record changed, or what decides a service's volume policies. */
 function mayUnpin(change: StoreChange): boolean {
   if (change.kind === 'volumeAccess') return true;
+  if (change.kind === 'backupRun' && change.object.isRecovery) {
+    const old = change.type === 'update' ? change.old : undefined;
+    return old?.phase !== change.object.phase || old.error !== change.object.error;
+  }
   if (change.kind !== 'service' || change.type !== 'update') return change.kind === 'claim';
   const { object, old } = change;
   if (object.volumeDefaults !== old.volumeDefaults) return true;

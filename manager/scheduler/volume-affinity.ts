@@ -5,6 +5,7 @@ import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { recoveryObstacle } from '../model/volumes/lost-data.ts';
 import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -45,7 +46,7 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
   const located = locateVolumes(tx, task);
   const pinned: VolumeClaim[] = [];
   const choices: Choice[] = [];
-  let obstacle: string | undefined;
+  let obstacle = recoveryObstacle(tx, () => volumeNames(tx, task));
   for (const { volume, location } of located) {
     const { kind, copies } = location;
     if (kind === 'blocked') obstacle ??= location.reason;

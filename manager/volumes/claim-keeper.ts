@@ -14,6 +14,7 @@ import { occupies } from '../model/tasks.ts';
 import { adoptVolumes } from '../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../model/volumes/claims.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
+import { isLostData } from '../model/volumes/lost-data.ts';
 import { isActive } from '../model/volumes/moves.ts';
 import { reconcileData, relatedIds } from '../model/volumes/reconcile-copy.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
@@ -105,6 +106,7 @@ function sourcesOf({ volumes, fromNodeId }: VolumeMove): string[] {
  */
 function isObsolete(tx: ReadTx, { owners, nodeId, stamp }: VolumeClaim): boolean {
   if (owners.length > 0 || tx.get('node', nodeId)) return false;
+  if (isLostData({ nodeId })) return true;
   return (
     !stamp || stamp.isRemote || isStale(stamp) || !stamp.users.some(({ isPinned }) => isPinned)
   );

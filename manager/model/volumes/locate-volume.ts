@@ -18,6 +18,7 @@ import {
   wasReleased,
 } from './copy-state.ts';
 import type { SlotTask } from './local-volumes.ts';
+import { isLostData, lostDataObstacle } from './lost-data.ts';
 import { severalCopies, unreportedNode, unusableCopy } from './obstacles.ts';
 
 type Copies = readonly VolumeClaim[];
@@ -70,6 +71,8 @@ export function otherWriters(
 
 function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): VolumeLocation {
   const copies = [claim];
+  // Also under `prefer`, which relies on other replicas that have their data.
+  if (isLostData(claim)) return blocked(copies, lostDataObstacle(claim));
   const node = tx.get('node', claim.nodeId);
   const isLost = isOnLostNode(tx, claim);
   if (node && !isLost && isUnreported(tx, node))
