@@ -37,6 +37,7 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
         'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
         'standby-main': 'netdriver/resolver/standby/standby-main.ts',
         'transfer-main': 'worker/engine/transfer/transfer-main.ts',
+        'watchdog-main': 'worker/engine/snapshot/watchdog-main.ts',
       },
       outdir: folder,
       outExtension: { '.js': '.mjs' },

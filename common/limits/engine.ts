@@ -116,5 +116,10 @@ export const TRANSFER_LIMITS = {
     max: 86_400,
     unit: 'seconds',
   },
+  snapshotAge: {
+    subject: 'time for which a node keeps an unused snapshot as the base of the next',
+    max: 8 * 86_400,
+    unit: 'seconds',
+  },
   lineage: { subject: 'moves after which an old copy is still recognized as superseded', max: 64 },
 } as const satisfies LimitTable;

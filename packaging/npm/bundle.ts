@@ -13,6 +13,7 @@ await build({
     'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
     'standby-main': 'netdriver/resolver/standby/standby-main.ts',
     'transfer-main': 'worker/engine/transfer/transfer-main.ts',
+    'watchdog-main': 'worker/engine/snapshot/watchdog-main.ts',
   },
   outdir: OUTPUT,
   outExtension: { '.js': '.mjs' },

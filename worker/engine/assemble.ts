@@ -24,6 +24,7 @@ import { Settings } from './container/settings.ts';
 import { SharedMemory } from './container/shared-memory.ts';
 import { Starter } from './container/starter.ts';
 import { ContainerTable } from './container/table.ts';
+import { WriteGate } from './container/write-gate.ts';
 import { EngineDatabase } from './database.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { EventBus } from './events.ts';
@@ -39,6 +40,7 @@ import {
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
+import { VolumeSnapshots } from './snapshot/snapshots.ts';
 import { Staging } from './transfer/staging.ts';
 import { VolumeTransfers } from './transfer/transfers.ts';
 import { InjectedFiles } from './volume/injected-files.ts';
@@ -90,6 +92,10 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const spoolsDir = join(stateDir, 'log-spools');
   const logs = new ContainerLogs(components, { ...init, containersDir, spoolsDir });
   const apiSockets = new ApiSockets(components, { dir: join(runDir, 'api-sockets') });
+  const writeGate: WriteGate = new WriteGate({
+    optionsOf: (name) => (volumes.has(name) ? volumes.inspect(name).options : undefined),
+    allMounts: () => table.all().map(({ record }) => record.mounts),
+  });
   const base = {
     ...components,
     apiSockets,
@@ -101,6 +107,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     table,
     reserve,
     fsHelper,
+    writeGate,
   };
   const volumes = new Volumes(
     {
@@ -121,6 +128,10 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { containersDir, ioDir, cgroupParent, labels },
   );
   const execs = new Execs(base, { ioDir });
+  const snapshots = new VolumeSnapshots(
+    { ...base, execs, staging, starter, volumes },
+    { dir: join(stateDir, 'volumes', '.snapshots'), journalDir: join(runDir, 'snapshots') },
+  );
   const health = new HealthChecks({ ...base, execs, netdriver: components.netdriver });
   const exits = new ExitHandler({ ...base, starter, sandboxes, volumes, health });
   const pauses = new Pauses({ ...base, starter, health });
@@ -159,6 +170,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     table,
     volumes,
     staging,
+    snapshots,
     volumeTransfers: new VolumeTransfers({ volumes, staging }),
     files,
     apiSockets,

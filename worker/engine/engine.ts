@@ -30,6 +30,7 @@ import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
+import type { VolumeSnapshots } from './snapshot/snapshots.ts';
 import type { VolumeTransfers } from './transfer/transfers.ts';
 import type {
   AttachOptions,
@@ -59,6 +60,7 @@ export class Engine implements EngineApi {
   readonly images: Images;
   readonly builder: Builder;
   readonly buildKit: BuildKit;
+  readonly snapshots: VolumeSnapshots;
   readonly volumes: Volumes;
   readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
@@ -71,6 +73,7 @@ export class Engine implements EngineApi {
     this.images = images;
     this.builder = builder;
     this.buildKit = this.#parts.buildKit;
+    this.snapshots = this.#parts.snapshots;
     this.volumes = volumes;
     this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;
@@ -82,6 +85,7 @@ export class Engine implements EngineApi {
     const { dirs, labels, adoption, exits } = this.#parts;
     await makePrivateDirectory(dirs.state, 0o710);
     await makePrivateDirectory(dirs.run, 0o711);
+    await this.snapshots.thawLeftovers();
     await this.#parts.reserve.start();
     await Promise.all([
       mkdir(dirs.containers, { recursive: true, mode: 0o700 }),
@@ -102,6 +106,7 @@ export class Engine implements EngineApi {
       ioDir: dirs.io,
       labels,
     });
+    await this.snapshots.start();
     const running = this.#parts.table.all().filter(({ active }) => active);
     await this.#parts.apiSockets.resume(running.map(({ record }) => record));
     await this.#parts.logs.resume(this.#parts.table.recordOf);
@@ -113,6 +118,8 @@ export class Engine implements EngineApi {
   }
 
   async stop(): Promise<void> {
+    // First, because its hooks need the containers.
+    await this.snapshots.stop();
     this.#parts.fsHelper.stop();
     this.#parts.apiSockets.stop();
     this.images.collector.stop();

@@ -16,5 +16,6 @@ export { endContainers } from './container/end-containers.ts';
 export { linkNames } from './container/links.ts';
 export { Engine } from './engine.ts';
 export type { ImageGcPolicy } from './image/gc-policy.ts';
+export type { VolumeSnapshots } from './snapshot/snapshots.ts';
 export type { VolumeOffer, VolumeTransfers } from './transfer/transfers.ts';
 export type * from './types.ts';

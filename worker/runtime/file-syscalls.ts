@@ -1,3 +1,4 @@
+import { constants } from 'node:fs';
 import { promisify } from 'node:util';
 import koffi from 'koffi';
 import { NS_PER_SECOND } from '../../common/tar/entry.ts';
@@ -11,6 +12,11 @@ const PUNCH_HOLE_KEEP_SIZE = 0x3;
 const SYNC_RANGE_AND_WAIT = 0x7;
 const FADV_DONTNEED = 4;
 const RENAME_EXCHANGE = 2;
+const FICLONERANGE = 0x4020940d;
+const AT_SYMLINK_NOFOLLOW = 0x100;
+const STATX_BASIC_STATS = 0x7ff;
+/** Offsets in `struct statx`, which is the same on every architecture. */
+const STATX = { bytes: 256, nlink: 16, mode: 28, ino: 32, size: 40, blocks: 48, ctime: 96 };
 const UTIME_OMIT = (1n << 30n) - 2n;
 /** The kernel's limit for one value, and for the list of names. */
 const XATTR_BYTES = 64 * 1024;
@@ -24,6 +30,8 @@ const syncRange = libc.func('int sync_file_range(int fd, int64_t at, int64_t len
 const syncfs = libc.func('int syncfs(int fd)');
 const utimensat = libc.func('int utimensat(int dir, const char *path, void *times, int flags)');
 const renameat2 = libc.func('int renameat2(int, const char *, int, const char *, int flags)');
+const ioctl = libc.func('int ioctl(int fd, unsigned long request, ...)');
+const statx = libc.func('int statx(int dir, void *name, int flags, unsigned mask, void *result)');
 const listxattr = libc.func('long listxattr(const char *path, void *names, size_t bytes)');
 const getxattr = libc.func('long getxattr(const char *path, void *name, void *value, size_t)');
 const setxattr = libc.func('int setxattr(const char *path, void *name, void *value, size_t, int)');
@@ -41,6 +49,12 @@ export function seek(fd: number, offset: number, to: keyof typeof SEEK): number 
 /** Returns false if the filesystem cannot punch holes. */
 export function punchHole(fd: number, offset: number, length: number): boolean {
   return fallocate(fd, PUNCH_HOLE_KEEP_SIZE, offset, length) === 0;
+}
+
+/** Reflinks a range to the same offset of `to`. Returns false if the filesystem refuses. */
+export function cloneRange(from: number, to: number, offset: number, length: number): boolean {
+  const range = BigInt64Array.from([from, offset, length, offset], BigInt);
+  return ioctl(to, FICLONERANGE, 'void *', range) === 0;
 }
 
 /** Writes dirty pages back, without the cache flush of fdatasync(2). */
@@ -76,6 +90,33 @@ export function exchangePaths(a: string, b: string): void {
 
 const scratch = Buffer.allocUnsafeSlow(XATTR_BYTES);
 const cName = (name: string): Buffer => terminated(Buffer.from(name, 'latin1'));
+
+export interface ChildStats {
+  /** Neither a directory nor a file with several names. */
+  readonly isSingleFile: boolean;
+  readonly ino: bigint;
+  readonly size: bigint;
+  readonly blocks: bigint;
+  readonly ctimeNs: bigint;
+}
+
+const statxBytes = Buffer.allocUnsafeSlow(STATX.bytes);
+const statxView = new DataView(statxBytes.buffer);
+
+/** An lstat relative to a descriptor, which Node lacks. `name` is latin1. Undefined on any error. */
+export function statChild(dir: number, name: string): ChildStats | undefined {
+  scratch[scratch.write(name, 'latin1')] = 0;
+  if (statx(dir, scratch, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, statxBytes) < 0) return undefined;
+  const type = statxView.getUint16(STATX.mode, true) & constants.S_IFMT;
+  const nanoseconds = BigInt(statxView.getUint32(STATX.ctime + 8, true));
+  return {
+    isSingleFile: type !== constants.S_IFDIR && statxView.getUint32(STATX.nlink, true) === 1,
+    ino: statxView.getBigInt64(STATX.ino, true),
+    size: statxView.getBigInt64(STATX.size, true),
+    blocks: statxView.getBigInt64(STATX.blocks, true),
+    ctimeNs: statxView.getBigInt64(STATX.ctime, true) * NS_PER_SECOND + nanoseconds,
+  };
+}
 
 /** Names and values of extended attributes are bytes, here as latin1 strings. */
 export function listXattrs(path: string): string[] {

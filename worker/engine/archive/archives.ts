@@ -14,6 +14,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { ContainerEntry } from '../container/container.ts';
 import { type ContainerRoot, runningRoot } from '../container/container-root.ts';
 import { type ContainerRecord, volumesOf } from '../container/record.ts';
+import type { WriteGate } from '../container/write-gate.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper, RunOptions } from '../fs-helper/fs-helper.ts';
 import { etcFiles } from '../network/etc-files.ts';
@@ -27,6 +28,7 @@ export interface ArchivesComponents {
   readonly logger: Logger;
   readonly runtime: Runtime;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
   readonly random: Random;
   readonly volumes: Volumes;
   readonly fsHelper: FsHelper;
@@ -76,7 +78,7 @@ export class Archives {
     tar: AsyncIterable<Buffer>,
     { copyUidGid, noOverwriteDirNonDir, signal }: Parameters<EngineApi['archivePut']>[3],
   ): Promise<void> {
-    const { fsHelper } = this.#parts;
+    const { fsHelper, writeGate } = this.#parts;
     // As in Docker, the archive's owners stay if the container has no user.
     const user = copyUidGid && entry.record.config.User;
     await this.#use(entry, at, signal, async (root, options) => {
@@ -84,7 +86,8 @@ export class Archives {
         ? resolveUser(user, [], await fsHelper.run('readAccounts', { root }, options))
         : undefined;
       const args = { root, path: at.path, noOverwriteDirNonDir, owner };
-      await fsHelper.run('writeTree', args, { ...options, input: tar });
+      const write = () => fsHelper.run('writeTree', args, { ...options, input: tar });
+      await writeGate.run(entry.record.mounts, write, options.signal);
     });
     this.#parts.events.container('extract-to-dir', entry.record);
   }

@@ -12,6 +12,7 @@ import { StdinGate } from '../exec/stdin-gate.ts';
 import { networksOf } from '../network/view.ts';
 import type { Container } from '../types.ts';
 import { shownMounts } from '../volume/mounts.ts';
+import { FrozenTime } from './frozen-time.ts';
 import { type ContainerRecord, isActive } from './record.ts';
 import { Waits } from './waits.ts';
 
@@ -45,6 +46,7 @@ export class ContainerEntry {
   readonly fileAccesses = new Waits();
   /** Attached clients, which may attach before the process starts. */
   readonly output = new OutputHub();
+  readonly frozenTime = new FrozenTime();
   record: ContainerRecord;
   run: Run | undefined;
   stdin = new StdinGate();

@@ -51,6 +51,7 @@ import type { ContainerTable } from './table.ts';
 import { withoutUnsupported } from './unsupported-limits.ts';
 import { validate } from './validate.ts';
 import { Waits } from './waits.ts';
+import { asPopulated, type WriteGate } from './write-gate.ts';
 
 /** containerd prepares snapshots one by one. The size keeps a cohort's event loop turns short. */
 const COHORT = { sizeMax: 10, waitMaxMs: 200 };
@@ -69,6 +70,7 @@ export interface CreatorComponents {
   readonly files: InjectedFiles;
   readonly apiSockets: Pick<ApiSockets, 'mountOf'>;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
   readonly imageUsage: ImageUsage;
 }
 
@@ -222,7 +224,9 @@ export class Creator {
     await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
     const mounts = await makeMountPoints(requests, { ...context, permits: task?.permits }, undo);
-    await populateVolumes(requests, mounts, { ...context, rootfs });
+    await this.#parts.writeGate.run(asPopulated(mounts), () =>
+      populateVolumes(requests, mounts, { ...context, rootfs }),
+    );
     undo.push(() => files.remove(id));
     const written = await files.write(id, task?.files ?? []);
     const { injected, seeds } = splitSeeds(requests, task?.files ?? [], written);

@@ -13,6 +13,11 @@ import type { ContainerTable } from './table.ts';
 
 const OUTPUT_BYTES_MAX = 4096;
 const RESULTS_KEPT = 5;
+/**
+ * A failed probe is ignored if a snapshot froze it for this share of its time, since it may have a timeout
+ * of its own. Any overlap would be too little: frequent snapshots would then hide a probe that hangs.
+ */
+const FROZEN_SHARE = 1 / 10;
 /** Initial and maximum interval between checks for a listening socket. */
 const LISTENING_FIRST_MS = 10;
 const LISTENING_LAST_MS = 250;
@@ -73,7 +78,8 @@ export class HealthChecks {
     const running = new AbortController();
     this.#running.set(entry, running);
     const { clock } = this.#parts;
-    const startedAt = clock.monotonic() - Math.max(0, clock.now() - entry.record.state.startedAt);
+    const startedAt =
+      this.#runTime(entry) - Math.max(0, clock.now() - entry.record.state.startedAt);
     this.#schedule(entry, { ...plan, startedAt }, running.signal);
   }
 
@@ -126,10 +132,15 @@ export class HealthChecks {
     return true;
   }
 
+  /** A monotonic clock that stands still during snapshots. */
+  #runTime({ frozenTime }: ContainerEntry): number {
+    return this.#parts.clock.monotonic() - frozenTime.totalMs(this.#parts.clock);
+  }
+
   #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): void {
     const { clock } = this.#parts;
     const { health } = entry.record.state;
-    const delay = probeDelay(plan, { health, runningForMs: clock.monotonic() - plan.startedAt });
+    const delay = probeDelay(plan, { health, runningForMs: this.#runTime(entry) - plan.startedAt });
     const timer = clock.setTimer(delay, () => {
       forget();
       this.#probe(entry, plan, signal)
@@ -146,7 +157,8 @@ export class HealthChecks {
   async #probe(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): Promise<void> {
     const { clock, execs } = this.#parts;
     const start = clock.now();
-    const sinceStartMs = clock.monotonic() - plan.startedAt;
+    const sinceStartMs = this.#runTime(entry) - plan.startedAt;
+    const began = { at: clock.monotonic(), frozenMs: entry.frozenTime.totalMs(clock) };
     let result: HealthResult;
     try {
       const { exitCode, output, timedOut } = await execs.probe(entry, plan.args, {
@@ -161,6 +173,8 @@ export class HealthChecks {
       if (signal.aborted) return;
       result = { start, end: clock.now(), exitCode: -1, output: String(error) };
     }
+    const frozenMs = entry.frozenTime.totalMs(clock) - began.frozenMs;
+    if (result.exitCode !== 0 && frozenMs > (clock.monotonic() - began.at) * FROZEN_SHARE) return;
     // Discard the result if the container stopped during the probe.
     if (!signal.aborted && entry.active) await this.#record(entry, plan, result, sinceStartMs);
   }

@@ -1,7 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
-import { endsWithin } from '../../../common/async/deadline.ts';
 import { withoutHiddenValues } from '../../../common/docker/hidden-values.ts';
 import { conflict, errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -26,6 +25,7 @@ import { isWaiting } from './restart-policy.ts';
 import type { Started, Starter } from './starter.ts';
 import { gracePeriodMs, stopSignalOf } from './stop-settings.ts';
 import type { ContainerTable } from './table.ts';
+import { asPopulated, type WriteGate } from './write-gate.ts';
 
 /** The exit code of a failed start that the program did not cause. */
 const CANNOT_START = 128;
@@ -48,6 +48,7 @@ export interface LifecycleComponents {
   readonly volumes: Volumes;
   readonly files: InjectedFiles;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
   readonly reserve: DiskReserve;
 }
 
@@ -202,7 +203,12 @@ export class Lifecycle {
     });
   }
 
-  async #start(entry: ContainerEntry, signal: AbortSignal): Promise<void> {
+  #start(entry: ContainerEntry, signal: AbortSignal): Promise<void> {
+    const mounts = asPopulated(entry.record.mounts);
+    return this.#parts.writeGate.run(mounts, () => this.#launch(entry, signal), signal);
+  }
+
+  async #launch(entry: ContainerEntry, signal: AbortSignal): Promise<void> {
     const { events, exits, table } = this.#parts;
     if (exits.defersRestarts) throw new SwarmError('SWM_UNAVAILABLE', 'the host is shutting down');
     let started: Started;
@@ -295,7 +301,8 @@ export class Lifecycle {
     // Many servers exit at once on the signal. They still get the whole grace period after it.
     if (servesTraffic(entry)) await this.#drainRequests(entry, grace);
     await this.#signal(entry, number);
-    if (!(await endsWithin(clock, grace, run.over))) await this.#killAndWait(entry);
+    if (!(await entry.frozenTime.endsWithin(clock, grace, run.over)))
+      await this.#killAndWait(entry);
     // The container had just exited by itself.
     if (entry.cancelRestart()) await this.#markExited(entry);
     events.container('stop', entry.record);
@@ -340,7 +347,7 @@ export class Lifecycle {
     const { run } = entry;
     if (!run) return;
     await this.#signal(entry, SIGKILL);
-    if (await endsWithin(this.#parts.clock, KILL_TIMEOUT_MS, run.over)) return;
+    if (await entry.frozenTime.endsWithin(this.#parts.clock, KILL_TIMEOUT_MS, run.over)) return;
     const { pid } = entry.record.state;
     throw new SwarmError(
       'SWM_INTERNAL',
@@ -348,7 +355,11 @@ export class Lifecycle {
     );
   }
 
-  async #signal(entry: ContainerEntry, number: number): Promise<void> {
+  #signal(entry: ContainerEntry, number: number): Promise<void> {
+    return this.#parts.writeGate.run(entry.record.mounts, () => this.#deliver(entry, number));
+  }
+
+  async #deliver(entry: ContainerEntry, number: number): Promise<void> {
     const { runtime, starter } = this.#parts;
     const { pid } = entry.record.state;
     // Signal directly if the process is visible: that works even if containerd, the shim or runc

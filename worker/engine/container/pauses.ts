@@ -8,6 +8,7 @@ import type { ContainerEntry } from './container.ts';
 import type { HealthChecks } from './health.ts';
 import type { Starter } from './starter.ts';
 import type { ContainerTable } from './table.ts';
+import type { WriteGate } from './write-gate.ts';
 
 /** Thawing goes through the shim to keep its state right, but a stop does not wait long for it. */
 const THAW_TIMEOUT_MS = 2_000;
@@ -19,6 +20,7 @@ export interface PausesComponents {
   readonly starter: Starter;
   readonly health: HealthChecks;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
 }
 
 /**
@@ -34,7 +36,7 @@ export class Pauses {
 
   async pause(entry: ContainerEntry): Promise<void> {
     const { tasks } = this.#parts.runtime;
-    await entry.lock.run(async () => {
+    await this.#exclusive(entry, async () => {
       const { status } = entry.record.state;
       if (status === 'paused') throw conflict(entry, 'is already paused');
       if (status !== 'running') throw conflict(entry, 'is not running');
@@ -43,7 +45,7 @@ export class Pauses {
   }
 
   async unpause(entry: ContainerEntry): Promise<void> {
-    await entry.lock.run(async () => {
+    await this.#exclusive(entry, async () => {
       if (entry.record.state.status !== 'paused') throw conflict(entry, 'is not paused');
       await this.#change(entry, this.#parts.runtime.tasks.resume(entry.id), 'running');
     });
@@ -52,10 +54,16 @@ export class Pauses {
   /** Thaws a possibly paused container so that it can receive its stop signal. */
   async thaw(entry: ContainerEntry): Promise<void> {
     if (entry.record.state.status !== 'paused') return;
-    const { clock, runtime, starter } = this.#parts;
-    const resumed = runtime.tasks.resume(entry.id);
-    if (await endsWithin(clock, THAW_TIMEOUT_MS, resumed).catch(() => false)) return;
-    await thawCgroup(starter.cgroupOf(entry.record));
+    const { clock, runtime, starter, writeGate } = this.#parts;
+    await writeGate.run(entry.record.mounts, async () => {
+      const resumed = runtime.tasks.resume(entry.id);
+      if (await endsWithin(clock, THAW_TIMEOUT_MS, resumed).catch(() => false)) return;
+      await thawCgroup(starter.cgroupOf(entry.record));
+    });
+  }
+
+  #exclusive(entry: ContainerEntry, action: () => Promise<void>): Promise<void> {
+    return entry.lock.run(() => this.#parts.writeGate.run(entry.record.mounts, action));
   }
 
   #change(entry: ContainerEntry, answer: Promise<void>, status: 'paused' | 'running') {

@@ -11,12 +11,14 @@ import { withoutLink } from './links.ts';
 import type { ContainerTable } from './table.ts';
 import { planUpdate } from './update-plan.ts';
 import { validate } from './validate.ts';
+import type { WriteGate } from './write-gate.ts';
 
 export interface SettingsComponents {
   readonly runtime: Runtime;
   readonly sandboxes: Sandboxes;
   readonly table: ContainerTable;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
 }
 
 /** Changes an existing container's name, limits and restart policy. */
@@ -58,7 +60,7 @@ export class Settings {
 
   /** Limits apply immediately, a restart policy at the next exit. Resolves with warnings. */
   async update(entry: ContainerEntry, wanted: Partial<HostConfig>): Promise<string[]> {
-    const { events, runtime, table } = this.#parts;
+    const { events, runtime, table, writeGate } = this.#parts;
     checkRequestLimits({ HostConfig: wanted });
     checkIsolation(wanted);
     return entry.lock.run(async () => {
@@ -69,7 +71,10 @@ export class Settings {
         features,
       );
       validate(entry.record.config, hostConfig, { cpus: this.#cpus, cpuset: features.cpuset });
-      if (entry.active) await runtime.tasks.update(entry.id, limits).catch(explainRefusal);
+      // runc may freeze and thaw the cgroup for an update.
+      await writeGate.run(entry.record.mounts, async () => {
+        if (entry.active) await runtime.tasks.update(entry.id, limits).catch(explainRefusal);
+      });
       await table.update(entry, { hostConfig });
       events.container('update', entry.record);
       return warnings;

@@ -16,6 +16,7 @@ import type { ContainerEntry, Run } from '../container/container.ts';
 import { runningRoot } from '../container/container-root.ts';
 import { startFailureCode } from '../container/exit-code.ts';
 import type { ContainerTable } from '../container/table.ts';
+import type { WriteGate } from '../container/write-gate.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ExecConfig, ExecInspect, ExecStartOptions } from '../types.ts';
@@ -54,6 +55,7 @@ export interface ExecsComponents {
   readonly fsHelper: FsHelper;
   readonly table: ContainerTable;
   readonly events: EventBus;
+  readonly writeGate: WriteGate;
 }
 
 /** Exec processes in running containers. Kept in memory only, so a daemon restart forgets them. */
@@ -155,18 +157,19 @@ export class Execs {
       .map(({ id }) => id);
   }
 
-  /** Runs a health check command to completion and returns its first `maxBytes` of output. */
+  /** Runs a health check or hook to completion. Returns the first `maxBytes` of output, or the last. */
   async probe(
     entry: ContainerEntry,
     args: readonly string[],
-    init: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
+    init: { timeoutMs: number; maxBytes: number; keepsEnd?: boolean; signal: AbortSignal },
   ): Promise<{ exitCode: number; output: string; timedOut: boolean }> {
     const exec = this.#add(entry, { Cmd: [...args] }, []);
     exec.state = 'running';
     let output: Buffer = Buffer.alloc(0);
     exec.output.add({
       accept(_stream, chunk) {
-        if (output.length < init.maxBytes) {
+        if (init.keepsEnd) output = Buffer.concat([output, chunk]).subarray(-init.maxBytes);
+        else if (output.length < init.maxBytes) {
           output = Buffer.concat([output, chunk]).subarray(0, init.maxBytes);
         }
         return true;
@@ -177,7 +180,12 @@ export class Execs {
     try {
       const { ended } = await this.#launch(entry, exec);
       const { clock } = this.#parts;
-      const timedOut = !(await endsWithin(clock, init.timeoutMs, ended, init.signal));
+      const timedOut = !(await entry.frozenTime.endsWithin(
+        clock,
+        init.timeoutMs,
+        ended,
+        init.signal,
+      ));
       if (timedOut) {
         const { tasks } = this.#parts.runtime;
         const killed = tasks.kill(entry.id, SIGKILL, { execId: exec.id });
@@ -203,12 +211,13 @@ export class Execs {
       exec.output.setFlow(io);
       io.open((stream, chunk) => exec.output.push(stream, chunk), { fresh: true });
       const process = this.#process(run, exec);
-      await entry.execStarts.run(async () => {
+      const start = async () => {
         mustRun(entry);
         await tasks.exec(entry.id, id, { process, fifos: io.paths, terminal });
         prepared = true;
         exec.pid = await tasks.soon(entry.id, tasks.start(entry.id, id));
-      });
+      };
+      await entry.execStarts.run(() => this.#parts.writeGate.run(entry.record.mounts, start));
     } catch (error) {
       // An exec that was prepared but never started would leak in the shim.
       if (prepared) await tasks.soon(entry.id, tasks.delete(entry.id, id)).catch(() => {});

@@ -1,4 +1,5 @@
 import { errorReply } from '../fs-helper/reply.ts';
+import type { CopyOptions } from '../snapshot/copy-operation.ts';
 import { encodeFrame, type Origin } from './frames.ts';
 import { receiveChanges } from './receiver.ts';
 import { type SendOptions, sendChanges } from './sender.ts';
@@ -28,6 +29,11 @@ export const OPERATIONS = {
     // Loaded on demand: the start of this process counts towards a move's downtime.
     const { unpackVolume } = await import('./tar-unpack.ts');
     return unpackVolume(dir, input, replaced);
+  },
+
+  async snapshot(options: CopyOptions, { input, write }: Streams) {
+    const { copyVolumes } = await import('../snapshot/copy-operation.ts');
+    return copyVolumes(options, input, write);
   },
 
   /** A failure travels in the stream, so that the receiver reports its cause. */

@@ -3,7 +3,11 @@ import type { OpenEntry } from '../tree/entry.ts';
 import { walk } from '../tree/walk.ts';
 
 /** Changes with every modification of a file, because users cannot set the ctime. */
-export function stampOf({ stats }: OpenEntry): string {
+export function stampOf({
+  stats,
+}: {
+  stats: Pick<OpenEntry['stats'], 'ctimeNs' | 'ino' | 'size'>;
+}): string {
   return `${stats.ino}:${stats.ctimeNs}:${stats.size}`;
 }
 

@@ -7,13 +7,16 @@ import { type OpenEntry, openEntry } from './entry.ts';
 
 const ENTRIES_PER_TURN = 100;
 
+/** Whether to leave out a child of `dir`, which saves opening it. */
+export type SkipChild = (dir: HeldFile, name: string, path: string) => boolean;
+
 /**
  * Every file under `dir`, parents first, in the order of their names. Each is opened relative to its
  * parent's descriptor and no symlink is followed, so a container that renames things meanwhile cannot
  * lead the walk out of `dir`. An entry's descriptor is valid until the next one is requested.
  */
-export function* walk(dir: string): Generator<OpenEntry> {
-  yield* visit(HeldFile.at(dir), '', new HardLinks());
+export function* walk(dir: string, skip?: SkipChild): Generator<OpenEntry> {
+  yield* visit(HeldFile.at(dir), '', new HardLinks(), skip);
 }
 
 /** Like `walk`, for the event loop. Closes `top`, which may be any kind of file. */
@@ -36,6 +39,7 @@ function* visit(
   file: HeldFile,
   path: string,
   links: HardLinks,
+  skip?: SkipChild,
 ): Generator<OpenEntry, void, string[] | undefined> {
   try {
     const entry = openEntry(file, path);
@@ -45,8 +49,10 @@ function* visit(
     if (entry.type !== 'directory') return;
     const names = listed ?? unlessMissing(() => readdirSync(file.path, 'latin1')) ?? [];
     for (const name of names.sort()) {
+      const childPath = path ? `${path}/${name}` : name;
+      if (skip?.(file, name, childPath)) continue;
       const child = unlessMissing(() => file.hold(bytesOf(name)));
-      if (child) yield* visit(child, path ? `${path}/${name}` : name, links);
+      if (child) yield* visit(child, childPath, links, skip);
     }
   } finally {
     file.close();

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { formatDuration } from '../../../../common/docker/duration.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import type { ContainerEntry } from '../../../../worker/engine/container/container.ts';
+import { FrozenTime } from '../../../../worker/engine/container/frozen-time.ts';
 import {
   HealthChecks,
   type HealthChecksComponents,
@@ -27,6 +28,7 @@ test('probes leave nothing behind, however long a container runs', async () => {
   const entry = {
     id: 'c',
     active: true,
+    frozenTime: new FrozenTime(),
     record: {
       config: { Healthcheck: { Test: ['CMD', 'true'], Interval: INTERVAL_MS * 1e6 } },
       state: { startedAt: clock.now(), health: 'healthy' },
@@ -73,7 +75,11 @@ for (const stepMs of [3_600_000, -3_600_000]) {
       events: { container: () => undefined },
       execs: { probe: async () => ({ exitCode: 1, output: '', timedOut: false }) },
     } as unknown as HealthChecksComponents);
-    checks.start({ active: true, record } as unknown as ContainerEntry);
+    checks.start({
+      active: true,
+      record,
+      frozenTime: new FrozenTime(),
+    } as unknown as ContainerEntry);
     clock.step(stepMs);
     assert.equal(await clock.until(() => record.state.health === 'unhealthy', 60_000), 10_000);
     checks.stopAll();
