@@ -1,5 +1,6 @@
 // Who writes which `swarm.*` label. `npm run docs:api` turns the table into docs/reference/labels.md.
 import { SHARED_LABEL } from '../access.ts';
+import { POLICY_LABELS } from '../backups/policy-labels.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
@@ -52,6 +53,16 @@ const ROWS: readonly Row[] = [
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
   [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],
   [SEED_LABEL, 'deployer', ['volume'], 'The project directory that seeds the volume'],
+  [POLICY_LABELS.standby, 'deployer', ['volume'], 'The interval of the standby copy'],
+  [POLICY_LABELS.backup, 'deployer', ['volume'], 'The backup target'],
+  [POLICY_LABELS.schedule, 'deployer', ['volume'], 'The cron expression of the backups'],
+  [POLICY_LABELS.timezone, 'deployer', ['volume'], 'The time zone of that schedule'],
+  [POLICY_LABELS.keep, 'deployer', ['volume'], 'The retention of the backups'],
+  [POLICY_LABELS.maxPause, 'deployer', ['volume'], 'How long a snapshot may pause the writers'],
+  [POLICY_LABELS.before, 'deployer', ['volume'], 'The hook before a snapshot'],
+  [POLICY_LABELS.after, 'deployer', ['volume'], 'The hook after a snapshot'],
+  [POLICY_LABELS.timeout, 'deployer', ['volume'], 'The timeout of each hook'],
+  [POLICY_LABELS.service, 'server', ['volume'], 'The service that runs the hooks'],
   [INCLUDE_UNREADY_LABEL, 'deployer', ['container'], 'Lists unready tasks in DNS'],
   // The policy judges an option by its value, with the `reachesHost` of its own table.
   ...SERVICE_OPTION_NAMES.map(

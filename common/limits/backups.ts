@@ -2,7 +2,7 @@ import type { LimitTable } from './limit.ts';
 
 /** Limits on snapshots, standby copies and backups. */
 export const BACKUP_LIMITS = {
-  protectedVolumes: { subject: 'volumes with a standby or backup policy of their own', max: 2_000 },
+  protectedVolumes: { subject: 'volumes with a standby or backup policy', max: 2_000 },
   groupVolumes: {
     subject: 'volumes that are snapshotted together because they share a slot',
     max: 32,

@@ -16,6 +16,7 @@ import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
 import { OWNED_KINDS } from '../model/owners.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
+import { declaresPolicies } from '../model/volumes/declared-policies.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
@@ -96,6 +97,7 @@ export const FEATURES: readonly Feature[] = [
   ROUTES,
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
+  feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
   feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
   feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),

@@ -12,6 +12,7 @@ import { clusterViolations } from './cluster.ts';
 import { logDriverWarnings } from './log-driver.ts';
 import { networkOverLimits } from './network.ts';
 import { nodeOverLimits } from './node.ts';
+import { protectionWarnings } from './protection/service.ts';
 import { acmeWarnings, routeLabelWarnings } from './routes/warnings.ts';
 import { fileOverLimits } from './secret.ts';
 import { containerWarnings } from './service/container.ts';
@@ -112,6 +113,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   yield* routeLabelWarnings(spec);
   yield* optionWarnings(spec);
   yield* volumePolicyWarnings(tx, spec);
+  yield* protectionWarnings(tx, spec);
   yield* constraintWarnings(spec.task?.placement?.constraints ?? []);
   yield* attachmentWarnings(attachments);
   yield* logDriverWarnings(spec.task?.logDriver);

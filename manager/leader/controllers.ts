@@ -18,6 +18,7 @@ import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
+import { ProtectionKeeper } from '../protection/keeper.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 import { AccessKeeper } from '../volumes/access-keeper.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
@@ -33,6 +34,7 @@ export const CONTROLLERS = [
   [OwnerMigration, 'owners'],
   [ClaimKeeper, 'volumes'],
   [AccessKeeper, 'volumes'],
+  [ProtectionKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
   [CronScheduler, 'cron'],
   [ConstraintEnforcer, 'constraints'],

@@ -4,6 +4,7 @@ import { Placement, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import { satisfies } from './satisfies.ts';
+import { withoutMountPolicies } from './volumes/declared-policies.ts';
 
 /** True when the task is not what the service asks for now, so that an update must replace it. */
 export function isDirty(service: Service, task: Task, node: Node | undefined): boolean {
@@ -33,12 +34,13 @@ function differsInMetConstraints(
   return satisfies(node, constraints);
 }
 
-/** Ignores how an image is fetched, and the empty messages that clients add to any update. */
+/** Ignores how an image is fetched, backup policies, and the empty messages that clients add to any update. */
 function comparable(spec: TaskSpec): TaskSpec {
   const { runtime } = spec;
   if (runtime?.$case !== 'container') return spec;
   const { dnsConfig = { nameservers: [], search: [], options: [] } } = runtime.container;
-  const container = { ...runtime.container, dnsConfig, pullOptions: undefined };
+  const mounts = runtime.container.mounts.map(withoutMountPolicies);
+  const container = { ...runtime.container, dnsConfig, mounts, pullOptions: undefined };
   const { limits = {}, reservations = {} } = spec.resources ?? {};
   return {
     ...spec,

@@ -16,6 +16,7 @@ import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
 import * as owners from '../owners/operations.ts';
+import { updateVolumePolicies } from '../protection/operations.ts';
 import * as routes from '../routes/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
@@ -82,6 +83,7 @@ const OPERATIONS = {
   setStackLimits: { handler: stackLimits.setStackLimits, guard: guards.since(3) },
   removeStackLimits: { handler: stackLimits.removeStackLimits, guard: guards.since(3) },
   releaseVolume: { handler: volumes.releaseVolume, guard: guards.since(2) },
+  updateVolumePolicies: { handler: updateVolumePolicies, guard: guards.since(3) },
   adoptVolume: { handler: volumes.adoptVolume, guard: guards.adoption },
   claimRestoredVolume: { handler: claimRestoredVolume, guard: guards.since(2) },
   moveVolume: { handler: moves.moveVolume, guard: guards.since(2) },

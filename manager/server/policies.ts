@@ -85,6 +85,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   addCredential: adminOnly,
   revokeCredential: adminOnly,
   releaseVolume: adminOnly,
+  updateVolumePolicies: adminOnly,
   adoptVolume: adminOnly,
   claimRestoredVolume: adminOnly,
   moveVolume: adminOnly,

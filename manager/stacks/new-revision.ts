@@ -20,11 +20,14 @@ import {
 import { about } from '../admission/about.ts';
 import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
+import { conflictViolations } from '../admission/protection/groups.ts';
 import { specWarnings } from '../admission/stored-problems.ts';
+import { refuseNew } from '../admission/violations.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import { nameOf } from '../model/specs.ts';
+import { declaresPolicies } from '../model/volumes/declared-policies.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data/data-plan.ts';
@@ -194,10 +197,21 @@ function* rehearsal(
   for (const { id } of prunedServices(tx, rollout.stack, plan.content, planning.isRollback))
     yield tx.remove('service', id);
   yield* checkHosts(planning.tx, tx, rollout.stack);
+  if (!isRollback) yield* checkPolicies(planning.tx, tx, rollout.stack);
   // Only now, because a route may follow the certificate source of a service that is written later.
   warnings.push(...(yield* stackAcmeWarnings(tx, rollout.stack)));
   const dataPlan = yield* planData(planning, tx);
   return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
+}
+
+function* checkPolicies(before: ReadTx, after: ReadTx, stack: string): Steps<void> {
+  for (const service of after.find('service', { stack }).filter(declaresPolicies)) {
+    const stored = before.get('service', service.id);
+    yield refuseNew(
+      conflictViolations(after, service),
+      stored && conflictViolations(before, stored),
+    );
+  }
 }
 
 function needsVolumeRecords({ volumeGroup, dataHolders, isListed }: StackEntry): boolean {

@@ -15,6 +15,7 @@ import {
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../model/jobs.ts';
 import { containerOf, nameOf, registryOf, withContainer } from '../model/specs.ts';
+import { withoutPolicies } from '../model/volumes/declared-policies.ts';
 import { servicePolicy } from '../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { findByName } from './specs.ts';
@@ -35,7 +36,7 @@ export function preStartOf({ stackStamp }: Service): string | undefined {
 
 /** Changes when the steps have to run again: with their definition, or with the service's tasks. */
 export function preStartHash({ spec, preStart }: StackService): string {
-  const task = spec && withContainer(spec, { pullOptions: undefined }).task;
+  const task = spec && withContainer(withoutPolicies(spec), { pullOptions: undefined }).task;
   if (!task || preStart.length === 0) return '';
   const hash = createHash('sha256').update(TaskSpec.encode(task).finish());
   for (const step of preStart) hash.update(ContainerSpec.encode(step).finish());
@@ -48,7 +49,7 @@ export function preStartSpec(
   container: ContainerSpec,
   step: number,
 ): ServiceSpec {
-  const main = containerOf(spec) ?? container;
+  const main = containerOf(withoutPolicies(spec)) ?? container;
   const task = spec.task as TaskSpec;
   const service = nameOf(spec);
   const image = container.image || main.image;

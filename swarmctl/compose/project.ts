@@ -5,6 +5,7 @@
  */
 import type { Service } from './service.ts';
 import type { Extensible, Mapping } from './values.ts';
+import type { VolumePolicies } from './volume-policies.ts';
 
 export type * from './service.ts';
 export type * from './values.ts';
@@ -50,7 +51,7 @@ export interface IpamPool extends Extensible {
   aux_addresses?: Mapping;
 }
 
-export interface Volume extends Resource {
+export interface Volume extends Resource, VolumePolicies {
   driver?: string;
   driver_opts?: Mapping;
 }

@@ -2,6 +2,7 @@
 
 import type { WrittenRoute } from './routes.ts';
 import type { Bytes, Extensible, Mapping, Nanoseconds, Variables } from './values.ts';
+import type { VolumePolicies } from './volume-policies.ts';
 
 /** `extends`, `env_file` and `label_file` are already applied to the other keys. */
 export interface Service extends Extensible {
@@ -214,7 +215,7 @@ export interface Port extends Extensible {
   app_protocol?: string;
 }
 
-export interface Mount extends Extensible {
+export interface Mount extends Extensible, VolumePolicies {
   type: 'bind' | 'volume' | 'tmpfs' | 'cluster' | 'npipe' | 'image';
   /** An absolute path, or a key of `Project.volumes`; absent for an anonymous volume. */
   source?: string;

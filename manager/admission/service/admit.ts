@@ -9,6 +9,7 @@ import { routesOf } from '../../model/routes/hosts.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { admitFeatures } from '../feature-gate.ts';
+import { protectionViolations } from '../protection/service.ts';
 import { refuseRouteConflicts } from '../routes/conflicts.ts';
 import { withClientRoutes } from '../routes/derive.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
@@ -91,6 +92,11 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   const service = { ...base, spec, previousSpec: base.spec };
   const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
   admitFeatures(tx, 'service', { before: stored, after: admitted });
+  // A stack's rollback must not fail for a backup target that was removed since.
+  if (!write.isStackRollback) {
+    const rules = (one: Service) => protectionViolations(tx, one, write.caller?.Stacks);
+    refuseNew(rules(admitted), stored && rules(stored));
+  }
   return admitted;
 }
 

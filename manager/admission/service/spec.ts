@@ -17,6 +17,7 @@ import { isJob } from '../../model/modes.ts';
 import { containerOf, networksOf } from '../../model/specs.ts';
 import { negative } from '../field-limits.ts';
 import { validateDnsName } from '../names.ts';
+import { policyLabelViolations } from '../protection/service.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 import { validateCron } from './cron.ts';
 import { specOverLimits } from './limits.ts';
@@ -43,6 +44,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
     yield violation(invalid('Jobs may not have an update config'));
   }
   yield* volumePolicyViolations(spec);
+  yield* policyLabelViolations(spec);
   yield* attempt(() => validateCron(spec));
   const rebalance = spec.annotations?.labels[REBALANCE_LABEL];
   yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');

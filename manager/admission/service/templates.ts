@@ -1,3 +1,4 @@
+import { withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import type { ContainerSpec, Mount } from '../../../proto/gen/swarm/specs.ts';
@@ -38,5 +39,10 @@ function templatesIn(entry: string): string[] {
 
 function textsOfMount({ source, target, volumeOptions }: Mount): string[] {
   const { labels = {}, driverConfig } = volumeOptions ?? {};
-  return [source, target, ...Object.values(labels), ...Object.values(driverConfig?.options ?? {})];
+  return [
+    source,
+    target,
+    ...Object.values(withoutPolicyLabels(labels)),
+    ...Object.values(driverConfig?.options ?? {}),
+  ];
 }

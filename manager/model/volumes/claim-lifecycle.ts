@@ -17,6 +17,7 @@ import {
 } from './claims.ts';
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
+import { endPolicies } from './protection.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
 
@@ -132,6 +133,11 @@ export function forgetVolume(tx: WriteTx, copy: Pick<VolumeClaim, 'volume' | 'no
   if (!claim) return;
   if (copyState(claim) === 'current') releaseOldCopies(tx, claim);
   tx.remove('claim', id);
+  // A restore replaces the volume under a hold.
+  const isLast = tx
+    .find('claim', { volume: copy.volume })
+    .every((other) => other.isReleased || copyState(other) === 'stale');
+  if (isLast && copyState(claim) === 'current' && !tx.get('hold', id)) endPolicies(tx, copy.volume);
   for (const task of tasksUsing(tx, copy)) adoptVolumes(tx, task);
 }
 

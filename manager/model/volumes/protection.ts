@@ -1,4 +1,6 @@
 import type { ProtectionSpec, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
+import type { WriteTx } from '../../store/types.ts';
+import { raiseRequiredLevel } from '../cluster-level.ts';
 
 export const PROTECTION_FEATURE_LEVEL = 3;
 
@@ -10,4 +12,29 @@ export function policiesOf(protection: VolumeProtection | undefined): Protection
     backup: assigned?.backup ?? declared?.backup,
     snapshot: assigned?.snapshot ?? declared?.snapshot,
   };
+}
+
+export function nonEmptyPolicies({
+  standby,
+  backup,
+  snapshot,
+}: Partial<ProtectionSpec>): ProtectionSpec | undefined {
+  return standby || backup || snapshot ? { standby, backup, snapshot } : undefined;
+}
+
+export function putProtection(tx: WriteTx, protection: VolumeProtection): void {
+  raiseRequiredLevel(tx, PROTECTION_FEATURE_LEVEL);
+  tx[tx.get('protection', protection.id) ? 'update' : 'create']('protection', protection);
+}
+
+/** A user has removed the volume, so a new one of that name starts without its policies and history. */
+export function endPolicies(tx: WriteTx, volume: string): void {
+  const protection = tx.get('protection', volume);
+  if (protection)
+    tx.update('protection', {
+      ...protection,
+      assigned: undefined,
+      declared: undefined,
+      backups: undefined,
+    });
 }

@@ -52,8 +52,8 @@ export function snapshotGroup(tx: ReadTx, volume: string): SnapshotGroup | undef
   if (!home || other) return undefined;
   const { nodeId } = home;
   const slotsOf = (name: string) => {
-    const claim = tx.get('claim', claimId(nodeId, name));
-    return claim && isPlain(claim) ? linkingOwners(tx, claim) : [];
+    const [claim, rival] = homeCopies(tx, name);
+    return claim?.nodeId === nodeId && !rival && isPlain(claim) ? linkingOwners(tx, claim) : [];
   };
   const { volumes, slots } = slotGroup([volume], slotsOf, (slot) =>
     volumesOfSlot(tx, nodeId, slot).filter((name) => includesOwner(slotsOf(name), slot)),

@@ -14,6 +14,7 @@ import { isJob } from '../../model/modes.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import { isRunnable } from '../../model/tasks.ts';
 import { isUpdatePaused } from '../../model/update-config.ts';
+import { withoutPolicies } from '../../model/volumes/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { healthOf } from '../health.ts';
 import { findOwned } from '../ownership.ts';
@@ -152,13 +153,21 @@ function planUpdate(
     const mayRun = !isRollback && !current.cronStatus;
     if (!isChanged && !(mayRun && (state === 'failed' || mustRestart)))
       return { action: Action.NONE };
+    const isSameJob = isSameSpec(
+      withoutPolicies(withoutCredentials(before)),
+      withoutPolicies(withoutCredentials(merged)),
+    );
+    const runs = mayRun && (!isSameJob || state === 'failed' || mustRestart);
     return {
-      action: mayRun ? Action.RESTART : Action.WRITE,
-      change: change('update', merged, mayRun),
+      action: runs ? Action.RESTART : Action.WRITE,
+      change: change('update', merged, runs),
     };
   }
   const isReplacing = replacesTasks(tx, current, merged);
-  const isSameTask = isSameSpec({ ...before, task: merged.task }, before);
+  const isSameTask = isSameSpec(
+    withoutPolicies({ ...before, task: merged.task }),
+    withoutPolicies(before),
+  );
   if ((mustRestart && (isSameTask || !isReplacing)) || (isExhausted && isSameTask)) {
     return { action: Action.RESTART, change: change('update', withForcedUpdate(merged), true) };
   }

@@ -15,6 +15,7 @@ import {
 } from './select.ts';
 import { type Host, Session } from './session.ts';
 import { child, itemsOf, locationOf, nearest, plain, type Tree, textAt } from './tree.ts';
+import { unmountedPolicies } from './volume-policies.ts';
 
 export interface LoadOptions extends DiscoveryOptions {
   /** Overrides `COMPOSE_PROJECT_NAME`, the files' `name` and the directory's name. */
@@ -58,6 +59,11 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
       otherServices(whole.services, enabled),
       locate,
     );
+    for (const path of unmountedPolicies(whole))
+      session.warn(
+        nearest(tree, path).at,
+        `${path.join('.')}: ignored: no service mounts the volume`,
+      );
   }
   const project = { ...whole, services: selectedServices(enabled, named) };
   for (const [key, service] of Object.entries(project.services)) {

@@ -45,6 +45,7 @@ import {
   treeOf,
   withEntries,
 } from './tree.ts';
+import { volumePolicies } from './volume-policies.ts';
 
 export function withDefault(tree: Tree, key: string, value: unknown): Tree {
   return child(tree, key) ? tree : withEntries(tree, [[key, treeOf(value, tree.at)]]);
@@ -308,6 +309,7 @@ const mount = object(
     },
     read_only: boolean,
     consistency: string,
+    ...volumePolicies,
     bind: object(
       {
         propagation: string,

@@ -44,6 +44,7 @@ import {
   treeOf,
   withEntries,
 } from './tree.ts';
+import { volumePolicies } from './volume-policies.ts';
 
 /** Names with optional settings, or a list of the names alone. */
 function attachments(fields: ObjectSchema['fields']): Schema {
@@ -302,7 +303,7 @@ export const PROJECT = object({
     },
     undefined,
   ),
-  volumes: resources(driver, completeVolume),
+  volumes: resources({ ...driver, ...volumePolicies }, completeVolume),
   secrets: resources({ ...fileSources, ...driver }, needsOneOf('file', 'environment')),
   configs: resources(
     { ...fileSources, content: string },

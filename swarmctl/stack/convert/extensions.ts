@@ -5,6 +5,7 @@ import { parseCronLabels } from '../../../common/cron/settings.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import type { Extensible, Mapping } from '../../compose/project.ts';
 import { ROUTES_KEY } from '../../compose/routes.ts';
+import { POLICY_KEYS } from '../../compose/volume-policies.ts';
 import type { Report } from './report.ts';
 
 export const EXTENSION = 'x-swarm';
@@ -32,6 +33,8 @@ export const EXTENSION_OPTIONS = {
   },
 } as const;
 
+const POLICY_PLACES = ['volumes.*', 'services.*.volumes[]'];
+
 type Place = keyof typeof EXTENSION_OPTIONS;
 export type Options<P extends Place> = { [K in keyof (typeof EXTENSION_OPTIONS)[P]]?: unknown };
 
@@ -39,12 +42,17 @@ export type Options<P extends Place> = { [K in keyof (typeof EXTENSION_OPTIONS)[
 export function checkExtensionKey(place: string, key: string, report: Report): void {
   const options = Object.keys(EXTENSION_OPTIONS[place as Place] ?? {});
   const option = closestWord(key.replace(/^x-(swarm.)?/, ''), options);
+  const policy = closestPolicyKey(key);
   if (key === EXTENSION) {
     if (options.length === 0) report.refuse('belongs on a service, a port or a top-level volume');
   } else if (key === ROUTES_KEY) {
     if (place !== 'services.*') report.refuse('belongs directly under a service');
   } else if (/^x-(swarm.)?routes?$/i.test(key)) {
     report.refuse(`unknown key; did you mean ${ROUTES_KEY}?`);
+  } else if (policy) {
+    if (!POLICY_PLACES.includes(place))
+      report.warn(`ignored: ${policy} belongs under a top-level volume`);
+    else if (key !== policy) report.warn(`ignored; did you mean ${policy}?`);
   } else if (key.startsWith(EXTENSION) || closestWord(key, [EXTENSION])) {
     report.refuse(`unknown key; did you mean ${EXTENSION}${option ? `: { ${option}: … }` : ''}?`);
   } else if (option) {
@@ -82,15 +90,21 @@ export function cronLabels(cron: unknown, report: Report): Mapping {
   return labels;
 }
 
+function closestPolicyKey(key: string): string | undefined {
+  const name = key.replace(/^(x-(swarm.)?)?/, 'x-');
+  return POLICY_KEYS.find((known) => name.startsWith(known)) ?? closestWord(name, POLICY_KEYS);
+}
+
 function knownEntries(value: unknown, known: readonly string[], report: Report): object {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return report.refuse(`expected a mapping of ${known.join(', ')}`) ?? {};
   }
   const entries = Object.entries(value).filter(([key]) => {
     if (known.includes(key)) return true;
+    const policy = closestPolicyKey(key);
     const closest = /^(x-)?routes?$/.test(key)
       ? `${ROUTES_KEY}, directly under the service`
-      : closestWord(key, known);
+      : (closestWord(key, known) ?? (policy && `${policy}, directly under a top-level volume`));
     const hint = closest ? `did you mean ${closest}?` : `expected ${known.join(', ')}`;
     return report.at(key).refuse(`unknown option; ${hint}`);
   });

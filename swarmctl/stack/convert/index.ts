@@ -13,6 +13,7 @@ import { definedServices, type ServiceScope, type StackScope, serviceScope } fro
 import { convertService } from './service.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
 import { sortedBy } from './values.ts';
+import { checkTopLevelPolicies } from './volume-policies.ts';
 
 export { diskFiles } from './disk-files.ts';
 export type * from './types.ts';
@@ -32,6 +33,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   };
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
   checkTopLevelRoutes(stack);
+  checkTopLevelPolicies(stack);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');
   const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>

@@ -11,6 +11,7 @@ import { convertLocalBind, type Mounted } from './local-binds.ts';
 import type { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 import { nameForPath, nonEmpty, sortedBy } from './values.ts';
+import { withPolicies } from './volume-policies.ts';
 
 /** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
 interface Entry {
@@ -50,7 +51,9 @@ export class Mounts {
     const converted = entries.map((entry) =>
       entry.report.attempt(() => this.#convert(scope, entry, targets)),
     );
-    const mounts = converted.flatMap((one) => one?.mounts ?? []);
+    const mounts = entries.flatMap((entry, index) =>
+      converted[index] ? withPolicies(scope, entry, converted[index].mounts ?? []) : [],
+    );
     // Two mounts of one seeded volume have the same files.
     const copies = converted.flatMap((one) => one?.copies ?? []);
     files.push(...new Map(copies.map((copy) => [copy.file.Name, copy])).values());

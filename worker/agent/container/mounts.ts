@@ -1,3 +1,4 @@
+import { withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
 import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -75,7 +76,8 @@ function volumeOptions(
   const { nocopy, labels, driverConfig, subpath } = options;
   return {
     NoCopy: nocopy,
-    Labels: expandValues(labels, scope),
+    // Policies change while the volume and the task stay, so only the managers keep them.
+    Labels: expandValues(withoutPolicyLabels(labels), scope),
     ...(driverConfig && {
       DriverConfig: { Name: driverConfig.name, Options: expandValues(driverConfig.options, scope) },
     }),

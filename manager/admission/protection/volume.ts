@@ -1,0 +1,62 @@
+// What a volume needs for a standby or backup policy.
+import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import { failedPrecondition, type SwarmError } from '../../../common/errors.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { Mount } from '../../../proto/gen/swarm/specs.ts';
+import { isGlobal } from '../../model/modes.ts';
+import { nameOf } from '../../model/specs.ts';
+import { declaredOrigin } from '../../model/volumes/access.ts';
+import { isOnNodeDisk, type LocalVolume } from '../../model/volumes/local-volumes.ts';
+import { homeCopies, isPlain } from '../../model/volumes/snapshot-group.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+export function requireTarget(tx: ReadTx, name: string): void {
+  if (tx.find('backupTarget', { name }).some(({ spec }) => nameOf(spec) === name)) return;
+  throw failedPrecondition(
+    `backup target ${name} not found`,
+    '"swarmctl backup target ls" lists the targets, and an admin adds one with "swarmctl backup target add".',
+  );
+}
+
+export function isPlainVolume(tx: ReadTx, name: string, mount?: Mount): boolean {
+  if (mount && (!isOnNodeDisk(mount) || declaredOrigin(mount).hasOptions)) return false;
+  return homeCopies(tx, name).every(isPlain);
+}
+
+export function requirePlain(tx: ReadTx, name: string, mount?: Mount): void {
+  if (isPlainVolume(tx, name, mount)) return;
+  throw unprotectable(
+    name,
+    'it has a driver or driver options',
+    'Use a plain local volume, or back up that storage directly.',
+  );
+}
+
+/** An unpinned slot starts empty when its node fails, and the empty volume would then be copied. */
+export function requirePinned(
+  service: Service,
+  name: string,
+  volume: LocalVolume | undefined,
+): void {
+  const user = `service ${nameOf(service.spec)}`;
+  if (isGlobal(service) || volume?.isPerNode) {
+    throw unprotectable(
+      name,
+      `${user} has a copy of it on each of its nodes`,
+      'Run one replica, or give each replica a volume with {{.Task.Slot}} in its name.',
+    );
+  }
+  if (volume?.policy === 'pin') return;
+  throw unprotectable(
+    name,
+    `${user} is not pinned to it`,
+    `Give it a name that depends on neither node nor task ID, and the label ${VOLUME_POLICY_LABEL}=pin.`,
+  );
+}
+
+function unprotectable(name: string, reason: string, hint: string): SwarmError {
+  return failedPrecondition(
+    `volume ${name} can have no standby copy or backup policy: ${reason}`,
+    hint,
+  );
+}

@@ -1,0 +1,109 @@
+// The standby and backup policies in the mount labels of services.
+import { hasHooks, parsePolicyLabels } from '../../../common/backups/policy.ts';
+import { hasPolicyLabels, withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
+import { isSwarmError } from '../../../common/errors.ts';
+import { cleanPath } from '../../../common/volume-stamp.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ProtectionSpec } from '../../../proto/gen/swarm/protection.ts';
+import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { replicasOf } from '../modes.ts';
+import { containerOf, nameOf, withContainer } from '../specs.ts';
+import {
+  firstTask,
+  type LocalVolume,
+  localVolumesOf,
+  stableName,
+  volumeMounts,
+} from './local-volumes.ts';
+
+export interface Declaration {
+  readonly service: Service;
+  readonly volume: string;
+  readonly policies: ProtectionSpec;
+}
+
+interface PolicyMount {
+  readonly mount: Mount;
+  readonly policies: ProtectionSpec;
+}
+
+const parsed = new WeakMap<ServiceSpec, readonly PolicyMount[]>();
+
+export function policyMounts(spec: ServiceSpec | undefined): readonly PolicyMount[] {
+  if (!spec) return [];
+  const mounts =
+    parsed.get(spec) ?? volumeMounts(spec.task).flatMap((mount) => parseMount(spec, mount));
+  parsed.set(spec, mounts);
+  return mounts;
+}
+
+export function declaresPolicies({ spec }: Pick<Service, 'spec'>): boolean {
+  return policyMounts(spec).length > 0;
+}
+
+export function slotDeclarations(service: Service, slot: number): Declaration[] {
+  return policyMounts(service.spec).flatMap(({ mount, policies }) => {
+    const volume = volumeOfMount(service, mount, slot)?.name;
+    return volume ? [{ service, volume, policies }] : [];
+  });
+}
+
+/** Undefined if the slot does not claim the mount's volume. */
+export function volumeOfMount(
+  service: Service,
+  mount: Mount,
+  slot: number,
+): LocalVolume | undefined {
+  const task = { ...firstTask(service), slot };
+  const name = stableName(mount, task);
+  return localVolumesOf(service, task).find((volume) =>
+    mount.source ? volume.name === name : volume.target === cleanPath(mount.target),
+  );
+}
+
+/** A service that is scaled to 0 still has its first slot. */
+export function slotNumbers(service: Service, max: number): number[] {
+  const mode = service.spec?.mode;
+  const count =
+    mode?.$case === 'replicatedJob'
+      ? mode.replicatedJob.totalCompletions
+      : replicasOf(service.spec);
+  const { slot } = firstTask(service);
+  return Array.from({ length: Math.min(count || 1, max) }, (_, index) => slot + index);
+}
+
+/** The mount as it matters to a task. Empty options are dropped, since the first label adds them. */
+export function withoutMountPolicies(mount: Mount): Mount {
+  if (!mount.volumeOptions) return mount;
+  const { nocopy, subpath, driverConfig } = mount.volumeOptions;
+  const labels = withoutPolicyLabels(mount.volumeOptions.labels);
+  const isEmpty = !nocopy && !subpath && !driverConfig && Object.keys(labels).length === 0;
+  return { ...mount, volumeOptions: isEmpty ? undefined : { ...mount.volumeOptions, labels } };
+}
+
+/** Keeps empty options, which Compose gives every named volume: stored hashes cover them. */
+export function withoutPolicies(spec: ServiceSpec): ServiceSpec {
+  if (!declaresPolicies({ spec })) return spec;
+  const mounts = (containerOf(spec)?.mounts ?? []).map((mount) => {
+    const { source, volumeOptions: options } = mount;
+    if (!options || !hasPolicyLabels(options.labels)) return mount;
+    if (!source) return withoutMountPolicies(mount);
+    return { ...mount, volumeOptions: { ...options, labels: withoutPolicyLabels(options.labels) } };
+  });
+  return withContainer(spec, { mounts });
+}
+
+/** Hooks run in the service that declares them, so a label cannot reach another owner's tasks. */
+function parseMount(spec: ServiceSpec, mount: Mount): PolicyMount[] {
+  const labels = mount.volumeOptions?.labels;
+  if (!hasPolicyLabels(labels)) return [];
+  try {
+    const { snapshot, ...others } = parsePolicyLabels(labels);
+    const service = hasHooks(snapshot) ? nameOf(spec) : '';
+    return [{ mount, policies: { ...others, snapshot: snapshot && { ...snapshot, service } } }];
+  } catch (error) {
+    // Earlier releases stored these labels without validating them.
+    if (isSwarmError(error)) return [];
+    throw error;
+  }
+}
