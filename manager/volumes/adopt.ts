@@ -22,7 +22,7 @@ import {
   stampOf,
 } from '../model/volumes/copy-state.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
-import { hasWriter, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { hasWriter, isScaledDown, mayRunAt } from '../model/volumes/locate-volume.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { requireIdle } from './moves/plan.ts';
@@ -91,12 +91,14 @@ function replacedCopy(
   );
   if (sameData || hasWriter(tx, chosen)) return sameData;
   const known = [...chosen.formerOwners, ...(chosen.stamp?.users ?? [])];
-  const [first, second] = narrow(
+  const candidates = narrow(
     others.filter((one) => hasWriter(tx, one) && mayFollow(tx, one, chosen)),
     ({ owners }) => owners.some((owner) => includesOwner(known, owner)),
     (one) => usesOf(tx, one).some(({ volume }) => volume.policy === 'pin'),
   );
+  const [first, second] = candidates;
   if (!first || !second) return first;
+  if (candidates.every((one) => isScaledDown(tx, one))) return undefined;
   const message = `volume ${chosen.volume} has several copies with writers, such as ${claimName(tx, first)} and ${claimName(tx, second)}`;
   throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
     hint: 'Give up the one that this copy replaces with "swarmctl volume release", and constrain its service to this node.',

@@ -94,6 +94,15 @@ scenario('a first task that a backup has as assigned does not create its moved v
   { kind: 'recover' },
 ]);
 
+scenario('the copies of slots that a scale-down removed do not block an adoption', [
+  { kind: 'activate', host: 'n1' },
+  { ...deploy([DB]), delayMs: 0 },
+  { kind: 'leave', host: 'n1', removesNode: false, delayMs: 50 },
+  { kind: 'scale', service: DB.name, replicas: 3, delayMs: 2_500 },
+  { kind: 'run-container', host: 'n1', volume: 'app_vol', delayMs: 2_500 },
+  { kind: 'scale', service: DB.name, replicas: 1, delayMs: 50 },
+]);
+
 scenario('releasing a volume that was never reported also frees services of other names', [
   { kind: 'activate', host: 'n1' },
   { ...deploy([DB]), delayMs: 0 },

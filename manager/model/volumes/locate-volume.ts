@@ -7,7 +7,8 @@ import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../cluster-level.ts';
 import { replicasOf } from '../modes.ts';
 import { satisfies } from '../satisfies.ts';
-import { includesOwner, type TaskVolume, taskVolumes, usesOf } from './claims.ts';
+import { isRunnable } from '../tasks.ts';
+import { includesOwner, type SlotUse, type TaskVolume, taskVolumes, usesOf } from './claims.ts';
 import {
   copyState,
   currentCopyOf,
@@ -52,6 +53,15 @@ export function mayRunAt(tx: ReadTx, { spec }: SlotTask, { nodeId }: VolumeClaim
 
 export function hasWriter(tx: ReadTx, claim: VolumeClaim): boolean {
   return usesOf(tx, claim).some(({ volume }) => volume.isWritable);
+}
+
+/** Only slots that a scale-down removed own the copy. */
+export function isScaledDown(tx: ReadTx, claim: VolumeClaim): boolean {
+  const uses = usesOf(tx, claim);
+  const isRemoved = ({ service, owner: { slot } }: SlotUse) =>
+    slot > Math.max(1, replicasOf(service.spec) ?? Infinity) &&
+    !tx.find('task', { slot: { serviceId: service.id, slot } }).some(isRunnable);
+  return uses.length > 0 && uses.every(isRemoved);
 }
 
 /** The other services that keep writing to the copy that `service` is going to write to. */
@@ -149,10 +159,12 @@ function searchSharedCopy(
   const isOwned = ({ owners }: VolumeClaim) => owners.length > 0;
   const isAbandoned = (claim: VolumeClaim) =>
     !isOwned(claim) && !isChosen(claim) && claim.formerOwners.length > 0;
+  const hasChoice = known.some((claim) => isChosen(claim) && isEligible(claim));
   const copies = narrow(
     known.filter((claim) => !isSeparate(claim)),
     (claim) => !isAbandoned(claim),
     isEligible,
+    (claim) => isChosen(claim) || !hasChoice || !isScaledDown(tx, claim),
     ({ owners }) =>
       owners.some(({ service }) => service === volume.owner.service) && !volume.isPerNode,
     isOwned,
