@@ -39,11 +39,18 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
     `${labelOf(taskId).name} ${text}`.toLowerCase().includes(needle);
   const found = needle ? lines.filter(matches) : lines;
 
-  useLayoutEffect(() => {
-    if (!frozen) view.current?.scrollTo({ top: view.current.scrollHeight });
-  });
+  const followedSize = useRef('');
+  const follow = () => {
+    if (frozen || !view.current) return;
+    followedSize.current = sizeOf(view.current);
+    view.current.scrollTo({ top: view.current.scrollHeight });
+  };
+  useLayoutEffect(follow);
   const onScroll = () => {
-    const { scrollHeight, scrollTop, clientHeight } = view.current as HTMLDivElement;
+    const element = view.current as HTMLDivElement;
+    // A resize scrolls too, but only the user ends following.
+    if (sizeOf(element) !== followedSize.current) return follow();
+    const { scrollHeight, scrollTop, clientHeight } = element;
     if (!frozen && scrollHeight - scrollTop - clientHeight > BOTTOM_TOLERANCE_PX) setFrozen(live);
   };
   const reconnect = () => {
@@ -109,6 +116,10 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
       )}
     </div>
   );
+}
+
+function sizeOf({ clientWidth, clientHeight }: Element): string {
+  return `${clientWidth}x${clientHeight}`;
 }
 
 interface TaskLabel {

@@ -82,6 +82,14 @@ test('logs of all tasks are merged as text, searched and followed', { skip }, as
     assert.ok((await tab.texts('.log-line')).length > count, 'no new line'),
   );
   assert.deepEqual(await tab.inspect('logs'), []);
+  await converges(async () => assert.ok((await tab.texts('.log-line')).length > 20));
+  // A browser scrolls when a resize wraps the lines, which must not end following.
+  await tab.evaluate(`((view) => {
+    Object.assign(view.style, { minHeight: 0, maxHeight: '60px' });
+    view.dispatchEvent(new Event('scroll'));
+  })(document.querySelector('.log-lines'))`);
+  const isFollowing = () => tab.evaluate(`document.querySelector('.logs [type=checkbox]').checked`);
+  assert.equal(await isFollowing(), true);
   const number = /\d+/.exec((await tab.texts('.log-text')).at(-1) ?? '');
   const wanted = `line ${number}<`;
   await tab.type('input[type=search]', wanted.toUpperCase());
