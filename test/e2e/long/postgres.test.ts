@@ -75,7 +75,8 @@ async function assertCleanStart(service: string): Promise<void> {
 
 async function prune(node: string): Promise<void> {
   await lab.swarmctl(node, 'container', 'prune', '-f');
-  await lab.swarmctl(node, 'volume', 'prune', '-af');
+  // A member refuses until it has reconnected to a manager.
+  await converges(() => lab.swarmctl(node, 'volume', 'prune', '-af'));
 }
 
 before(async () => {
