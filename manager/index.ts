@@ -23,6 +23,7 @@ export {
   type WaitingTask,
 } from './allocator/usage.ts';
 export { type RestoredManager, restoreBackup } from './backup/restore-backup.ts';
+export { maySeeBackup, maySeeRun } from './backup-runs/access.ts';
 export type {
   BackupExecutor,
   BackupJob,
@@ -32,6 +33,9 @@ export type {
   RestoreJob,
   RunRef,
 } from './backup-runs/executor.ts';
+export { chooseTarget } from './backup-runs/operations.ts';
+export { planRestore } from './backup-runs/restore/plan.ts';
+export { withoutCredentials } from './backup-runs/target-calls.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
@@ -116,6 +120,7 @@ export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
 export { policiesOf } from './model/volumes/protection.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
+export { isUnfinished } from './model/volumes/restores.ts';
 export { loadNodes } from './orchestrator/placement.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';

@@ -389,10 +389,19 @@ export class Manager implements ManagerApi {
   }
 
   #controlContext(): OperationContext {
-    const { clock, random, securityConfig, yieldTurn } = this.#components;
+    const { clock, random, securityConfig, yieldTurn, backupExecutor } = this.#components;
     const { clusterId } = securityConfig.identity;
     const external = this.#external();
-    return { store: this.#store, members: this, clock, random, clusterId, external, yieldTurn };
+    return {
+      store: this.#store,
+      members: this,
+      clock,
+      random,
+      clusterId,
+      external,
+      yieldTurn,
+      backupExecutor,
+    };
   }
 
   #external(): ExternalCaComponents {

@@ -63,6 +63,8 @@ export interface BackupExecutor {
   stage(target: Target, job: RestoreJob, options: JobOptions): Promise<void>;
   /** Swaps in what is staged, at most once per run, and reports the stamps. Returns the `keptAs` it used. */
   install(job: RestoreJob, signal: AbortSignal): Promise<{ kept: string[] }>;
+  /** Whether `install` has changed any volume for this run. Durable, and fenced like it. */
+  hasBegunInstall(job: RestoreJob, signal: AbortSignal): Promise<boolean>;
   /** Removes what is staged. */
   abandon(job: RestoreJob, signal: AbortSignal): Promise<void>;
 }

@@ -3,6 +3,8 @@ import { AlertPruner } from '../alerts/alert-pruner.ts';
 import { WebhookNotifier } from '../alerts/webhook-notifier.ts';
 import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
+import { BackupRunner } from '../backup-runs/run-controller.ts';
+import { BackupScheduler } from '../backup-runs/schedule-controller.ts';
 import { RootRotator } from '../ca/index.ts';
 import { JoinReaper } from '../ca/join-reaper.ts';
 import { CertificateController } from '../certificates/controller.ts';
@@ -41,6 +43,8 @@ export const CONTROLLERS = [
   [TaskReaper, 'reaper'],
   [VolumeMover, 'volumes'],
   [HoldExpiry, 'volumes'],
+  [BackupScheduler, 'backups'],
+  [BackupRunner, 'backups'],
   [ManagerStatusWriter, 'managers'],
   [Drainer, 'drain'],
   [AutoRebalancer, 'rebalance'],

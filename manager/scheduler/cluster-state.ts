@@ -1,3 +1,4 @@
+import { BackupRun_Type } from '../../proto/gen/swarm/backups.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isPreempted } from '../model/task-addresses.ts';
@@ -237,7 +238,7 @@ export class ClusterState {
 /** A volume record changed, or what decides a service's volume policies. */
 function mayUnpin(change: StoreChange): boolean {
   if (change.kind === 'volumeAccess') return true;
-  if (change.kind === 'backupRun' && change.object.isRecovery) {
+  if (change.kind === 'backupRun' && change.object.type === BackupRun_Type.RESTORE) {
     const old = change.type === 'update' ? change.old : undefined;
     return old?.phase !== change.object.phase || old.error !== change.object.error;
   }

@@ -5,8 +5,8 @@ import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
-import { recoveryObstacle } from '../model/volumes/lost-data.ts';
 import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
+import { awaitingRestore, restoresOfTask } from '../model/volumes/restores.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** A copy of a volume, with its node. */
@@ -45,8 +45,15 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
   if (!mountsData(tx, task)) return NO_AFFINITY;
   const located = locateVolumes(tx, task);
   const pinned: VolumeClaim[] = [];
-  const choices: Choice[] = [];
-  let obstacle = recoveryObstacle(tx, () => volumeNames(tx, task));
+  const restores = restoresOfTask(tx, task);
+  const choices: Choice[] = restores.map(({ volume, copies }) => ({
+    volume,
+    nodeIds: new Set(copies.map(nodeOf)),
+  }));
+  let obstacle = restores
+    .filter(({ copies }) => copies.length === 0)
+    .map(awaitingRestore)
+    .at(0);
   for (const { volume, location } of located) {
     const { kind, copies } = location;
     if (kind === 'blocked') obstacle ??= location.reason;

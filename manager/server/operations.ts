@@ -6,6 +6,9 @@ import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import { restrictedCaller } from '../admission/origin.ts';
 import type { ControlContext } from '../admission/write.ts';
 import * as alerts from '../alerts/operations.ts';
+import * as backups from '../backup-runs/operations.ts';
+import type { BackupContext } from '../backup-runs/target-calls.ts';
+import * as targets from '../backup-runs/target-operations.ts';
 import type { NextRootComponents } from '../ca/next-root.ts';
 import * as certificates from '../certificates/operations.ts';
 import * as cluster from '../cluster/operations.ts';
@@ -33,7 +36,7 @@ import * as guards from './control/guards.ts';
 import type { OperationName, Request } from './policies.ts';
 
 /** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
-export type OperationContext = ControlContext & NextRootComponents;
+export type OperationContext = ControlContext & NextRootComponents & BackupContext;
 
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
@@ -67,6 +70,13 @@ const OPERATIONS = {
   unshareObject: { handler: owners.unshareObject, guard: guards.since(3) },
   createWebhook: { handler: alerts.createWebhook, guard: guards.since(2) },
   removeWebhook: { handler: alerts.removeWebhook, guard: guards.since(2) },
+  createBackupTarget: { handler: targets.createBackupTarget, guard: guards.since(3) },
+  updateBackupTarget: { handler: targets.updateBackupTarget, guard: guards.since(3) },
+  removeBackupTarget: { handler: targets.removeBackupTarget, guard: guards.since(3) },
+  startBackup: { handler: backups.startBackup, guard: guards.since(3) },
+  startRestore: { handler: backups.startRestore, guard: guards.since(3) },
+  startVerify: { handler: backups.startVerify, guard: guards.since(3) },
+  cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },

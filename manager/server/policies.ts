@@ -15,6 +15,7 @@ import {
 import type { Subject } from '../admission/policy/judge.ts';
 import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
+import { authorizeBackup, authorizeCancel, authorizeRestoreRole } from '../backup-runs/access.ts';
 import { authorizeRenewal } from '../certificates/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
 import {
@@ -55,6 +56,10 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   createConfig: creation('config'),
   updateConfig: fileUpdate('config'),
   removeConfig: fileRemoval('config'),
+  startBackup: { check: authorizeBackup },
+  // The handler judges the volumes, which only the repository can name.
+  startRestore: { check: authorizeRestoreRole },
+  cancelBackupRun: { check: authorizeCancel },
   renewCertificate: { check: authorizeRenewal },
   // The root certificate is public.
   internalRoot: { check: () => {} },
@@ -74,6 +79,10 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   unshareObject: adminOnly,
   createWebhook: adminOnly,
   removeWebhook: adminOnly,
+  createBackupTarget: adminOnly,
+  updateBackupTarget: adminOnly,
+  removeBackupTarget: adminOnly,
+  startVerify: adminOnly,
   updateRouteConfig: adminOnly,
   setStackLimits: adminOnly,
   removeStackLimits: adminOnly,

@@ -1,6 +1,7 @@
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VERSION_OF_LABEL, versionPrefix } from '../../common/docker/file-versions.ts';
 import { isSlotVolumeName } from '../../common/volume-stamp.ts';
+import type { BackupRun } from '../../proto/gen/swarm/backups.ts';
 import type {
   Config,
   NetworkAttachment,
@@ -42,6 +43,8 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
       return [...keys, ...versionKeys(object as Config, name)];
     case 'move':
       return [...keys, ...moveKeys(object as VolumeMove)];
+    case 'backupRun':
+      return [...keys, ...(object as BackupRun).volumes.map(({ name }) => `v${name}`)];
     case 'hold':
       return [...keys, ...copyKeys(object as VolumeHold)];
     case 'volumeAccess':

@@ -64,7 +64,7 @@ export type Selector =
   | { readonly idPrefix: string }
   | { readonly serviceId: string } // tasks
   | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
-  | { readonly volume: string } // claims, holds and moves
+  | { readonly volume: string } // claims, holds, moves and backup runs
   | { readonly dataId: string } // claims, by their reported or desired stamp
   | { readonly slotVolumesOf: string } // claims, by service name
   | { readonly isTemplate: true } // volume access records

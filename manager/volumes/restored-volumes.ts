@@ -40,21 +40,8 @@ function claimRestored(
     throw new SwarmError('SWM_FAILED_PRECONDITION', message);
   }
   raiseRequiredLevel(tx, CLAIMS_FEATURE_LEVEL);
-  const id = claimId(nodeId, volume);
-  const stored = tx.get('claim', id);
-  const claim = {
-    ...(stored ?? VolumeClaim.fromPartial({ id, volume, nodeId })),
-    isRestored: true,
-    isReplaced: false,
-    isReleased: false,
-  };
-  if (stored) tx.update('claim', claim);
-  else tx.create('claim', claim);
-  if (claim.owners.length > 0) {
-    if (claim.stamp?.origin?.stack !== tx.get('volumeAccess', volume)?.stack)
-      coverAllCopies(tx, volume);
-    return { owners: claim.owners, elsewhere: [] };
-  }
+  const claim = markRestored(tx, { volume, nodeId });
+  if (claim.owners.length > 0) return { owners: claim.owners, elsewhere: [] };
   const owned = tx.find('claim', { volume }).filter(({ owners }) => owners.length > 0);
   const [lost, ...alsoLost] = owned.filter(
     (other) => isOnLostNode(tx, other) || copyState(other) === 'missing',
@@ -65,4 +52,24 @@ function claimRestored(
   requireIdle(tx, lost);
   makeCurrent(tx, claim, lost);
   return { owners: lost.owners, elsewhere: [] };
+}
+
+/** Makes the copy usable by its owners, and the choice of slots that have none. */
+export function markRestored(tx: WriteTx, { volume, nodeId }: RestoredVolumeRequest): VolumeClaim {
+  const id = claimId(nodeId, volume);
+  const stored = tx.get('claim', id);
+  const claim = {
+    ...(stored ?? VolumeClaim.fromPartial({ id, volume, nodeId })),
+    isRestored: true,
+    isReplaced: false,
+    isReleased: false,
+  };
+  if (stored) tx.update('claim', claim);
+  else tx.create('claim', claim);
+  if (
+    claim.owners.length > 0 &&
+    claim.stamp?.origin?.stack !== tx.get('volumeAccess', volume)?.stack
+  )
+    coverAllCopies(tx, volume);
+  return claim;
 }

@@ -5,7 +5,7 @@ import { SwarmError } from '../../common/errors.ts';
 import type { VolumeMove } from '../../proto/gen/swarm/objects.ts';
 import { taskName } from '../model/task-name.ts';
 import { stopTimeoutMs } from '../model/tasks.ts';
-import type { Store, StoreChange } from '../store/types.ts';
+import type { ReadTx, Store, StoreChange } from '../store/types.ts';
 import { type Copy, tasksMounting } from './holds/holds.ts';
 import { isSealed } from './moves/steps.ts';
 
@@ -48,6 +48,15 @@ export function waitUntilSealed(
   move: VolumeMove,
   signal: AbortSignal,
 ): Promise<void> {
+  return waitUntilReported(components, (tx) => isSealed(tx, move), signal);
+}
+
+/** Resolves once the nodes' reports of their volumes satisfy `isReported`. */
+export function waitUntilReported(
+  components: Components,
+  isReported: (tx: ReadTx) => boolean,
+  signal: AbortSignal,
+): Promise<void> {
   const ms = REPORT_TIMEOUT_MS;
   const late = () =>
     new SwarmError('SWM_TIMEOUT', `the nodes did not report their copies within ${ms / 1_000} s`);
@@ -55,7 +64,7 @@ export function waitUntilSealed(
     components,
     { ms, late, signal },
     {
-      holds: () => components.store.view((tx) => isSealed(tx, move)),
+      holds: () => components.store.view(isReported),
       dependsOn: ({ kind }) => kind === 'claim' || kind === 'node',
     },
   );

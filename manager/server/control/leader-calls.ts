@@ -2,6 +2,7 @@ import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { errorOfCode, fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import {
   type ControlService,
   ControlStreamService,
@@ -14,6 +15,13 @@ import type { EntryId } from '../../consensus/types.ts';
 import { TurnBatch } from './turn-batch.ts';
 
 const TIMEOUT_MS = 20_000;
+/** These wait for restic, and then for probes of the nodes. */
+const SLOW_METHODS: readonly string[] = [
+  'createBackupTarget',
+  'updateBackupTarget',
+  'startRestore',
+] satisfies (keyof ControlService)[];
+const SLOW_TIMEOUT_MS = BACKUP_RUN_LIMITS.request.max * 1_000 + 30_000;
 /** What a leader has, when it seems to lead no more, to answer what it was asked before. */
 const GRACE_MS = 1_000;
 
@@ -121,7 +129,8 @@ class CallStream {
   call(method: string, request: Buffer, context: CallContext): Promise<Answer> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.setTimer(TIMEOUT_MS, () => this.#take(id)?.reject(timedOut()));
+      const ms = SLOW_METHODS.includes(method) ? SLOW_TIMEOUT_MS : TIMEOUT_MS;
+      const timer = this.#clock.setTimer(ms, () => this.#take(id)?.reject(timedOut(ms)));
       this.#pending.set(id, { resolve, reject, timer });
       this.#batch.add({ id, method, request, ...context });
     });
@@ -186,9 +195,9 @@ function broken(): SwarmError {
   );
 }
 
-function timedOut(): SwarmError {
+function timedOut(ms: number): SwarmError {
   return new SwarmError(
     'SWM_TIMEOUT',
-    `the leader did not answer within ${TIMEOUT_MS / 1000} s; the request may or may not have been applied`,
+    `the leader did not answer within ${ms / 1000} s; the request may or may not have been applied`,
   );
 }

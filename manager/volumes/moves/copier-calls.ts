@@ -23,17 +23,18 @@ export function isRetryable(error: unknown): boolean {
 export interface CallOptions {
   readonly signal: AbortSignal;
   readonly attempts?: number;
+  readonly retriesOn?: (error: unknown) => boolean;
 }
 
 /**
  * Makes a call to the nodes, and repeats it while they are unreachable. It is aborted with SWM_TIMEOUT
  * when `call` has not reported progress for the stall timeout, counted across attempts.
  */
-export async function callNodes(
+export async function callNodes<T>(
   clock: Clock,
-  { signal, attempts = VOLUME_MOVE_LIMITS.attempts.max }: CallOptions,
-  call: (signal: AbortSignal, progressed: () => void) => Promise<void>,
-): Promise<void> {
+  { signal, attempts = VOLUME_MOVE_LIMITS.attempts.max, retriesOn = isRetryable }: CallOptions,
+  call: (signal: AbortSignal, progressed: () => void) => Promise<T>,
+): Promise<T> {
   const end = new AbortController();
   const unlink = onAbort(signal, () => end.abort(signal.reason));
   let progressAt = clock.monotonic();
@@ -47,7 +48,7 @@ export async function callNodes(
   };
   let timer = clock.setTimer(STALL_MS, watch);
   try {
-    const policy = { delayMs: RETRY_MS, attempts, isRetryable, signal: end.signal };
+    const policy = { delayMs: RETRY_MS, attempts, isRetryable: retriesOn, signal: end.signal };
     end.signal.throwIfAborted();
     return await retry(clock, policy, () =>
       unlessAborted(call(end.signal, progressed), end.signal),

@@ -16,6 +16,7 @@ import { copyState, hasStamps } from '../../model/volumes/copy-state.ts';
 import { slotOf } from '../../model/volumes/holds.ts';
 import { localVolumesOf } from '../../model/volumes/local-volumes.ts';
 import { isActive } from '../../model/volumes/moves.ts';
+import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../model/volumes/slot-group.ts';
 import { notFound } from '../../store/errors.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -109,7 +110,7 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
   throw failedPrecondition(message, 'Upgrade swarmd on that node.');
 }
 
-/** Throws SWM_CONFLICT while a copy is part of a move, or has a leased hold. */
+/** Throws SWM_CONFLICT while a copy is part of a move or a restore, or has a leased hold. */
 export function requireIdle(tx: ReadTx, copy: Copy): void {
   const move = tx
     .find('move', { volume: copy.volume })
@@ -120,6 +121,7 @@ export function requireIdle(tx: ReadTx, copy: Copy): void {
     const hint = `Wait for the move, or run: swarmctl volume move --cancel ${from}/${copy.volume}`;
     throw new SwarmError('SWM_CONFLICT', message, { hint });
   }
+  requireNoRestore(tx, copy.volume);
   const hold = holdOf(tx, copy);
   if (hold?.isLeased) throw heldError(tx, hold);
 }

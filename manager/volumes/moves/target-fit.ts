@@ -16,7 +16,7 @@ import type { ReadTx } from '../../store/types.ts';
 export function misfitOn(
   tx: ReadTx,
   target: Node,
-  { slots, fromNodeId }: { readonly slots: readonly VolumeOwner[]; readonly fromNodeId: string },
+  { slots, fromNodeId }: { readonly slots: readonly VolumeOwner[]; readonly fromNodeId?: string },
 ): string | undefined {
   // After an election no node is READY for a moment, which must not fail a move.
   const status = NodeStatus.fromPartial({ ...target.status, state: NodeState.READY });
@@ -25,6 +25,8 @@ export function misfitOn(
   const context = contextAfterMove(tx);
 
   const dataLeft = (task: SlotTask) => {
+    // Without a source, the caller has placed the slots' other data.
+    if (fromNodeId === undefined) return undefined;
     const pin = pinningClaims(tx, task).find(
       ({ nodeId, volume }) => nodeId !== target.id && (nodeId !== fromNodeId || isBindName(volume)),
     );

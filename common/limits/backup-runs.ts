@@ -1,0 +1,28 @@
+import type { LimitTable } from './limit.ts';
+
+/** Limits on backup targets, and on the backups, restores and verifications that use them. */
+export const BACKUP_RUN_LIMITS = {
+  targets: { subject: 'backup targets', max: 16 },
+  setting: { subject: "a target's password, access key or region", max: 1_024, unit: 'characters' },
+  keyFile: {
+    subject: "a target's SSH key, known hosts or CA certificate",
+    max: 65_536,
+    unit: 'characters',
+  },
+  request: { subject: 'time for a request to test or list a target', max: 150, unit: 'seconds' },
+  unfinished: {
+    subject: 'runs that are queued, in progress or await cleanup',
+    max: 500,
+    hint: 'Wait for some of them to finish.',
+  },
+  unfinishedOfStack: {
+    subject: 'such runs of one stack, when a deployer starts another',
+    max: 50,
+    hint: 'Wait for some of them to finish.',
+  },
+  backups: { subject: 'backups that run at a time; the others are queued', max: 4 },
+  restores: { subject: 'restores that download at a time; the others are queued', max: 4 },
+  retries: { subject: 'retries of a scheduled backup, after 1, 4 and 16 minutes', max: 3 },
+  records: { subject: 'finished runs that are kept as records', max: 200 },
+  error: { subject: "a run's error; the rest is cut off", max: 2_000, unit: 'characters' },
+} as const satisfies LimitTable;
