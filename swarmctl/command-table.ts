@@ -151,6 +151,16 @@ const PROGRAM: Table = {
       'move moves': () => import('./commands/volume/move.ts'),
     },
   },
+  backup: {
+    description: 'Back up volumes and the cluster to S3, SFTP or a directory',
+    commands: {
+      target: () => import('./commands/backup/target.ts'),
+      'run verify': () => import('./commands/backup/run.ts'),
+      'ls list': () => import('./commands/backup/list.ts'),
+      restore: () => import('./commands/backup/restore.ts'),
+      'runs wait cancel': () => import('./commands/backup/runs.ts'),
+    },
+  },
   'secret config': () => import('./commands/secret.ts'),
   system: {
     description: 'Inspect this node and its daemon',

@@ -62,6 +62,7 @@ export interface BackupObject {
   readonly Volume: string;
   readonly Stack: string;
   readonly ClusterID: string;
+  readonly OtherCluster: boolean;
   /** The same for all volumes that shared a pause. */
   readonly SnapshotID: string;
   readonly Group: readonly string[];
@@ -69,6 +70,40 @@ export interface BackupObject {
   readonly Complete: boolean;
   readonly CreatedAt: string;
   readonly Size: number;
+}
+
+/** The volumes that a backup of a stack covers, with a warning for each that it cannot. */
+export interface StackVolumes {
+  readonly Volumes: readonly string[];
+  readonly Warnings: readonly string[];
+}
+
+export interface RestoreRequest {
+  /** As it was named in the backup. */
+  readonly Volume: string;
+  readonly Target?: string;
+  /** An ID or its prefix; the latest complete snapshot by default. */
+  readonly Backup?: string;
+  /** A new name; in place by default. */
+  readonly As?: string;
+  readonly Node?: string;
+  /** Without the other volumes of the snapshot. */
+  readonly Alone?: boolean;
+  /** Returns a `RestorePlan`, and starts nothing. */
+  readonly DryRun?: boolean;
+}
+
+export interface RestorePlan {
+  /** That of the requested volume comes first. */
+  readonly Backups: readonly BackupObject[];
+  readonly Slots: readonly VolumeSlot[];
+  readonly Warnings: readonly string[];
+}
+
+/** A slot of a replicated service that mounts a volume. */
+export interface VolumeSlot {
+  readonly Service: string;
+  readonly Slot: number;
 }
 
 export type BackupRunType = 'backup' | 'restore' | 'verify' | 'cluster-backup';
@@ -103,6 +138,8 @@ export interface BackupRunObject {
   readonly Volumes: readonly BackupRunVolume[];
   readonly Node?: { readonly ID: string; readonly Name: string };
   readonly Stack: string;
+  /** Of a restore: those that use its volumes now. */
+  readonly Slots: readonly VolumeSlot[];
   readonly Scheduled: boolean;
   readonly Bytes: number;
   readonly TotalBytes: number;

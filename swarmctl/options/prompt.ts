@@ -18,6 +18,15 @@ export async function promptSecret(context: Context, question: string): Promise<
   return answer;
 }
 
+/** Throws unless the command has `--yes`, or the answer is y or yes. */
+export async function confirm(context: Context, flags: { readonly yes?: boolean }): Promise<void> {
+  if (flags.yes) return;
+  const answer = await prompt(context, 'Are you sure you want to continue? [y/N] ').catch(() => {
+    throw new CliError('no input received: use --yes to confirm');
+  });
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
+}
+
 async function readAnswer(
   context: Context,
   question: string,

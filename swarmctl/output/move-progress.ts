@@ -29,9 +29,12 @@ function amount({ Progress, Volumes }: VolumeMoveObject, isTerminal: boolean): s
   if (!Progress?.TotalBytes) return '';
   const { Bytes, TotalBytes, Files, TotalFiles, Volume } = Progress;
   const prefix = Volumes.length > 1 ? `: ${Volume} ` : ': ';
-  if (isTerminal) {
-    return `${prefix}${progressBar(Bytes, TotalBytes, BAR_WIDTH)} ${Files}/${TotalFiles} files`;
-  }
-  const percent = Math.floor((100 * Math.min(1, Bytes / TotalBytes)) / PERCENT_STEP) * PERCENT_STEP;
-  return `${prefix}${percent}% of ${humanSize(TotalBytes)}`;
+  const files = isTerminal ? ` ${Files}/${TotalFiles} files` : '';
+  return `${prefix}${transferProgress(Bytes, TotalBytes, isTerminal)}${files}`;
+}
+
+export function transferProgress(bytes: number, total: number, isTerminal: boolean): string {
+  if (isTerminal) return progressBar(bytes, total, BAR_WIDTH);
+  const percent = Math.floor((100 * Math.min(1, bytes / total)) / PERCENT_STEP) * PERCENT_STEP;
+  return `${percent}% of ${humanSize(total)}`;
 }

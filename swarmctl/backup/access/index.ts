@@ -5,7 +5,7 @@ import {
   type TargetAddress,
 } from '../../../common/backups/address.ts';
 import type { TargetAccess, TargetCredentialsObject } from '../../../common/docker/api-backups.ts';
-import { CliError } from '../../cli-error.ts';
+import { CliError, withHint } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { gatherPassword } from './password.ts';
 import { gatherS3, type S3Flags } from './s3.ts';
@@ -65,7 +65,9 @@ export async function gatherAccess(
   { mayBeNew = false } = {},
 ): Promise<TargetAccess> {
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = context.env;
-  const address = parseAddress(addressText, AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL);
+  const address = withHint(() =>
+    parseAddress(addressText, AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL),
+  );
   const Credentials = await gatherCredentials(context, address, flags);
   const Password = await gatherPassword(context, flags.passwordFile, mayBeNew);
   return { Address: formatAddress(address), Password, Credentials };

@@ -53,7 +53,7 @@ export function parseS3Keys(bytes: Buffer, profile?: string): TargetCredentialsO
   const profiles = new Map<string, Settings>();
   let section = '';
   for (const [index, text] of decodeText(bytes, LINE_COMMENTS).split('\n').entries()) {
-    const line = text.replace(/(^|\s)[#;].*/, '').trim();
+    const line = text.replace(/("[^"]*"|'[^']*')|(?:^|\s)[#;].*/g, '$1').trim();
     if (line === '') continue;
     const [, header] = /^\[(?:profile )?(.+)\]$/.exec(line) ?? [];
     const [, key, value = ''] = /^(?:export\s+)?(\w+)\s*[=:]\s*(.*)$/.exec(line) ?? [];

@@ -6,7 +6,7 @@ import { checkBackup } from '../../backup/check-backup.ts';
 import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { prompt, promptSecret } from '../../options/prompt.ts';
+import { confirm, promptSecret } from '../../options/prompt.ts';
 import { describeBackup } from './backup.ts';
 
 interface RecoverFlags {
@@ -122,13 +122,6 @@ function notManagerReason({ LocalNodeState: state, Error: error }: Info['Swarm']
     default:
       return `this node is not an active manager: only managers store the swarm state${error ? `\n${error}` : ''}`;
   }
-}
-
-/** Anything but y or yes is no. */
-async function confirm(context: Context, { yes }: RecoverFlags): Promise<void> {
-  if (yes) return;
-  const answer = await prompt(context, 'Are you sure you want to continue? [y/N] ');
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
 }
 
 function printRecovered(context: Context, id: string): void {
