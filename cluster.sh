@@ -44,6 +44,7 @@ DIR=${SWARM_LAB_DIR:-/var/tmp/$LAB-lab}
 SWITCH=$LAB-lab-net
 IPV4_PREFIX=192.168.77.
 IPV6_PREFIX=fd77:: # of hosts and client, each with the last number of its IPv4 address
+RESTIC=/usr/local/lib/swarm-ts-tests/pinned/restic # See install-pinned.sh.
 DEMO_HOST=web.localhost
 DEADLINE=${SWARM_LAB_DEADLINE:-60}
 PAUSE=0.1
@@ -80,6 +81,7 @@ prepare() {
   local packages=lab
   [ -z "${clocks:-}" ] || packages=clocks # Set by up --clocks.
   "$REPO/test/support/install-packages.sh" $packages || die "could not install the packages that a lab needs"
+  "$REPO/test/support/install-pinned.sh" restic || say "could not install restic; backups need 0.17.1 or later in PATH"
   command -v node >/dev/null || die "needs Node.js 20.19 or later (https://nodejs.org)"
   cd "$REPO"
   if [ ! -d node_modules ] || [ package-lock.json -nt node_modules/.package-lock.json ]; then
@@ -126,6 +128,7 @@ add_addresses() { # add_addresses NETNS DEVICE LAST-NUMBER
 install_programs() { # install_programs HOST [CHECKOUT]
   local bin=$DIR/hosts/$1/bin program words
   mkdir -p "$bin"
+  [ ! -x "$RESTIC" ] || ln -sf "$RESTIC" "$bin/restic"
   for program in swarmd swarmctl; do
     words=$(command_of "$program" "${2:-}")
     if [ "$program" = swarmd ]; then

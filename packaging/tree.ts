@@ -59,7 +59,7 @@ export async function writeCommon(root: string, target: string): Promise<void> {
   put(join(target, DOCUMENTS, 'licenses-npm.gz'), compressed(licensesOf(packages)));
 }
 
-/** Adds the architecture-specific files: Node.js, and the native code of two packages. */
+/** Adds the architecture-specific files: Node.js, restic, and the native code of two packages. */
 export function addNative(
   init: { root: string; downloads: string; architecture: Architecture },
   target: string,
@@ -70,6 +70,13 @@ export function addNative(
   const node = fetchPackage(NODE[architecture], downloads);
   put(join(library, 'node'), extract(node, 'bin/node'), 0o755);
   put(join(target, DOCUMENTS, 'licenses-node.gz'), compressed(extract(node, 'LICENSE')));
+  const restic = execFileSync(join(root, 'packaging/build-restic.sh'), [architecture], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+  }).trim();
+  put(join(library, 'restic'), readFileSync(join(restic, 'restic')), 0o755);
+  const licenses = readFileSync(join(restic, 'licenses'));
+  put(join(target, DOCUMENTS, 'licenses-restic.gz'), compressed(licenses));
   const koffi = fetchPackage(locked(root, `@koromix/koffi-linux-${arch}`), downloads);
   put(join(library, 'koffi.node'), extract(koffi, `linux_${arch}/koffi.node`));
   const prebuilds = join(root, 'node_modules/classic-level/prebuilds');

@@ -14,7 +14,7 @@ LAB=(containerd:containerd runc:runc nft:nftables ip:iproute2 conntrack:conntrac
   buildah:buildah tini-static:tini haproxy:haproxy)
 CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
 BENCH=(/usr/bin/time:time iperf3:iperf3 wrk:wrk chromium:chromium)
-TESTS=(git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
+TESTS=(ssh:openssh-client git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
   /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase
   "$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
   /usr/bin/docker-compose:docker-compose chromium:chromium certutil:libnss3-tools)

@@ -8,6 +8,9 @@ CACHE=$PINNED/versions
 declare -A PACKAGES=(
   [traefik]=traefik=3.7.1
   [caddy]=caddy=2.11.2
+  [restic]=restic=0.18.1
+  [sshd]=openssh-server=local
+  [rclone]=rclone=1.73.3
   [docker]=docker-cli=29.5.2
   [docker-buildx]=docker-buildx=0.34.1
   # Newer versions require buildx 0.17, and conda-forge's build reports v0.0.0.
@@ -52,6 +55,29 @@ build_pebble() { # build_pebble VERSION PREFIX
   CGO_ENABLED=0 GOBIN=$2/bin nice go install "github.com/letsencrypt/pebble/v2/cmd/...@v$1"
 }
 
+# Without Go, Debian 13's restic 0.18.0 will do.
+install_restic() { # install_restic PREFIX
+  local dir
+  if ! command -v go >/dev/null || ! dir=$("$(dirname "$0")/../../packaging/build-restic.sh"); then
+    echo "==> cannot build restic with Go; using Debian 13's"
+    "$(dirname "$0")/debian-suite.sh" trixie unpack "$1" restic
+    dir=$1/usr/bin
+  fi
+  install -D "$dir/restic" "$1/bin/restic"
+  "$1/bin/restic" version
+}
+
+# Installing the package would enable an SSH server on this machine.
+unpack_sshd() { # unpack_sshd PREFIX
+  local deb
+  mkdir -p "$1/bin"
+  apt-get update -qq || true
+  (cd "$1" && apt-get download -qq -o APT::Sandbox::User=root openssh-server libwrap0 libnsl2)
+  for deb in "$1"/*.deb; do dpkg-deb -x "$deb" "$1"; done
+  printf '#!/bin/sh\nLD_LIBRARY_PATH=%s exec %s "$@"\n' "$1/usr/lib/$(uname -m)-linux-gnu" "$1/usr/sbin/sshd" >"$1/bin/sshd"
+  chmod +x "$1/bin/sshd"
+}
+
 mkdir -p "$CACHE"
 for program in "$@"; do
   package=${PACKAGES[$program]:-}
@@ -65,11 +91,13 @@ for program in "$@"; do
     case $program in
       buildkitd) build_buildkitd "${package#*=}" "$prefix" ;;
       haproxy) unpack_haproxy "${package#*=}" "$prefix" ;;
+      restic) install_restic "$prefix" ;;
+      sshd) unpack_sshd "$prefix" ;;
       pebble*) build_pebble "${package#*=}" "$prefix" ;;
       *) install_conda "$package" "$prefix" ;;
     esac
     touch "$prefix/.installed"
   fi
   [ -x "$prefix/bin/$program" ] || die "$package has no bin/$program; remove $prefix to install it again"
-  ln -sf "$prefix/bin/$program" "$PINNED/$program"
+  [ "$PINNED/$program" -ef "$prefix/bin/$program" ] || ln -sf "$prefix/bin/$program" "$PINNED/$program"
 done
