@@ -40,6 +40,7 @@ import {
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
+import { Restic } from './restic/restic.ts';
 import { VolumeSnapshots } from './snapshot/snapshots.ts';
 import { Staging } from './transfer/staging.ts';
 import { VolumeTransfers } from './transfer/transfers.ts';
@@ -119,6 +120,10 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   );
   // On the volumes' filesystem, under a name that no volume can have.
   const staging = new Staging(components, { dir: join(stateDir, 'volumes', '.staging') });
+  const restic = new Restic(components, {
+    dir: join(stateDir, 'restic'),
+    proxy: init.registries?.proxy,
+  });
   const files = new InjectedFiles({ secretsDir: join(runDir, 'secrets'), containersDir });
   const attachments = new SwarmAttachments({ table });
   const sandboxes = new Sandboxes({ ...base, attachments }, { dir: containersDir });
@@ -171,6 +176,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     volumes,
     staging,
     snapshots,
+    restic,
     volumeTransfers: new VolumeTransfers({ volumes, staging }),
     files,
     apiSockets,

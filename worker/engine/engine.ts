@@ -30,6 +30,7 @@ import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
+import type { Restic } from './restic/restic.ts';
 import type { VolumeSnapshots } from './snapshot/snapshots.ts';
 import type { VolumeTransfers } from './transfer/transfers.ts';
 import type {
@@ -62,6 +63,7 @@ export class Engine implements EngineApi {
   readonly buildKit: BuildKit;
   readonly snapshots: VolumeSnapshots;
   readonly volumes: Volumes;
+  readonly restic: Restic;
   readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
   readonly #parts: EngineParts;
@@ -75,6 +77,7 @@ export class Engine implements EngineApi {
     this.buildKit = this.#parts.buildKit;
     this.snapshots = this.#parts.snapshots;
     this.volumes = volumes;
+    this.restic = this.#parts.restic;
     this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;
   }
@@ -100,6 +103,7 @@ export class Engine implements EngineApi {
     ]);
     this.#cgroupDriver = isSlice(this.#parts.starter.cgroupParent) ? 'systemd' : 'cgroupfs';
     await this.volumes.load();
+    await this.restic.start();
     await this.#parts.staging.start();
     const toStart = await adopt(adoption, {
       containersDir: dirs.containers,
@@ -131,6 +135,7 @@ export class Engine implements EngineApi {
       await entry.run?.log?.close();
       entry.output.end();
     }
+    await this.restic.stop();
     await this.#parts.staging.stop();
     await this.#parts.logs.stop();
     await this.#parts.files.release();

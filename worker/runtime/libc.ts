@@ -1,3 +1,4 @@
+import { fchmodSync, writeFileSync } from 'node:fs';
 import koffi from 'koffi';
 import { SwarmError } from '../../common/errors.ts';
 
@@ -31,6 +32,7 @@ export const RESTRICTIONS = {
 
 const UMOUNT_DETACH = 2;
 const PR_SET_PDEATHSIG = 1;
+const MFD_CLOEXEC = 1;
 const SIGKILL = 9;
 /** `struct statvfs` on 64-bit architectures. Its flags have the values of `RESTRICTIONS`. */
 const STATVFS = { bytes: 112, flagsAt: 72 };
@@ -66,6 +68,7 @@ const readlinkCall = program.func(
 const syscall = program.func('long syscall(long number, ...)');
 const fcntlCall = program.func('int fcntl(int fd, int command, ...)');
 const fstatvfsCall = program.func('int fstatvfs(int fd, void *result)');
+const memfdCall = program.func('int memfd_create(const char *name, unsigned int flags)');
 const prctlCall = program.func('int prctl(int option, ...)');
 
 export function mkfifo(path: string | Buffer, mode: number): void {
@@ -97,6 +100,15 @@ export function makeTreeReadOnly(fd: number): boolean {
   const where = ['int', fd, 'str', '', 'int', AT_EMPTY_PATH | AT_RECURSIVE];
   const what = ['void *', attributes, 'size_t', MOUNT_ATTR_BYTES];
   return Number(syscall(SYS_MOUNT_SETATTR, ...where, ...what)) === 0;
+}
+
+/** The descriptor of a private file that is on no disk, and ends with this process. */
+export function memoryFile(content: string): number {
+  const fd: number = memfdCall('secret', MFD_CLOEXEC);
+  if (fd < 0) throw systemError(errnoName(), 'memfd_create');
+  fchmodSync(fd, 0o600);
+  writeFileSync(fd, content);
+  return fd;
 }
 
 /** Has the kernel kill this process when its parent exits, even while it is blocked. */
