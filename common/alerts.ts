@@ -10,6 +10,9 @@ export type AlertKind =
   | 'job-failed'
   | 'job-blocked'
   | 'data-left-behind'
+  | 'standby-overdue'
+  | 'standby-failed'
+  | 'standby-promotable'
   | 'certificate-failed'
   | 'certificate-expiring'
   | 'entry-node-failed'
@@ -18,7 +21,7 @@ export type AlertKind =
   | 'disk-nearly-full';
 
 export interface AlertSubject {
-  readonly type: 'service' | 'stack' | 'node' | 'host';
+  readonly type: 'service' | 'stack' | 'node' | 'host' | 'volume';
   readonly id: string;
   readonly name: string;
 }

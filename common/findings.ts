@@ -35,6 +35,12 @@ export type FindingKind =
   | 'volume-move-failed'
   | 'data-left-behind'
   | 'seed-conflict'
+  // Standby copies.
+  | 'standby-overdue'
+  | 'standby-failed'
+  | 'standby-no-node'
+  | 'standby-promotable'
+  | 'standby-promoting'
   // Cron jobs.
   | 'certificate-invalid'
   | 'root-ca-invalid'

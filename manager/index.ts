@@ -140,6 +140,8 @@ export type {
   StandbySync,
   StoredStandby,
 } from './standby/copier.ts';
+export { describePromotion, previewPromotion } from './standby/promotion/describe.ts';
+export { authorizePromotion } from './standby/promotion/operations.ts';
 export type { ManagerInit, ManagerMode } from './startup/init.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { outOfSequence } from './store/errors.ts';
@@ -159,4 +161,4 @@ export { tasksMounting } from './volumes/holds/holds.ts';
 export { holdVolume, type LeasedHold } from './volumes/holds/leased-hold.ts';
 export type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from './volumes/moves/copier.ts';
 export { requireIdle } from './volumes/moves/plan.ts';
-export { resolveMoveSource } from './volumes/moves/source.ts';
+export { defaultMoveTarget, resolveMoveSource } from './volumes/moves/source.ts';

@@ -149,6 +149,7 @@ const PROGRAM: Table = {
       release: () => import('./commands/volume/release.ts'),
       'backup restore': () => import('./commands/volume/backup.ts'),
       'move moves': () => import('./commands/volume/move.ts'),
+      promote: () => import('./commands/volume/promote.ts'),
     },
   },
   backup: {

@@ -23,6 +23,7 @@ import { HoldDown } from './hold-down.ts';
 import { isFiring, lastSequence, subjectOf } from './outbox.ts';
 import { expiryCheckMs } from './route-conditions.ts';
 import { hostKey, routeKeysOf } from './route-keys.ts';
+import { volumeCheckAt, volumeKeysOf, volumeOfSubject } from './volume-conditions.ts';
 
 export interface AlertEvaluatorComponents extends ControllerComponents {
   readonly random: Random;
@@ -59,7 +60,9 @@ export class AlertEvaluator implements Controller {
     if (change.kind === 'webhook' && change.type !== 'update') return this.initialKeys(tx);
     if (change.kind === 'alert')
       this.#index(change.object, change.type !== 'remove' && isFiring(change.object));
-    return tx.count('webhook') > 0 ? [...affectedBy(change, tx), ...routeKeysOf(change, tx)] : [];
+    return tx.count('webhook') > 0
+      ? [...affectedBy(change, tx), ...routeKeysOf(change, tx), ...volumeKeysOf(change, tx)]
+      : [];
   }
 
   async reconcile({ kind, id }: Key, { wakeIn, enqueue }: Attempt): Promise<void> {
@@ -69,9 +72,11 @@ export class AlertEvaluator implements Controller {
       wakeIn(store.view((tx) => expiryCheckMs(tx, id, clock.now())));
       enqueue(store.view((tx) => keysFor('service', tx.find('service', { routeHost: id }))));
     }
+    if (kind === 'protection')
+      wakeIn(store.view((tx) => volumeCheckAt(tx, volumeOfSubject(id), clock.now())) - clock.now());
     const firing = this.#firing.get(id) ?? [];
     const kinds = firing.map((alert) => alert.kind as AlertKind);
-    const target = { type: (kind === 'certificate' ? 'host' : kind) as Target['type'], id };
+    const target = targetOf({ kind, id });
     const conditions = store.view((tx) =>
       conditionsOf(tx, target, clock.now(), (each) => kinds.includes(each)),
     );
@@ -117,7 +122,13 @@ export class AlertEvaluator implements Controller {
   }
 }
 
+function targetOf({ kind, id }: Key): Target {
+  if (kind === 'protection') return { type: 'volume', id };
+  return { type: (kind === 'certificate' ? 'host' : kind) as Target['type'], id };
+}
+
 function keyOf({ type, id }: Target): Key {
+  if (type === 'volume') return { kind: 'protection', id };
   return type === 'host' ? hostKey(id) : { kind: type, id };
 }
 

@@ -42,6 +42,7 @@ import {
   SLOT_STARTING_MS,
 } from './condition.ts';
 import { certificateConditions, entryNodeFailed, routeNotServing } from './route-conditions.ts';
+import { volumeConditions, volumeOfSubject, volumeSubjectId } from './volume-conditions.ts';
 
 export type Target = Pick<AlertSubject, 'type' | 'id'>;
 
@@ -64,6 +65,9 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'job-failed': 0,
   'job-blocked': 0,
   'data-left-behind': 0,
+  'standby-overdue': 0,
+  'standby-failed': 30_000,
+  'standby-promotable': 30_000,
   'certificate-failed': 0,
   'certificate-expiring': 0,
   'entry-node-failed': 30_000,
@@ -76,7 +80,15 @@ export function allTargets(tx: ReadTx): Target[] {
   const stored = (['node', 'stack', 'service'] as const).flatMap((type) =>
     Array.from(tx.all(type), ({ id }) => ({ type, id })),
   );
-  return [...stored, ...Array.from(routedHosts(tx), (id) => ({ type: 'host' as const, id }))];
+  const volumes = Array.from(tx.all('protection'), ({ id }) => ({
+    type: 'volume' as const,
+    id: volumeSubjectId(id),
+  }));
+  return [
+    ...stored,
+    ...volumes,
+    ...Array.from(routedHosts(tx), (id) => ({ type: 'host' as const, id })),
+  ];
 }
 
 export function conditionsOf(
@@ -94,6 +106,10 @@ export function conditionsOf(
       why(`--type host ${shellWord(id)}`),
       certificateConditions(tx, id, now, isFiring),
     );
+  if (type === 'volume') {
+    const name = volumeOfSubject(id);
+    return about(name, 'Run "swarmctl why".', volumeConditions(tx, name, now));
+  }
   if (type === 'node') {
     const node = tx.get(type, id);
     if (!node) return [];

@@ -18,6 +18,7 @@ import { diagnoseHost, type HostProbes } from './routes/diagnose-host.ts';
 import { diagnoseService, needsNodes } from './service-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
+import { nodeStandbyFindings, unusedStandbyFindings } from './standby-findings.ts';
 import { diagnoseTask, taskFindings } from './task-findings.ts';
 
 type Result = Omit<Diagnosis, 'omitted'>;
@@ -61,6 +62,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   }
   for (const service of services) findings.push((await serviceResult(pass, service)).findings);
   findings.push(await pass.steps(ownerFindings));
+  findings.push(await pass.step(unusedStandbyFindings));
   const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
   const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;
   return { object: SWARM, status, findings: findings.flat() };
@@ -76,6 +78,7 @@ async function nodeResult(pass: Pass, node: Node): Promise<Result> {
   await pass.loadNode(node);
   const result = await pass.step((context) => diagnoseNode(context, node));
   const findings = [...result.findings];
+  findings.push(...(await pass.step((context) => nodeStandbyFindings(context, result.object))));
   findings.push(...(await pass.step((context) => ingressFindings(context, [node], result.object))));
   const serviceIds = await pass.step(({ tx }) =>
     tx.find('task', { nodeId: node.id }).map(({ serviceId }) => serviceId),

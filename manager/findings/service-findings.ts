@@ -17,6 +17,7 @@ import { routeFindings } from './routes/route-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
+import { serviceStandbyFindings } from './standby-findings.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
 import { moveFindings } from './volume-findings.ts';
@@ -34,6 +35,8 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     ({ kind, severity }) => kind === 'not-listening' && severity === 'error',
   );
   const all = [
+    // First, since the other remedies for a lost volume give its data up.
+    ...serviceStandbyFindings(context, service),
     ...findings,
     ...ofRoutes.filter(({ kind }) => !namesPort || kind !== 'route-not-ready'),
   ];

@@ -22,6 +22,7 @@ import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
 import { ProtectionKeeper } from '../protection/keeper.ts';
 import { StackReconciler } from '../stacks/controller.ts';
+import { StandbyController } from '../standby/controller.ts';
 import { AccessKeeper } from '../volumes/access-keeper.ts';
 import { ClaimKeeper } from '../volumes/claim-keeper.ts';
 import { HoldExpiry } from '../volumes/holds/expiry.ts';
@@ -45,6 +46,7 @@ export const CONTROLLERS = [
   [HoldExpiry, 'volumes'],
   [BackupScheduler, 'backups'],
   [BackupRunner, 'backups'],
+  [StandbyController, 'standby'],
   [ManagerStatusWriter, 'managers'],
   [Drainer, 'drain'],
   [AutoRebalancer, 'rebalance'],

@@ -4,19 +4,18 @@ import { isBindName } from '../../common/volume-stamp.ts';
 import {
   type Node,
   Task,
-  type VolumeClaim,
   type VolumeMove,
   type VolumeOwner,
 } from '../../proto/gen/swarm/objects.ts';
 import { Placement } from '../../proto/gen/swarm/specs.ts';
-import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
 import { asReplacement } from '../model/mobility.ts';
 import { nodeName } from '../model/node-name.ts';
 import { ownerName } from '../model/volumes/claims.ts';
-import { stampOf } from '../model/volumes/copy-state.ts';
+import { isInTheWay } from '../model/volumes/copy-state.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
 import { byLastWrite, isActive, phaseName } from '../model/volumes/moves.ts';
 import { describeData } from '../model/volumes/obstacles.ts';
+import { standbyOf } from '../model/volumes/standby.ts';
 import { contextAfterMove } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
@@ -82,7 +81,7 @@ export function moveOf(tx: ReadTx, node: Node, { claim }: RemainingVolume): Volu
   return node.drain?.volumeMoveIds.includes(last.id) ? last : undefined;
 }
 
-/** The node that the scheduler would pick for the volume's task if it had no data yet. */
+/** The node of the standby copy, or else the one that the scheduler would pick for a task without data. */
 export function volumeTarget(
   tx: ReadTx,
   volume: RemainingVolume,
@@ -97,13 +96,11 @@ export function volumeTarget(
   }
   const cluttered = new Set(copies.filter(isInTheWay).map(({ nodeId }) => nodeId));
   const clean = free.filter(({ node }) => !cluttered.has(node.id));
+  const standby = clean.find(({ node }) => node.id === standbyOf(tx, claim.volume)?.copy?.nodeId);
+  const seeded = standby && pickTarget(tx, volume, [standby]);
+  if (seeded && 'nodeId' in seeded) return seeded;
   const target = pickTarget(tx, volume, clean);
   return 'nodeId' in target || clean.length === free.length ? target : pickTarget(tx, volume, free);
-}
-
-/** Only a copy that was moved away is sure to be replaceable. */
-function isInTheWay(claim: VolumeClaim): boolean {
-  return claim.stamp !== undefined && stampOf(claim)?.state !== State.MOVED;
 }
 
 function pickTarget(tx: ReadTx, volume: RemainingVolume, nodes: readonly NodeInfo[]): VolumeTarget {

@@ -25,6 +25,7 @@ import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
 import * as stacks from '../stacks/operations.ts';
+import { cancelPromotion, promoteVolume } from '../standby/promotion/operations.ts';
 import type { Store } from '../store/types.ts';
 import * as users from '../users/operations.ts';
 import * as holds from '../volumes/holds/operations.ts';
@@ -98,6 +99,8 @@ const OPERATIONS = {
   claimRestoredVolume: { handler: claimRestoredVolume, guard: guards.since(2) },
   moveVolume: { handler: moves.moveVolume, guard: guards.since(2) },
   cancelVolumeMove: { handler: moves.cancelVolumeMove, guard: guards.since(2) },
+  promoteVolume: { handler: promoteVolume, guard: guards.since(3) },
+  cancelPromotion: { handler: cancelPromotion, guard: guards.since(3) },
   acquireVolumeHold: { handler: holds.acquireVolumeHold, guard: guards.since(2) },
   renewVolumeHold: { handler: holds.renewVolumeHold, guard: guards.since(2) },
   releaseVolumeHold: { handler: holds.releaseVolumeHold, guard: guards.since(2) },

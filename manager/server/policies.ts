@@ -24,6 +24,7 @@ import {
   authorizeRollback,
   pinRevision,
 } from '../stacks/policy/requests.ts';
+import { authorizePromotion } from '../standby/promotion/operations.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 
 export type OperationName = keyof ControlService;
@@ -60,6 +61,8 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   // The handler judges the volumes, which only the repository can name.
   startRestore: { check: authorizeRestoreRole },
   cancelBackupRun: { check: authorizeCancel },
+  promoteVolume: { check: authorizePromotion },
+  cancelPromotion: { check: authorizePromotion },
   renewCertificate: { check: authorizeRenewal },
   // The root certificate is public.
   internalRoot: { check: () => {} },

@@ -53,6 +53,7 @@ import { taskRoutes } from './routes/tasks.ts';
 import { userRoutes } from './routes/users.ts';
 import { volumeClaimRoutes } from './routes/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/volume-moves.ts';
+import { volumePromotionRoutes } from './routes/volume-promotions.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
 
@@ -92,6 +93,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   ownerRoutes,
   volumeClaimRoutes,
   volumeMoveRoutes,
+  volumePromotionRoutes,
   pluginRoutes,
 ];
 

@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import type { Caller } from '../../common/access.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { type ControlApi, controlVia, encodeCaller, type ManagerApi } from '../../manager/index.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
@@ -28,9 +29,13 @@ export function stepOrigin(request: FastifyRequest, action: string): RequestOrig
   };
 }
 
-function originOf(request: FastifyRequest): RequestOrigin {
-  const raw = clientRequestOf(request.raw);
-  const caller = callerOf(raw);
+export function clientOf(request: FastifyRequest): Caller {
+  const caller = callerOf(clientRequestOf(request.raw));
   if (!caller) throw new SwarmError('SWM_UNAUTHENTICATED', 'the request has no caller');
-  return { caller: encodeCaller(caller), audit: changeRecordOf(raw) };
+  return caller;
+}
+
+function originOf(request: FastifyRequest): RequestOrigin {
+  const audit = changeRecordOf(clientRequestOf(request.raw));
+  return { caller: encodeCaller(clientOf(request)), audit };
 }

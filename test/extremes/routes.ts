@@ -37,6 +37,7 @@ export const OTHER_ROUTES = {
     ...['/webhooks/:id/test', '/certificates/:name/renew'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
+    ...['/volume-promotions/:name/start', '/volume-promotions/:name/cancel'],
     ...['/volume-claims/adopt', '/volume-claims/release'],
   ],
   'store only safe integers, parsed port ranges and host names': ['/stacks/:name/limits'],

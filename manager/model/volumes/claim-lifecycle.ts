@@ -18,6 +18,7 @@ import {
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
 import { endPolicies } from './protection.ts';
+import { releaseStandby } from './standby.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
 
@@ -137,7 +138,13 @@ export function forgetVolume(tx: WriteTx, copy: Pick<VolumeClaim, 'volume' | 'no
   const isLast = tx
     .find('claim', { volume: copy.volume })
     .every((other) => other.isReleased || copyState(other) === 'stale');
-  if (isLast && copyState(claim) === 'current' && !tx.get('hold', id)) endPolicies(tx, copy.volume);
+  // A restored store may take an old copy for the current one.
+  const isCurrent =
+    copyState(claim) === 'current' && !tx.get('node', copy.nodeId)?.volumesUnreported;
+  if (isCurrent && !tx.get('hold', id)) {
+    releaseStandby(tx, claim);
+    if (isLast) endPolicies(tx, copy.volume);
+  }
   for (const task of tasksUsing(tx, copy)) adoptVolumes(tx, task);
 }
 

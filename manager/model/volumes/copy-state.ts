@@ -84,3 +84,8 @@ export function narrow(
 ): readonly VolumeClaim[] {
   return filters.reduce((left, test) => (left.some(test) ? left.filter(test) : left), copies);
 }
+
+/** Only a copy that was moved away is sure to be replaceable. */
+export function isInTheWay(claim: VolumeClaim): boolean {
+  return claim.stamp !== undefined && stampOf(claim)?.state !== State.MOVED;
+}

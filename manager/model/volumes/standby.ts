@@ -1,10 +1,16 @@
 // What a protection record says about its standby copy.
 
+import { isDeepStrictEqual } from 'node:util';
+import { isStale } from '../../../common/volume-stamp.ts';
+import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
   StandbyPromotion_Phase as Phase,
   type StandbyPromotion,
-  type VolumeProtection,
+  StandbyStatus,
+  VolumeProtection,
 } from '../../../proto/gen/swarm/protection.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { copyState, generationsOf, stampOf } from './copy-state.ts';
 
 type Protection = VolumeProtection | undefined;
 
@@ -31,4 +37,38 @@ export function isStandbyOverdue(protection: Protection, now: number): boolean {
 export function runningPromotion(protection: Protection): StandbyPromotion | undefined {
   const promotion = protection?.standby?.promotion;
   return promotion && promotion.phase < Phase.COMPLETED ? promotion : undefined;
+}
+
+export function standbyOf(tx: ReadTx, volume: string): StandbyStatus | undefined {
+  return tx.get('protection', volume)?.standby;
+}
+
+/** Creates the record of a group member that has no policy of its own. */
+export function updateStandby(tx: WriteTx, volume: string, change: Partial<StandbyStatus>): void {
+  const stored = tx.get('protection', volume);
+  const standby = { ...(stored?.standby ?? StandbyStatus.fromPartial({})), ...change };
+  if (!stored) tx.create('protection', VolumeProtection.fromPartial({ id: volume, standby }));
+  else if (!isDeepStrictEqual(stored.standby, standby))
+    tx.update('protection', { ...stored, standby });
+}
+
+/** Lets the controller remove the standby copies of `dataId`, or all of them. */
+export function withReleased(status: StandbyStatus, dataId?: string): StandbyStatus {
+  const isMeant = (one: { dataId: string }) => dataId === undefined || one.dataId === dataId;
+  return {
+    ...status,
+    placements: status.placements.map((one) => (isMeant(one) ? { ...one, isReleased: true } : one)),
+    copy: status.copy && isMeant(status.copy) ? undefined : status.copy,
+  };
+}
+
+/** A user has removed this copy. If it was the current one, its standby copy goes too. */
+export function releaseStandby(tx: WriteTx, claim: VolumeClaim): void {
+  const protection = tx.get('protection', claim.volume);
+  const [status, stamp] = [protection?.standby, stampOf(claim)];
+  if (!status || !stamp || isStale(stamp) || runningPromotion(protection)) return;
+  const isLast = generationsOf(tx, claim).every(
+    (one) => one.id === claim.id || copyState(one) !== 'current',
+  );
+  if (isLast) updateStandby(tx, claim.volume, withReleased(status, stamp.id));
 }

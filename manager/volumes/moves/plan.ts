@@ -18,6 +18,7 @@ import { localVolumesOf } from '../../model/volumes/local-volumes.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../model/volumes/slot-group.ts';
+import { runningPromotion } from '../../model/volumes/standby.ts';
 import { notFound } from '../../store/errors.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
@@ -39,7 +40,7 @@ export const BIND_HINT =
 /** Volumes that must move together, and the slots that use them. */
 export type MoveGroup = SlotGroup;
 
-type Ends = Pick<VolumeMove, 'fromNodeId' | 'toNodeId'>;
+type Ends = Pick<VolumeMove, 'toNodeId'> & { readonly fromNodeId?: string };
 
 /** What a new move would take along. Throws a SwarmError for the user if the store rules it out. */
 export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
@@ -91,7 +92,7 @@ export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGrou
     const message = `node ${name} has its own volume ${volume}, which belongs to ${ownerName(user)}`;
     throw failedPrecondition(message, 'Choose another node.');
   }
-  const misfit = misfitOn(tx, target, { slots, fromNodeId: ends.fromNodeId });
+  const misfit = misfitOn(tx, target, { ...ends, slots });
   if (misfit) throw failedPrecondition(misfit, 'Choose another node, or update the service.');
 }
 
@@ -110,7 +111,7 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
   throw failedPrecondition(message, 'Upgrade swarmd on that node.');
 }
 
-/** Throws SWM_CONFLICT while a copy is part of a move or a restore, or has a leased hold. */
+/** Throws SWM_CONFLICT while a copy is part of a move, a restore or a promotion, or has a leased hold. */
 export function requireIdle(tx: ReadTx, copy: Copy): void {
   const move = tx
     .find('move', { volume: copy.volume })
@@ -122,6 +123,10 @@ export function requireIdle(tx: ReadTx, copy: Copy): void {
     throw new SwarmError('SWM_CONFLICT', message, { hint });
   }
   requireNoRestore(tx, copy.volume);
+  if (runningPromotion(tx.get('protection', copy.volume))) {
+    const hint = `Wait for that, or run: swarmctl volume promote --cancel ${copy.volume}`;
+    throw new SwarmError('SWM_CONFLICT', `volume ${copy.volume} is being promoted`, { hint });
+  }
   const hold = holdOf(tx, copy);
   if (hold?.isLeased) throw heldError(tx, hold);
 }

@@ -5,6 +5,7 @@ import { claimId } from '../../model/volumes/claims.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import { byLastWrite, isActive } from '../../model/volumes/moves.ts';
 import { resolveClaim, separatorOf } from '../../model/volumes/resolve-claim.ts';
+import { standbyOf } from '../../model/volumes/standby.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Copy } from '../holds/holds.ts';
 
@@ -35,4 +36,19 @@ export function resolveMoveSource(tx: ReadTx, reference: string, toNodeId: strin
   throw new SwarmError('SWM_NOT_FOUND', `no service has a claim on volume ${volume}`, {
     hint: 'Name it as NODE/NAME: "swarmctl volume ls --cluster" lists the volumes.',
   });
+}
+
+/** The target of a move that names none: that of the running move, or else the standby copy's node. */
+export function defaultMoveTarget(tx: ReadTx, reference: string): string {
+  const volume = reference.slice(separatorOf(reference) + 1);
+  const nodeId =
+    tx.find('move', { volume }).find(isActive)?.toNodeId ?? standbyOf(tx, volume)?.copy?.nodeId;
+  if (nodeId) return nodeId;
+  throw new SwarmError(
+    'SWM_INVALID_ARGUMENT',
+    'a volume without a standby copy requires a target node',
+    {
+      hint: 'Specify it with --to NODE.',
+    },
+  );
 }

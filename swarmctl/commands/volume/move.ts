@@ -1,14 +1,14 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError, isNotFound } from '../../client.ts';
+import { isNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
 import { Lines } from '../../output/lines.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { moveStatus } from '../../output/move-progress.ts';
 import { hasMovedUnclaimed, isNode, listMoves, locateUnclaimed } from './move-lookup.ts';
+import { poll } from './poll.ts';
 
 interface MoveFlags {
   readonly to?: string;
@@ -16,10 +16,6 @@ interface MoveFlags {
   readonly detach?: boolean;
   readonly quiet?: boolean;
 }
-
-const POLL_MS = 200;
-/** A move survives an election, so its client waits for one too. */
-const NO_LEADER_TIMEOUT_MS = 60_000;
 
 const COLUMNS: readonly Column<VolumeMoveObject>[] = [
   { key: 'ID', header: 'ID', value: ({ ID }) => ID, cell: ({ ID }) => ID.slice(0, 12) },
@@ -39,12 +35,10 @@ export function register(volume: Command, context: Context): void {
     .option('--cancel', 'cancel the move of this volume, and keep it on its node')
     .option('-d, --detach', 'exit once the move has begun')
     .option('-q, --quiet', 'suppress progress output')
-    .option('--to <node>', 'target node')
-    .action((reference: string, flags: MoveFlags) => {
-      if (flags.cancel) return cancel(context, reference, flags);
-      if (flags.to) return move(context, reference, { ...flags, to: flags.to });
-      throw new CliError('specify the target with --to NODE, or use --cancel');
-    });
+    .option('--to <node>', "target node (default: that of the volume's standby copy)")
+    .action((reference: string, flags: MoveFlags) =>
+      (flags.cancel ? cancel : move)(context, reference, flags),
+    );
   volume
     .command('moves')
     .description('List current and recent volume moves')
@@ -55,14 +49,13 @@ export function register(volume: Command, context: Context): void {
     });
 }
 
-async function move(
-  context: Context,
-  reference: string,
-  flags: MoveFlags & { readonly to: string },
-): Promise<void> {
+async function move(context: Context, reference: string, flags: MoveFlags): Promise<void> {
   const say = (text: string) => flags.quiet || print(context, text);
   const begun = await begin(context, reference, flags.to);
-  if (!begun) return void say(`Volume ${reference.split('/').at(-1)} is already on ${flags.to}.`);
+  if (!begun)
+    return void say(
+      `Volume ${reference.split('/').at(-1)} is already on ${flags.to ?? 'that node'}.`,
+    );
   if (flags.detach) return print(context, begun.ID);
   const { Volumes, From, To } = begun;
   const names = Volumes.join(', ');
@@ -82,14 +75,14 @@ async function move(
 async function begin(
   context: Context,
   reference: string,
-  To: string,
+  To: string | undefined,
 ): Promise<VolumeMoveObject | undefined> {
   const create = (Volume: string) =>
     context.api.post<VolumeMoveObject | undefined>('/volume-moves/create', {
       body: { Volume, To },
     });
   if (reference.includes('/')) {
-    return (await hasMovedUnclaimed(context, reference, To)) ? undefined : create(reference);
+    return To && (await hasMovedUnclaimed(context, reference, To)) ? undefined : create(reference);
   }
   try {
     return await create(reference);
@@ -108,19 +101,9 @@ async function follow(
 ): Promise<VolumeMoveObject> {
   const screen = new Lines(context, { quiet });
   let current = begun;
-  let answeredAt = performance.now();
   while (!hasMoveEnded(current)) {
     screen.show([moveStatus(current, context.isTerminal)]);
-    await delay(POLL_MS);
-    try {
-      current = await context.api.get<VolumeMoveObject>(`/volume-moves/${begun.ID}`);
-      answeredAt = performance.now();
-    } catch (error) {
-      const isElection = error instanceof ApiError && error.status === 503;
-      if (isElection && performance.now() - answeredAt < NO_LEADER_TIMEOUT_MS) continue;
-      context.err.write('The move continues. Repeat the command on any manager to follow it.\n');
-      throw error;
-    }
+    current = await poll(context, 'move', `/volume-moves/${begun.ID}`);
   }
   screen.show([]);
   return current;

@@ -153,6 +153,10 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /volume-moves/{id}': ['read', 'volume-move.inspect', { redact: 'volumeMove' }],
   'POST /volume-moves/create': ['admin', 'volume-move.create'],
   'POST /volume-moves/{id}/cancel': ['admin', 'volume-move.cancel'],
+  'GET /volume-promotions/{id}': ['deploy', 'volume.promotion-status', { anyStack: true }],
+  'GET /volume-promotions/{id}/plan': ['deploy', 'volume.promotion-plan', { anyStack: true }],
+  'POST /volume-promotions/{id}/start': ['deploy', 'volume.promote', { anyStack: true }],
+  'POST /volume-promotions/{id}/cancel': ['deploy', 'volume.cancel-promotion', { anyStack: true }],
 
   'GET /containers/json': ['read', 'container.list', { redact: 'containers' }],
   'GET /containers/{id}/json': ['read', 'container.inspect', { redact: 'container' }],

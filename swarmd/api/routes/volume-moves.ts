@@ -2,6 +2,7 @@ import { Trigger } from '../../../common/async/trigger.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
 import {
   byLastWrite,
+  defaultMoveTarget,
   type ManagerApi,
   resolveLiveNode,
   resolveMoveSource,
@@ -32,9 +33,9 @@ export const volumeMoveRoutes: RouteGroup = (app, { node }) => {
     const manager = requireManager(node);
     const json = await readJson(request);
     const [reference, to] = [json.string('Volume'), json.string('To')];
-    if (!reference || !to) throw invalid('a move requires a Volume and a target node in To');
+    if (!reference) throw invalid('a move requires a Volume');
     const wanted = await manager.read((tx) => {
-      const toNodeId = resolveLiveNode(tx, to).id;
+      const toNodeId = to ? resolveLiveNode(tx, to).id : defaultMoveTarget(tx, reference);
       const { volume, nodeId } = resolveMoveSource(tx, reference, toNodeId);
       return { volume, fromNodeId: nodeId, toNodeId };
     });

@@ -1,0 +1,52 @@
+// The alerts of volumes.
+
+import type { FindingKind } from '../../common/findings.ts';
+import { type Key, keysFor } from '../controller/controller.ts';
+import { reportedGroup, standbyProblems } from '../findings/standby-findings.ts';
+import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
+import { standbyOverdueAt } from '../model/volumes/standby.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
+import { after, type Found } from './condition.ts';
+
+/** Keeps the ID apart from a host of the same name. */
+const PREFIX = 'volume/';
+/** Outlasts a few retries, and a daemon's restart. */
+const STANDBY_MS = 30_000;
+
+const STANDBY_ALERTS: Partial<Record<FindingKind, Pick<Found, 'kind' | 'causes'>>> = {
+  'standby-overdue': { kind: 'standby-overdue', causes: after(STANDBY_MS) },
+  'standby-failed': { kind: 'standby-failed', causes: after(STANDBY_MS) },
+  'standby-no-node': { kind: 'standby-failed', causes: after(STANDBY_MS) },
+  'standby-promotable': { kind: 'standby-promotable', causes: after(STANDBY_MS) },
+};
+
+export function volumeSubjectId(volume: string): string {
+  return `${PREFIX}${volume}`;
+}
+
+export function volumeOfSubject(id: string): string {
+  return id.slice(PREFIX.length);
+}
+
+export function volumeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
+  const volumes =
+    change.kind === 'protection'
+      ? [change.object.id, ...reportedGroup(tx, change.object.id)]
+      : protectionsAffectedBy(change, tx);
+  return keysFor('protection', volumes.map(volumeSubjectId));
+}
+
+export function volumeConditions(tx: ReadTx, volume: string, now: number): Found[] {
+  return standbyProblems({ tx, now }, volume).flatMap(({ kind, summary, advice }) => {
+    const alert = STANDBY_ALERTS[kind];
+    return alert ? { ...alert, summary, ...(advice && { advice }) } : [];
+  });
+}
+
+/** The next time at which a condition begins without a change in the store. */
+export function volumeCheckAt(tx: ReadTx, volume: string, now: number): number {
+  const times = reportedGroup(tx, volume).map((name) =>
+    standbyOverdueAt(tx.get('protection', name)),
+  );
+  return Math.min(...times.filter((time) => time > now));
+}

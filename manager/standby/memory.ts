@@ -1,0 +1,11 @@
+/** What the leader remembers about a volume. A failover only repeats an attempt or a wait. Times are monotonic. */
+export interface VolumeMemory {
+  /** By node: when it could not take the copy. */
+  readonly failedAt: Map<string, number>;
+  /** Since when the copy's node has been down or ineligible. */
+  unfitSince?: number | undefined;
+  /** Set after a cleanup that left something behind. */
+  cleanupAt?: number | undefined;
+  /** The `surveyKey` of the last survey since the home was lost. */
+  surveyed?: string | undefined;
+}

@@ -1,0 +1,109 @@
+import type { Command } from 'commander';
+import type { VolumePromotion } from '../../../common/docker/api-volume-promotion.ts';
+import { formatDuration } from '../../../common/docker/duration.ts';
+import { capitalize } from '../../../common/text.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { prompt } from '../../options/prompt.ts';
+import { Lines } from '../../output/lines.ts';
+import { waitUntilConverged } from '../../service/progress.ts';
+import { poll } from './poll.ts';
+
+interface PromoteFlags {
+  readonly cancel?: boolean;
+  readonly detach?: boolean;
+  readonly yes?: boolean;
+}
+
+export function register(volume: Command, context: Context): void {
+  volume
+    .command('promote')
+    .description('Replace a lost volume with its standby copy, and start its tasks there')
+    .argument('<volume>', 'NAME')
+    .option('--cancel', 'cancel a promotion that cannot complete')
+    .option('-d, --detach', 'exit once the promotion has begun')
+    .option('-y, --yes', 'do not prompt for confirmation')
+    .action((name: string, flags: PromoteFlags) => {
+      if (!/^\w[^/]*$/.test(name))
+        throw new CliError('specify the volume by its name, without a node');
+      const path = `/volume-promotions/${encodeURIComponent(name)}`;
+      return flags.cancel ? cancel(context, path) : promote(context, path, flags);
+    });
+}
+
+async function promote(context: Context, path: string, flags: PromoteFlags): Promise<void> {
+  const plan = await context.api.get<VolumePromotion>(`${path}/plan`);
+  let begun = plan;
+  if (plan.Phase === 'planned') {
+    printPlan(context, plan);
+    if (!flags.yes) await confirm(context);
+    begun = await context.api.post(`${path}/start`, { body: { NotBefore: plan.TakenAt } });
+  }
+  if (flags.detach) return;
+  const {
+    Phase,
+    Error: reason,
+    Volumes,
+    Services,
+    From,
+    To,
+    Kept,
+  } = await follow(context, path, begun);
+  if (Phase === 'failed') throw new CliError(`the promotion failed: ${reason}`);
+  print(context, `Promoted ${Volumes.join(', ')} on ${To.Name}.`);
+  if (Kept.length > 0)
+    print(context, `${To.Name} keeps what was in the way as ${Kept.join(', ')}.`);
+  if (From && From.ID !== To.ID)
+    print(
+      context,
+      `Any copy on ${From.Name} is kept until you run there: swarmctl volume rm ${Volumes.join(' ')}`,
+    );
+  if (plan.Warnings.length > 0 && Services.length > 0)
+    throw new CliError(
+      `the data is promoted, but its tasks cannot start yet: see "swarmctl why ${Services[0]}"`,
+    );
+  for (const service of Services) await waitUntilConverged(context, service);
+}
+
+function printPlan(context: Context, plan: VolumePromotion): void {
+  const { Reason, Volumes, To, TakenAt, AgeSeconds, Warnings } = plan;
+  print(context, `${capitalize(Reason)}.`);
+  print(
+    context,
+    `The standby copy of ${Volumes.join(', ')} on ${To.Name} was taken at ${TakenAt}.`,
+  );
+  print(
+    context,
+    `Promoting it loses all writes of the last ${formatDuration(AgeSeconds * 1_000)}.`,
+  );
+  for (const warning of Warnings) context.err.write(`Warning: ${warning}\n`);
+}
+
+async function confirm(context: Context): Promise<void> {
+  if (!context.input.isTTY)
+    throw new CliError('a promotion requires confirmation: run it in a terminal, or add --yes');
+  const answer = await prompt(context, 'Promote? [y/N] ');
+  if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
+}
+
+async function follow(
+  context: Context,
+  path: string,
+  begun: VolumePromotion,
+): Promise<VolumePromotion> {
+  const screen = new Lines(context, {});
+  let current = begun;
+  while (current.Phase !== 'completed' && current.Phase !== 'failed') {
+    const [problem] = current.Error.split('\n');
+    const cancel = `to give up: swarmctl volume promote --cancel ${current.Volumes[0]}`;
+    screen.show(problem ? [`retrying: ${problem}`, cancel] : []);
+    current = await poll(context, 'promotion', path);
+  }
+  screen.show([]);
+  return current;
+}
+
+async function cancel(context: Context, path: string): Promise<void> {
+  const { Volumes } = await context.api.post<VolumePromotion>(`${path}/cancel`);
+  print(context, `Cancelled the promotion of ${Volumes.join(', ')}.`);
+}
