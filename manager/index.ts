@@ -22,7 +22,12 @@ export {
   type UsedAddress,
   type WaitingTask,
 } from './allocator/usage.ts';
-export { type RestoredManager, restoreBackup } from './backup/restore-backup.ts';
+export {
+  openBackup,
+  type RestoredManager,
+  type RestoreInit,
+  restoreBackup,
+} from './backup/restore-backup.ts';
 export { maySeeBackup, maySeeRun } from './backup-runs/access.ts';
 export type {
   BackupExecutor,
@@ -36,10 +41,12 @@ export type {
 export { chooseTarget } from './backup-runs/operations.ts';
 export { planRestore } from './backup-runs/restore/plan.ts';
 export { withoutCredentials } from './backup-runs/target-calls.ts';
+export { validateTargetAccess } from './backup-runs/target-spec.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
   createCertificateRequest,
+  formatUnlockKey,
   isAccessUnit,
   type KeyFile,
   parseJoinToken,
@@ -122,6 +129,14 @@ export { policiesOf } from './model/volumes/protection.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { isUnfinished } from './model/volumes/restores.ts';
 export { loadNodes } from './orchestrator/placement.ts';
+export {
+  forkBackup,
+  type LostClusterComponents,
+  planFork,
+  type RecoveryOptions,
+} from './recovery/lost-cluster.ts';
+export { recoveryStatus } from './recovery/status.ts';
+export { type UsedImage, usedImages } from './recovery/used-images.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export type { Explanation } from './scheduler/schedule.ts';

@@ -63,6 +63,8 @@ export interface ManagerApi {
    * knows, which may lag, and needs no leader; else one that has all that was acknowledged.
    */
   backup(options: { readonly local: boolean }): Promise<AsyncIterable<Buffer>>;
+  /** The key that this manager's files and backups are locked with. */
+  readonly heldUnlockKey?: Uint8Array | undefined;
   /** Gives up leadership and leaves the Raft members; the store on disk is to be deleted after. */
   leaveRaft(force: boolean): Promise<void>;
 }

@@ -159,6 +159,7 @@ const PROGRAM: Table = {
       'run verify': () => import('./commands/backup/run.ts'),
       'ls list': () => import('./commands/backup/list.ts'),
       restore: () => import('./commands/backup/restore.ts'),
+      recover: () => import('./commands/backup/recover.ts'),
       'runs wait cancel': () => import('./commands/backup/runs.ts'),
     },
   },

@@ -26,12 +26,16 @@ const FIELDS: Record<
 export function admitTarget(spec: BackupTargetSpec): BackupTargetSpec {
   const name = validateFileName(spec.annotations);
   const address = normalizeAddress(spec.address);
-  if (!spec.password.trim()) throw invalid('a backup target requires a password');
-  checkSetting('password', spec.password);
-  checkCredentials(address, spec.credentials);
+  validateTargetAccess(spec);
   if (spec.cluster) validateBackupPolicy(spec.cluster);
   const cluster = spec.cluster && { ...spec.cluster, target: '' };
   return BackupTargetSpec.fromPartial({ ...spec, annotations: { name }, address, cluster });
+}
+
+export function validateTargetAccess({ address, password, credentials }: BackupTargetSpec): void {
+  if (!password.trim()) throw invalid('a backup target requires a password');
+  checkSetting('password', password);
+  checkCredentials(address, credentials);
 }
 
 /** Without credentials, restic and ssh would fall back to those of the host. */

@@ -14,13 +14,14 @@ import {
   encryptKey,
   httpsPost,
   KeyFile,
+  type NodeFiles,
   NodeSigner,
   writeNodeFiles,
 } from '../ca/index.ts';
 import { restoreLog, unframe, Vault } from '../consensus/index.ts';
 import { keyPath, logDir } from '../startup/raft-state.ts';
 import { kinds } from '../store/kinds.ts';
-import { readSnapshot, writeSnapshot } from '../store/snapshot.ts';
+import { readSnapshot, type StoreState, writeSnapshot } from '../store/snapshot.ts';
 import type { Tables } from '../store/table.ts';
 import { type BackupManifest, isChunk, KEYS, ROOT_CA, TLS_KEY } from './archive.ts';
 import { markVolumesUnreported } from './recovered-state.ts';
@@ -41,6 +42,22 @@ export interface RestoreInit {
   readonly advertiseAddr: string;
   /** Needed when the managers were locked. */
   readonly unlockKey?: Uint8Array | undefined;
+  /** Rewrites the state into that of a new cluster, before anything is written. */
+  readonly fork?: ((backup: OpenedBackup) => Promise<Successor>) | undefined;
+}
+
+export interface OpenedBackup {
+  readonly manifest: BackupManifest;
+  readonly keys: KeyFile;
+  readonly state: StoreState;
+  readonly cluster: Cluster;
+  readonly files: NodeFiles;
+}
+
+/** The identity of the restored manager. */
+export interface Successor {
+  readonly nodeId: string;
+  readonly files: NodeFiles;
 }
 
 export interface RestoredManager {
@@ -58,21 +75,14 @@ export async function restoreBackup(
   components: RestoreComponents,
   init: RestoreInit,
 ): Promise<RestoredManager> {
-  const { scratchDir, stateDir, unlockKey } = init;
-  const manifest = await unpackBackup(init.archive, scratchDir);
-  const path = keyPath(stateDir);
-  await cp(join(scratchDir, KEYS), path);
-  const keys = await KeyFile.read(components, { path, unlockKey });
-  if (!keys) throw new SwarmError('SWM_INTERNAL', `${path} is missing`);
-  const vault = new Vault({ random: components.random, keys });
-  const pieces = unframe(chunks(vault, scratchDir, manifest));
-  const state = await readSnapshot(pieces, components);
-  const cluster = checkObjects(state.tables, manifest);
-  // Before the snapshot is written again, which would drop the fields of a later release.
-  requireManagerLevel(`this node (${VERSION})`, FEATURE_LEVEL, cluster.requiredFeatureLevel);
-  markVolumesUnreported(state.tables);
-  await restoreCertificate(components, init, { manifest, keys, cluster });
-  const { nodeId, index, term, membership } = manifest;
+  const { scratchDir, stateDir, fork } = init;
+  const backup = await openBackup(components, init);
+  const { manifest, keys, state, cluster } = backup;
+  const { nodeId, files } = await (fork ? fork(backup) : sameManager(components, backup));
+  await cp(join(scratchDir, KEYS), keyPath(stateDir));
+  const locked = { ...files, keyPem: encryptKey(files.keyPem, keys.passphrase) };
+  await writeNodeFiles(stateDir, manifest.locked ? locked : files);
+  const { index, term, membership } = manifest;
   await restoreLog(
     { ...components, keys },
     {
@@ -86,6 +96,23 @@ export async function restoreBackup(
     },
   );
   return { manifest, dataPathPort: cluster.vxlanUdpPort };
+}
+
+/** Verifies and decodes a backup. Throws as `restoreBackup` does. */
+export async function openBackup(
+  components: RestoreComponents,
+  { archive, scratchDir, unlockKey }: Pick<RestoreInit, 'archive' | 'scratchDir' | 'unlockKey'>,
+): Promise<OpenedBackup> {
+  const manifest = await unpackBackup(archive, scratchDir);
+  const path = join(scratchDir, KEYS);
+  const keys = await KeyFile.read(components, { path, unlockKey });
+  if (!keys) throw new SwarmError('SWM_INTERNAL', `${path} is missing`);
+  const vault = new Vault({ random: components.random, keys });
+  const state = await readSnapshot(unframe(chunks(vault, scratchDir, manifest)), components);
+  const cluster = checkObjects(state.tables, manifest);
+  // Before the snapshot is written again, which would drop the fields of a later release.
+  requireManagerLevel(`this node (${VERSION})`, FEATURE_LEVEL, cluster.requiredFeatureLevel);
+  return { manifest, keys, state, cluster, files: await readNodeFiles(scratchDir, keys) };
 }
 
 async function* chunks(
@@ -114,30 +141,38 @@ function checkObjects(tables: Tables, manifest: BackupManifest): Cluster {
   );
 }
 
-/** The one of the backup or, when that has expired, a new one by the root that the backup holds. */
-async function restoreCertificate(
-  { clock }: RestoreComponents,
-  { scratchDir, stateDir }: RestoreInit,
-  from: { manifest: BackupManifest; keys: KeyFile; cluster: Cluster },
-): Promise<void> {
-  const { manifest, keys, cluster } = from;
-  const rootCaPem = await readFile(join(scratchDir, ROOT_CA), 'utf8');
-  const stored = await readFile(join(scratchDir, TLS_KEY), 'utf8');
+async function readNodeFiles(dir: string, keys: KeyFile): Promise<NodeFiles> {
+  const rootCaPem = await readFile(join(dir, ROOT_CA), 'utf8');
+  const stored = await readFile(join(dir, TLS_KEY), 'utf8');
   const start = stored.indexOf('-----BEGIN CERTIFICATE-----');
-  let certificatePem = stored.slice(start);
-  let keyPem = decryptKey(stored.slice(0, start), keys.passphrase);
-  const now = clock.now();
-  if (Date.parse(new X509Certificate(certificatePem).validTo) <= now) {
-    const request = await createCertificateRequest();
-    const { nodeId, clusterId } = manifest;
-    const identity = { nodeId, role: NodeRole.MANAGER, clusterId };
-    // No other manager is there to vouch for this node at an external CA.
-    const external = { post: httpsPost, tls: () => ({ rootCaPem, certificatePem, keyPem }) };
-    const signer = new NodeSigner({ clock, external });
-    certificatePem = await signer.sign(cluster, request.csrPem, identity);
-    keyPem = request.privateKeyPem;
-  }
-  const files = { rootCaPem, certificatePem, keyPem };
-  const locked = { ...files, keyPem: encryptKey(keyPem, keys.passphrase) };
-  await writeNodeFiles(stateDir, manifest.locked ? locked : files);
+  const keyPem = decryptKey(stored.slice(0, start), keys.passphrase);
+  return { rootCaPem, certificatePem: stored.slice(start), keyPem };
+}
+
+/** Keeps the backup's identity, and its certificate unless that has expired. */
+async function sameManager(
+  components: RestoreComponents,
+  backup: OpenedBackup,
+): Promise<Successor> {
+  const { manifest, files, state } = backup;
+  markVolumesUnreported(state.tables);
+  const { validTo } = new X509Certificate(files.certificatePem);
+  const isValid = Date.parse(validTo) > components.clock.now();
+  return {
+    nodeId: manifest.nodeId,
+    files: isValid ? files : await issueCertificate(components, backup, manifest),
+  };
+}
+
+/** A manager's key and certificate, from the CA in the backup. */
+export async function issueCertificate(
+  { clock }: RestoreComponents,
+  { cluster, files }: OpenedBackup,
+  { nodeId, clusterId }: Pick<BackupManifest, 'nodeId' | 'clusterId'>,
+): Promise<NodeFiles> {
+  const { csrPem, privateKeyPem: keyPem } = await createCertificateRequest();
+  // No other manager is there to vouch for this node at an external CA.
+  const signer = new NodeSigner({ clock, external: { post: httpsPost, tls: () => files } });
+  const identity = { nodeId, role: NodeRole.MANAGER, clusterId };
+  return { ...files, keyPem, certificatePem: await signer.sign(cluster, csrPem, identity) };
 }

@@ -138,8 +138,16 @@ export function completeSpec(spec: ClusterSpec): ClusterSpec {
 function ensureOwnNode(tx: WriteTx, { securityConfig, bootstrap }: ClusterSetup): void {
   const { nodeId: id } = securityConfig.identity;
   if (tx.get('node', id)) return;
+  tx.create('node', firstManagerNode(id, securityConfig.certificatePem, bootstrap));
+}
+
+export function firstManagerNode(
+  id: string,
+  certificatePem: string,
+  bootstrap: Pick<BootstrapMode, 'availability' | 'routes'> | undefined,
+): Node {
   const role = NodeRole.MANAGER;
-  const node = Node.fromPartial({
+  return Node.fromPartial({
     id,
     role,
     spec: {
@@ -152,12 +160,11 @@ function ensureOwnNode(tx: WriteTx, { securityConfig, bootstrap }: ClusterSetup)
       role,
       cn: id,
       status: { state: IssuanceState.ISSUED },
-      certificate: Buffer.from(securityConfig.certificatePem),
+      certificate: Buffer.from(certificatePem),
     },
     status: {},
     ...(bootstrap?.routes ? { description: { routes: bootstrap.routes } } : {}),
   });
-  tx.create('node', node);
 }
 
 function createNetwork(tx: WriteTx, { random }: ClusterSetup, spec: NetworkSpec): void {

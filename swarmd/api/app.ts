@@ -48,6 +48,7 @@ import { stackUploadRoutes } from './routes/stack-uploads.ts';
 import { stackRoutes } from './routes/stacks.ts';
 import { swarmRoutes } from './routes/swarm.ts';
 import { swarmBackupRoutes } from './routes/swarm-backup.ts';
+import { swarmRecoveryRoutes } from './routes/swarm-recovery.ts';
 import { systemRoutes } from './routes/system.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { userRoutes } from './routes/users.ts';
@@ -64,6 +65,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   auditRoutes,
   swarmRoutes,
   swarmBackupRoutes,
+  swarmRecoveryRoutes,
   nodeRoutes,
   maintenanceRoutes,
   serviceRoutes,

@@ -12,6 +12,7 @@ import type { FindProxies } from './entry/proxies.ts';
 import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 import type { PortsInUse } from './ports-in-use.ts';
+import type { OpenRecovery } from './recovery.ts';
 
 /** What the routes work on. */
 export interface ApiComponents extends Pacing {
@@ -36,6 +37,7 @@ export interface ApiComponents extends Pacing {
   readonly findHostListeners?:
     | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)
     | undefined;
+  readonly openRecovery?: OpenRecovery | undefined;
   readonly entryProxies?: FindProxies | undefined;
   /** The volumes of all nodes; undefined without the cluster API. */
   readonly clusterVolumes?:

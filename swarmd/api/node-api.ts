@@ -1,5 +1,5 @@
 import type { ProxySettings } from '../../common/net/proxy.ts';
-import type { ManagerApi } from '../../manager/index.ts';
+import type { ManagerApi, RestoreInit } from '../../manager/index.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { ClusterSpec, NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';
@@ -60,6 +60,7 @@ export interface RecoverRequest {
   readonly unlockKey: string;
   /** What `ManagerApi.backup` gave. */
   readonly archive: AsyncIterable<Uint8Array>;
+  readonly fork?: RestoreInit['fork'];
 }
 
 /** What GET /info and /version tell of the machine and the daemon. */

@@ -1,5 +1,6 @@
 import type { DaemonContext } from '../daemon-context.ts';
 import { metricsRoute } from '../metrics/index.ts';
+import { recoveryOpener } from '../recovery/wiring.ts';
 import type { StaleMounts } from '../supervision/stale-mounts.ts';
 import { type ApiServer, createApiServer, type ListenAddress, type SwarmNodeApi } from './index.ts';
 
@@ -16,6 +17,7 @@ export function createApi(
       audit,
       readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
       warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
+      openRecovery: recoveryOpener(context),
       userApiHost: () => parts.userApi?.host,
       findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),
       entryProxies: (request) => parts.clusterApi?.entryProxies(request),

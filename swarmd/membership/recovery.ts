@@ -44,6 +44,7 @@ export async function recoverMembership(
     await mkdir(scratchDir, { recursive: true, mode: 0o700 });
     const { manifest, dataPathPort } = await restoreBackup(components, {
       archive: request.archive,
+      fork: request.fork,
       scratchDir,
       stateDir: swarmDir(work),
       advertiseAddr,

@@ -30,6 +30,8 @@ export interface ImageFacts {
   readonly taggedAt: Readonly<Record<string, number>>;
   /** The manifest digest, by which other nodes fetch the image. */
   readonly manifest: string;
+  /** It came from a registry. Nodes below feature level 3 do not say. */
+  readonly isPulled?: true;
 }
 
 export interface ContainerFacts {
@@ -83,6 +85,7 @@ export async function nodeFacts(node: SwarmNodeApi): Promise<NodeFacts> {
       names: [...image.repoTags, ...image.repoDigests],
       taggedAt: image.taggedAt,
       manifest: image.manifest.digest,
+      ...(image.isPulled && { isPulled: true }),
     })),
     volumes: await Promise.all(
       engine.volumes.list().map(async ({ name, labels, options }) => ({

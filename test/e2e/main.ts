@@ -38,6 +38,8 @@ const SLOWEST = [
 const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'api-sockets': ['traefik'],
   'proxy-lifecycle': ['haproxy'],
+  'recovery-drill': ['rclone'],
+  'recovery-rehearsal': ['rclone'],
   'routes-clients': ['haproxy'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
   'routes-acme': ['pebble', 'pebble-challtestsrv'],

@@ -54,6 +54,10 @@ export const OTHER_ROUTES = {
   'would make the daemon send requests to the mutated URL': ['/webhooks/create'],
   'could agree to the terms of an ACME directory; test/swarmd/api/route-config.test.ts has its extreme values':
     ['/routes/config'],
+  'are refused in a swarm, and would contact the mutated address': [
+    '/swarm/recovery',
+    '/swarm/recovery/plan',
+  ],
   'take an archive': [
     '/containers/:name/archive',
     '/images/load',

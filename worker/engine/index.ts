@@ -1,6 +1,7 @@
 export { CDI_SPEC_DIRS } from '../runtime/cdi/registry.ts';
 export type { Members } from '../runtime/exchange/members.ts';
 export { trackersOf as nodeOrder } from '../runtime/exchange/proof.ts';
+export { manifestOf, parseManifest, readDocument } from '../runtime/image/documents.ts';
 export { isBuiltFor, platformText } from '../runtime/image/platform.ts';
 export { familiarNames, idIn } from '../runtime/image/reference.ts';
 export {

@@ -9,6 +9,7 @@ import {
 } from '../../../proto/gen/swarm/backups.ts';
 import type { Node, VolumeClaim, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
+import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { isActive, isDown } from '../../model/nodes.ts';
 import { isRunnable } from '../../model/tasks.ts';
@@ -50,6 +51,7 @@ export function homesOf(tx: ReadTx, volume: string): VolumeClaim[] {
 
 /** Throws a SwarmError that says why no node is suitable. */
 export function chooseNode(tx: ReadTx, run: BackupRun, excluded: readonly string[] = []): string {
+  requireMinNodes(tx, run);
   const home = homeNode(tx, run);
   const mounters = mountersOf(tx, namesOf(run));
   const fixed = home || run.requestedNodeId || siblingNode(tx, run, mounters);
@@ -97,6 +99,17 @@ export function mountersOf(tx: ReadTx, names: readonly string[]): Mounter[] {
     mounters.set(ownerName(owner), { owner, task });
   }
   return [...mounters.values()];
+}
+
+function requireMinNodes(tx: ReadTx, { minNodes, stagedOn }: BackupRun): void {
+  // A retry does not wait for a node that has failed since.
+  if (minNodes <= 1 || stagedOn.length > 0) return;
+  const ready = [...tx.all('node')].filter(({ status }) => status?.state === NodeState.READY);
+  if (ready.length >= minNodes) return;
+  throw failedPrecondition(
+    `${ready.length} of ${minNodes} nodes are ready`,
+    'Join the others: "swarmctl join-token worker" prints the command.',
+  );
 }
 
 function liveHome(tx: ReadTx, volume: string, requested: string): string | undefined {

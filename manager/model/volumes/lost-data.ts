@@ -1,7 +1,6 @@
 // Data that was lost with the cluster from whose backup this one was recovered.
 
 import { isBindName } from '../../../common/volume-stamp.ts';
-import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { describeData } from './obstacles.ts';
 
@@ -15,10 +14,6 @@ export function lostNodeId(name: string): string {
 
 export function isLostData({ nodeId }: Pick<VolumeClaim, 'nodeId'>): boolean {
   return nodeId.startsWith(PREFIX);
-}
-
-export function isRecovering({ isRecovery, phase }: BackupRun): boolean {
-  return isRecovery && ![Phase.COMPLETED, Phase.FAILED, Phase.CANCELLED].includes(phase);
 }
 
 export function lostDataObstacle({ id, volume, stamp }: VolumeClaim): string {

@@ -15,7 +15,7 @@ import {
 
 const DEFAULT_LISTEN = '0.0.0.0:2377';
 
-interface JoinFlags {
+export interface JoinFlags {
   listenAddr: string;
   advertiseAddr?: string;
   dataPathAddr?: string;
@@ -131,7 +131,7 @@ function addLeave(parent: Command, context: Context): void {
     });
 }
 
-function addAddressOptions(command: Command): Command {
+export function addAddressOptions(command: Command): Command {
   return command
     .option(
       '--advertise-addr <address>',
@@ -147,7 +147,7 @@ function addAddressOptions(command: Command): Command {
     );
 }
 
-async function printJoinCommand(context: Context, role: Role): Promise<void> {
+export async function printJoinCommand(context: Context, role: Role): Promise<void> {
   const info = await context.api.get<Info>('/info');
   const node = await context.api.get<NodeObject>(`/nodes/${info.Swarm.NodeID}`);
   const token = tokenOf(await context.api.get<Swarm>('/swarm'), role);

@@ -64,6 +64,9 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /swarm/unlock': ['admin', 'swarm.unlock'],
   'POST /swarm/update': ['admin', 'swarm.update'],
   'POST /swarm/recover': ['admin', 'swarm.recover'],
+  'POST /swarm/recovery': ['admin', 'swarm.recover'],
+  'POST /swarm/recovery/plan': ['admin', 'swarm.recovery-plan'],
+  'GET /swarm/recovery': ['admin', 'swarm.recovery-status'],
 
   'GET /nodes': ['read', 'node.list', { redact: 'node' }],
   'GET /nodes/{id}': ['read', 'node.inspect', { redact: 'node' }],

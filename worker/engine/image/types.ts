@@ -13,6 +13,8 @@ export interface ImageSummary {
   readonly id: string; // sha256:<hex> of the config
   /** The ID of the image that this one was committed from, while the node has it. */
   readonly parent?: string | undefined;
+  /** Set if it last arrived from a registry. */
+  readonly isPulled?: true;
   readonly repoTags: readonly string[];
   readonly repoDigests: readonly string[];
   /** When each tag was last set to this image on this node, in ms since the epoch. */

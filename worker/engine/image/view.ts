@@ -10,6 +10,7 @@ export function imageSummary(image: NamedImage, size: number): ImageSummary {
   return {
     id: image.id,
     ...(image.parent ? { parent: image.parent } : {}),
+    ...(image.pulled ? { isPulled: true } : {}),
     repoTags: image.names.flatMap(tagOf),
     repoDigests: [...new Set(image.names.flatMap(digestOf))],
     taggedAt: Object.fromEntries(

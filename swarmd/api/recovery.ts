@@ -1,0 +1,24 @@
+import type { RecoveryPlan, RecoveryProgress } from '../../common/docker/api-recovery.ts';
+import type { BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
+import type { JoinRequest } from './node-api.ts';
+
+export interface RecoveryRequest
+  extends Pick<JoinRequest, 'listenAddr' | 'advertiseAddr' | 'dataPathAddr' | 'availability'> {
+  readonly target: BackupTargetSpec;
+  /** Prefixes of IDs; empty for the only cluster, and for its latest backup. */
+  readonly clusterId: string;
+  readonly backupId: string;
+  readonly isRehearsal: boolean;
+  readonly keepsVolumes: boolean;
+  readonly minNodes: number;
+  readonly signal: AbortSignal;
+}
+
+export interface Recovery {
+  /** Changes nothing. */
+  plan(): Promise<RecoveryPlan>;
+  /** Resolves with the node's ID once it manages the new cluster, which then restores the volumes. */
+  run(onProgress: (progress: RecoveryProgress) => void): Promise<string>;
+}
+
+export type OpenRecovery = (request: RecoveryRequest) => Promise<Recovery>;
