@@ -1,45 +1,9 @@
-import type { JobOptions, SnapshotRequest } from '../../common/backups/snapshot.ts';
+import type { BackupJob, Expiry, RepositoryKind, RestoreJob } from '../../common/backups/jobs.ts';
+import type { JobOptions } from '../../common/backups/snapshot.ts';
 import type { StoredBackup } from '../../common/backups/stored-backup.ts';
 import type { BackupTargetSpec as Target } from '../../proto/gen/swarm/backups.ts';
-import type { Retention } from '../../proto/gen/swarm/protection.ts';
 
-/** A target has two repositories, so that workers cannot decrypt the cluster's state. */
-export type RepositoryKind = 'volumes' | 'cluster';
-
-/** A node rejects a lower epoch of a run than it has seen, and aborts the call that is running. */
-export interface RunRef {
-  readonly id: string;
-  readonly epoch: number;
-  readonly nodeId: string;
-}
-
-export interface BackupJob extends RunRef {
-  readonly clusterId: string;
-  readonly snapshot: SnapshotRequest;
-  /** By volume. */
-  readonly stacks: Readonly<Record<string, string>>;
-  readonly takenAtMs: number;
-}
-
-export interface RestoreJob extends RunRef {
-  readonly volumes: readonly RestoredVolume[];
-}
-
-export interface RestoredVolume {
-  readonly name: string;
-  readonly backupId: string;
-  /** The owner of a volume that the restore creates. */
-  readonly stack: string;
-  /** The new name of the data that it replaces. If empty, a volume with files is an error. */
-  readonly keptAs: string;
-}
-
-export interface Expiry {
-  readonly clusterId: string;
-  /** Empty for the cluster's state. */
-  readonly volumes: readonly string[];
-  readonly keep: Retention;
-}
+export type * from '../../common/backups/jobs.ts';
 
 /**
  * Runs restic for a manager: on the node that a job names, and otherwise on the manager itself. Every

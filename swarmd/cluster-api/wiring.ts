@@ -27,6 +27,7 @@ export async function startClusterApi(
       links: network.links,
       route: api.route,
       keepImage: imageKeeper(engine, options.stateDir),
+      backupJobs: engine.backupJobs,
       volumeTransfers: engine.volumeTransfers,
     },
     { listen },

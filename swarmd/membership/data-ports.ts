@@ -1,5 +1,7 @@
+import { systemClock } from '../../common/async/clock.ts';
 import type { DataPorts } from '../../manager/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
+import { ResticExecutor } from '../node-rpc/backup-executor.ts';
 import { leaderNodeAccess } from '../node-rpc/leader-nodes.ts';
 import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
 import { createClusterArchiver } from '../recovery/wiring.ts';
@@ -14,6 +16,11 @@ export function createDataPorts(context: DaemonContext): DataPorts {
   };
   return {
     clusterArchiver: createClusterArchiver(context, leaderNodeAccess(nodes)),
+    backupExecutor: new ResticExecutor({
+      ...leaderNodeAccess(nodes),
+      clock: systemClock,
+      restic: () => parts.engine?.restic,
+    }),
     volumeCopier: leaderVolumeCopier(nodes),
   };
 }

@@ -35,6 +35,9 @@ export const COPY_PATH = '/cluster/image-copy';
  */
 export const TRANSFER_PATH = '/cluster/volume-transfer';
 
+/** POST: a job of a backup run. The body is a `BackupRequest`, with the target's credentials. */
+export const BACKUP_PATH = '/cluster/backup';
+
 export type TransferStep =
   | 'offer'
   | 'admit'

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
-import type { VolumeTransfers } from '../../worker/index.ts';
+import type { BackupJobs, VolumeTransfers } from '../../worker/index.ts';
 import { asRoot, setProxiedRequest } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
 import { skipAudit } from '../api/audit/annotations.ts';
@@ -15,6 +15,7 @@ import type { AuditLog } from '../audit/audit-log.ts';
 import { nodeFacts } from './facts.ts';
 import {
   AUDIT_PATH,
+  BACKUP_PATH,
   CALLER_HEADER,
   COPY_PATH,
   FACTS_PATH,
@@ -28,6 +29,7 @@ import {
   TRANSFER_PATH,
   USAGE_PATH,
 } from './protocol.ts';
+import { serveBackup } from './serve-backup.ts';
 import { serveProxy } from './serve-proxy.ts';
 import { serveTracer } from './serve-tracer.ts';
 import { serveTransfer } from './serve-transfer.ts';
@@ -66,6 +68,7 @@ export interface NodeApiServerComponents {
   readonly route: RequestListener;
   readonly keepImage: KeepImage;
   readonly audit?: AuditLog | undefined;
+  readonly backupJobs?: BackupJobs;
   readonly volumeTransfers?: VolumeTransfers;
 }
 
@@ -112,7 +115,7 @@ export class NodeApiServer {
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { method, url = '', headers, socket } = request;
-    const { logger, node, route, volumeTransfers } = this.#components;
+    const { backupJobs, logger, node, route, volumeTransfers } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
     const isForProxy = path === PROXY_STATS_PATH || path === PROXY_LOGS_PATH;
@@ -122,6 +125,11 @@ export class NodeApiServer {
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'engine request from a manager',
     );
+    if (path === BACKUP_PATH && backupJobs) {
+      const flushVolumes = () => node.flushVolumes();
+      void serveBackup({ jobs: backupJobs, flushVolumes }, request, response);
+      return;
+    }
     if (path === TRANSFER_PATH && volumeTransfers) {
       void serveTransfer(
         { transfers: volumeTransfers, logger, flushVolumes: () => node.flushVolumes() },

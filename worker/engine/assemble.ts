@@ -40,6 +40,7 @@ import {
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
+import { BackupJobs } from './restic/jobs.ts';
 import { Restic } from './restic/restic.ts';
 import { VolumeSnapshots } from './snapshot/snapshots.ts';
 import { Staging } from './transfer/staging.ts';
@@ -177,6 +178,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     staging,
     snapshots,
     restic,
+    backupJobs: new BackupJobs({ restic, snapshots, staging, volumes }),
     volumeTransfers: new VolumeTransfers({ volumes, staging }),
     files,
     apiSockets,

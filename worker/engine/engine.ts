@@ -30,6 +30,7 @@ import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
+import type { BackupJobs } from './restic/jobs.ts';
 import type { Restic } from './restic/restic.ts';
 import type { VolumeSnapshots } from './snapshot/snapshots.ts';
 import type { VolumeTransfers } from './transfer/transfers.ts';
@@ -63,6 +64,7 @@ export class Engine implements EngineApi {
   readonly buildKit: BuildKit;
   readonly snapshots: VolumeSnapshots;
   readonly volumes: Volumes;
+  readonly backupJobs: BackupJobs;
   readonly restic: Restic;
   readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
@@ -77,6 +79,7 @@ export class Engine implements EngineApi {
     this.buildKit = this.#parts.buildKit;
     this.snapshots = this.#parts.snapshots;
     this.volumes = volumes;
+    this.backupJobs = this.#parts.backupJobs;
     this.restic = this.#parts.restic;
     this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;

@@ -18,6 +18,7 @@ export { linkNames } from './container/links.ts';
 export { Engine } from './engine.ts';
 export type { ImageGcPolicy } from './image/gc-policy.ts';
 export { nodeAccess, type RepositoryAccess } from './restic/access.ts';
+export type { BackupJobs } from './restic/jobs.ts';
 export type { Repository } from './restic/repository.ts';
 export type { Restic } from './restic/restic.ts';
 export type { VolumeSnapshots } from './snapshot/snapshots.ts';

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { onAbort } from '../../../common/async/abort.ts';
+import type { Expiry } from '../../../common/backups/jobs.ts';
 import type { BackupTags, StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { RESTIC_LIMITS } from '../../../common/limits/restic.ts';
@@ -24,7 +25,7 @@ import {
 import { countEntries } from './count-entries.ts';
 import { errorOf, isFailure, ResticError } from './failure.ts';
 import { INPUT_COMMAND } from './process.ts';
-import { expiredBackups, type RetentionScope } from './retention.ts';
+import { expiredBackups } from './retention.ts';
 import type { Command, ResticRunner } from './runner.ts';
 
 export interface BackupSource {
@@ -168,8 +169,8 @@ export class Repository {
     }
   }
 
-  async expire(scope: RetentionScope, nowMs: number, options: TransferOptions): Promise<void> {
-    const expired = expiredBackups(await this.catalog(options.signal), scope, nowMs);
+  async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<void> {
+    const expired = expiredBackups(await this.catalog(options.signal), expiry, nowMs);
     const ids = expired.slice(0, RESTIC_LIMITS.expired.max).map(({ id }) => id);
     if (ids.length === 0) return;
     // Not `forget --prune`, which also deletes the data of a snapshot that it failed to remove.

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import type { Clock } from '../../../common/async/clock.ts';
 import { KeyedLock } from '../../../common/async/keyed-lock.ts';
 import type { Startable } from '../../../common/async/startable.ts';
+import type { RepositoryKind } from '../../../common/backups/jobs.ts';
 import { clusterAccess, type RepositoryAccess } from './access.ts';
 import type { PreparedTarget } from './prepare.ts';
 import type { Repository } from './repository.ts';
@@ -33,7 +34,7 @@ export class Restic implements Startable {
     await this.#runner?.stop();
   }
 
-  async open(target: RepositoryAccess, kind: 'volumes' | 'cluster'): Promise<Repository> {
+  async open(target: RepositoryAccess, kind: RepositoryKind): Promise<Repository> {
     const { Repository } = await import('./repository.ts');
     return new Repository(await this.#load(), kind === 'cluster' ? clusterAccess(target) : target);
   }

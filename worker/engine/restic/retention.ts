@@ -1,13 +1,7 @@
+import type { Expiry } from '../../../common/backups/jobs.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import type { Retention } from '../../../proto/gen/swarm/protection.ts';
 import { type CatalogEntry, isComplete, usableGroups } from './catalog.ts';
-
-export interface RetentionScope {
-  readonly clusterId: string;
-  /** Empty for the cluster's state. */
-  readonly volumes: readonly string[];
-  readonly keep: Retention;
-}
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -30,7 +24,7 @@ const seriesOf = ({ stack, volume }: CatalogEntry) => `${stack}/${volume}`;
 /** The backups to remove. restic's own policies would count incomplete groups, and split others. */
 export function expiredBackups(
   entries: readonly CatalogEntry[],
-  { clusterId, keep, volumes }: RetentionScope,
+  { clusterId, keep, volumes }: Expiry,
   nowMs: number,
 ): CatalogEntry[] {
   if (!RULES.some((rule) => keep[rule] > 0)) return [];

@@ -8,7 +8,7 @@ import { TriggerLoop } from '../../../common/async/trigger-loop.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { ignoreMissing } from '../../../common/system-errors.ts';
-import { HeldFile } from '../../runtime/held-file.ts';
+import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import { removeTree } from '../tree/remove-tree.ts';
 import { interrupted } from './frames.ts';
 import { dataPath } from './staged-index.ts';
@@ -99,15 +99,16 @@ export class Staging implements Startable {
     this.#collector.fire();
   }
 
+  /** Unlike `discard`, resolves when the disk space is free. */
+  async remove(key: string): Promise<void> {
+    const dir = unlessMissing(() => HeldFile.at(this.dir));
+    if (dir) await removeTree(dir, key).finally(() => dir.close());
+  }
+
   async #collect(): Promise<void> {
     for (const key of await readdir(this.dir).catch(() => [])) {
       if (this.#running.has(key)) continue;
-      if (key.startsWith(TRANSFER_PREFIX)) {
-        await this.#expire(key);
-        continue;
-      }
-      const dir = HeldFile.at(this.dir);
-      await removeTree(dir, key).finally(() => dir.close());
+      await (key.startsWith(TRANSFER_PREFIX) ? this.#expire(key) : this.remove(key));
     }
   }
 

@@ -10,6 +10,7 @@ import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { checkReplaceable, checkSendable, type TargetContent } from '../volume/stamp-rules.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import { VolumeBackups } from './backups.ts';
+import { EpochFence } from './epoch-fence.ts';
 import { interrupted } from './frames.ts';
 import { lineagePath, readLineage, writeLineage } from './lineage.ts';
 import { dataPath, indexPath } from './staged-index.ts';
@@ -17,7 +18,6 @@ import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
 import type { TreeSize } from './tree-summary.ts';
 
-const EPOCHS_MAX = 10_000;
 const MIB = 1024 * 1024;
 /** Disk space that a move leaves free, or `SPARE_SHARE` of a small filesystem. */
 const SPARE_BYTES = 256 * MIB;
@@ -45,8 +45,7 @@ export class VolumeTransfers {
   readonly backups: VolumeBackups;
   readonly #volumes: Volumes;
   readonly #staging: Staging;
-  /** The highest epoch of each recent transfer, oldest first. */
-  readonly #epochs = new Map<string, number>();
+  readonly #epochs = new EpochFence();
 
   constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
     this.backups = new VolumeBackups(components);
@@ -217,12 +216,8 @@ export class VolumeTransfers {
     return this.#staging.exclusive(key, signal, (stop) => action(this.#staging.pathOf(key), stop));
   }
 
-  #fence({ epoch, id, volume }: TransferRef): void {
-    if (!(epoch >= (this.#epochs.get(id) ?? 0))) {
-      throw new SwarmError('SWM_CONFLICT', `a newer leader has taken over the move of ${volume}`);
-    }
-    this.#epochs.set(id, epoch);
-    if (this.#epochs.size > EPOCHS_MAX) this.#epochs.delete(this.#epochs.keys().next().value ?? '');
+  #fence(ref: TransferRef): void {
+    this.#epochs.check(ref, `the move of ${ref.volume}`);
   }
 
   async #isInstalled({ id, volume }: TransferRef): Promise<boolean> {

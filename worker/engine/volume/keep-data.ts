@@ -12,13 +12,17 @@ import type { Volumes } from './volumes.ts';
  * Until the swap the data of `name` is missing rather than empty, so no pinned task starts with it
  * after a crash. The call can be repeated until then.
  */
-export async function keepData(volumes: Volumes, name: string, keptAs: string): Promise<boolean> {
+export async function keepData(
+  volumes: Volumes,
+  name: string,
+  keptAs: string,
+  stack = volumes.stamps.get(name)?.origin?.stack,
+): Promise<boolean> {
   if (!(await hasFiles(volumes, name))) return hasFiles(volumes, keptAs);
   if (await hasFiles(volumes, keptAs)) {
     const message = `cannot keep the data of volume ${name}: volume ${keptAs} already exists`;
     throw new SwarmError('SWM_CONFLICT', message, { hint: 'Remove that volume, and try again.' });
   }
-  const stack = volumes.stamps.get(name)?.origin?.stack;
   await volumes.whileUnused(keptAs, async () => {
     const labels = stack ? { [STACK_LABEL]: stack } : {};
     const kept = await volumes.create({ name: keptAs, labels, isProvisional: true });
