@@ -28,6 +28,7 @@ export async function startClusterApi(
       route: api.route,
       keepImage: imageKeeper(engine, options.stateDir),
       backupJobs: engine.backupJobs,
+      standbys: engine.standbys,
       volumeTransfers: engine.volumeTransfers,
     },
     { listen },

@@ -4,6 +4,7 @@ import type { DaemonContext } from '../daemon-context.ts';
 import { ResticExecutor } from '../node-rpc/backup-executor.ts';
 import { leaderNodeAccess } from '../node-rpc/leader-nodes.ts';
 import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
+import { NodeStandbyCopier } from '../node-rpc/standby-copier.ts';
 import { createClusterArchiver } from '../recovery/wiring.ts';
 
 /** The adapters through which this daemon's manager reaches the nodes' data. */
@@ -21,6 +22,7 @@ export function createDataPorts(context: DaemonContext): DataPorts {
       clock: systemClock,
       restic: () => parts.engine?.restic,
     }),
+    standbyCopier: new NodeStandbyCopier(leaderNodeAccess(nodes)),
     volumeCopier: leaderVolumeCopier(nodes),
   };
 }

@@ -45,13 +45,16 @@ export async function readJob<T>(
   response: AsyncIterable<Buffer>,
   nodeName: string,
   onProgress?: JobOptions['onProgress'],
+  onResult?: (result: T) => void,
 ): Promise<T> {
   let result: T | undefined;
   const limits = { maxLineBytes: TRANSFER_LIMITS.record.max };
   for await (const line of readJsonLines<JobLine<T>>(response, limits)) {
     if (line.error) throw transferError(nodeName, line.error);
     if (line.progress) onProgress?.(safeProgress(line.progress));
-    else result = line.result;
+    if (line.result === undefined) continue;
+    result = line.result;
+    onResult?.(result);
   }
   if (result !== undefined) return result;
   throw new SwarmError('SWM_UNAVAILABLE', `node ${nodeName} sent an incomplete response`);

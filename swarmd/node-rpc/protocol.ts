@@ -31,9 +31,13 @@ export const COPY_PATH = '/cluster/image-copy';
  * One `?step=` of the move `?id=` of `?volume=`, in `?epoch=`.
  * The response to `offer` is the body of `admit`; that to
  * `index` is the body of `send`, whose response is the body of `receive`. That reports progress as JSON
- * lines, and a late failure as a last line with an error body.
+ * lines, and a late failure as a last line with an error body. With `?standby=true`, these three steps
+ * update a standby copy. There, and with `?stamped=true`, answers to probes are among the lines, and
+ * follow the index in the body of `send`.
  */
 export const TRANSFER_PATH = '/cluster/volume-transfer';
+/** Takes a `StandbyRequest` as a JSON line, and responds as a job: see node-job.ts. */
+export const STANDBY_PATH = '/cluster/standby';
 
 /** POST: a job of a backup run. The body is a `BackupRequest`, with the target's credentials. */
 export const BACKUP_PATH = '/cluster/backup';
@@ -41,6 +45,8 @@ export const BACKUP_PATH = '/cluster/backup';
 export type TransferStep =
   | 'offer'
   | 'admit'
+  // Returns the `?data=` with which `index` starts from a standby copy.
+  | 'data-id'
   | 'index'
   | 'send'
   | 'send-final'

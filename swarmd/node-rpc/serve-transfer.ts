@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { invalid } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import type { VolumeOffer, VolumeTransfers } from '../../worker/index.ts';
+import type { VolumeOffer, VolumeStandbys, VolumeTransfers } from '../../worker/index.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import type { TransferStep } from './protocol.ts';
 
@@ -18,13 +18,14 @@ const HEARTBEATS: Readonly<Record<string, string>> = { index: '\n', receive: '{}
 
 export interface ServeTransferComponents {
   readonly transfers: VolumeTransfers;
+  readonly standbys: VolumeStandbys;
   readonly logger: Logger;
   readonly flushVolumes: () => Promise<void>;
 }
 
 /** Serves one step of a volume's move, backup or restore. See `TRANSFER_PATH`. */
 export async function serveTransfer(
-  { transfers, logger, flushVolumes }: ServeTransferComponents,
+  { transfers, standbys, logger, flushVolumes }: ServeTransferComponents,
   query: URLSearchParams,
   request: IncomingMessage,
   response: ServerResponse,
@@ -59,7 +60,8 @@ export async function serveTransfer(
   const steps: Record<TransferStep, () => Promise<void>> = {
     offer: async () => write(Buffer.from(JSON.stringify(await transfers.offer(ref, signal)))),
     admit: async () => transfers.admit(ref, (await json(request)) as VolumeOffer, signal),
-    index: () => transfers.index(ref, io),
+    'data-id': () => write(Buffer.from(transfers.dataId(ref))),
+    index: () => transfers.index(ref, io, query.get('data') ?? ''),
     send: () => transfers.send(ref, false, io),
     'send-final': () => transfers.send(ref, true, io),
     receive: () => transfers.receive(ref, io),
@@ -75,6 +77,11 @@ export async function serveTransfer(
     'unpack-running': () => backups.unpack(restore, true, io),
     replace: () => backups.replace(restore, signal).then(flushVolumes),
     abandon: () => backups.abandon(restore, signal),
+    ...(query.get('standby') === 'true' && {
+      index: () => standbys.target.index(ref, io),
+      send: () => standbys.source.send(ref, io),
+      receive: () => standbys.target.receive(ref, io),
+    }),
   };
   const step = query.get('step') ?? '';
   const heartbeat = setInterval(() => {

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '../../common/logger.ts';
 import type { AcceptLink } from '../../netdriver/index.ts';
-import type { BackupJobs, VolumeTransfers } from '../../worker/index.ts';
+import type { BackupJobs, VolumeStandbys, VolumeTransfers } from '../../worker/index.ts';
 import { asRoot, setProxiedRequest } from '../api/access/caller.ts';
 import { loggedUrl } from '../api/app.ts';
 import { skipAudit } from '../api/audit/annotations.ts';
@@ -25,12 +25,14 @@ import {
   NETWORK_PATH,
   PROXY_LOGS_PATH,
   PROXY_STATS_PATH,
+  STANDBY_PATH,
   TRACER_PATH,
   TRANSFER_PATH,
   USAGE_PATH,
 } from './protocol.ts';
 import { serveBackup } from './serve-backup.ts';
 import { serveProxy } from './serve-proxy.ts';
+import { serveStandby } from './serve-standby.ts';
 import { serveTracer } from './serve-tracer.ts';
 import { serveTransfer } from './serve-transfer.ts';
 
@@ -69,6 +71,7 @@ export interface NodeApiServerComponents {
   readonly keepImage: KeepImage;
   readonly audit?: AuditLog | undefined;
   readonly backupJobs?: BackupJobs;
+  readonly standbys?: VolumeStandbys;
   readonly volumeTransfers?: VolumeTransfers;
 }
 
@@ -115,24 +118,31 @@ export class NodeApiServer {
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { method, url = '', headers, socket } = request;
-    const { backupJobs, logger, node, route, volumeTransfers } = this.#components;
+    const { backupJobs, logger, node, route, standbys, volumeTransfers } = this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
     const isForProxy = path === PROXY_STATS_PATH || path === PROXY_LOGS_PATH;
-    // These are polled every second or two.
-    const level = isForProxy || path === USAGE_PATH || path === AUDIT_PATH ? 'debug' : 'info';
+    // These are polled every second or two, or repeated for each standby copy.
+    const isForStandby =
+      path === STANDBY_PATH || (path === TRANSFER_PATH && url.endsWith('&standby=true'));
+    const level =
+      isForProxy || isForStandby || path === USAGE_PATH || path === AUDIT_PATH ? 'debug' : 'info';
     logger[level](
       { manager, by: headers[CALLER_HEADER], method, url: loggedUrl(url) },
       'engine request from a manager',
     );
+    const flushVolumes = () => node.flushVolumes();
     if (path === BACKUP_PATH && backupJobs) {
-      const flushVolumes = () => node.flushVolumes();
       void serveBackup({ jobs: backupJobs, flushVolumes }, request, response);
       return;
     }
-    if (path === TRANSFER_PATH && volumeTransfers) {
+    if (path === STANDBY_PATH && standbys) {
+      void serveStandby({ standbys, flushVolumes }, request, response);
+      return;
+    }
+    if (path === TRANSFER_PATH && volumeTransfers && standbys) {
       void serveTransfer(
-        { transfers: volumeTransfers, logger, flushVolumes: () => node.flushVolumes() },
+        { transfers: volumeTransfers, standbys, logger, flushVolumes },
         new URLSearchParams(query),
         request,
         response,

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
+import type { Readable } from 'node:stream';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
-import type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from '../../manager/index.ts';
-import type { ErrorBody } from '../api/http/errors.ts';
-import { safeCount } from './node-job.ts';
-import { type NodeAccess, readText, transferError, withNodeSession } from './node-session.ts';
+import type { CopyOptions, Transfer, VolumeCopier } from '../../manager/index.ts';
+import { type NodeAccess, readText, withNodeSession } from './node-session.ts';
 import { COPY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
-import { jsonLines, responseText } from './response.ts';
+import { relayPass } from './relay-pass.ts';
+import { responseText } from './response.ts';
 
 export interface NodeVolumeCopierComponents extends NodeAccess {
   /** The images of the tasks that will follow the volume. */
@@ -15,7 +15,8 @@ export interface NodeVolumeCopierComponents extends NodeAccess {
 type Call = (
   nodeId: string,
   step: TransferStep,
-  body?: string | IncomingMessage,
+  body?: string | Readable,
+  parameters?: Record<string, string>,
 ) => Promise<IncomingMessage>;
 
 /** Relays a volume between two nodes' engines, which accept requests only from managers. */
@@ -35,18 +36,17 @@ export class NodeVolumeCopier implements VolumeCopier {
   }
 
   copy(transfer: Transfer, { isFinal, onProgress, signal }: CopyOptions): Promise<void> {
-    const { fromNodeId, toNodeId } = transfer;
+    const { fromNodeId, isStamped = false, toNodeId } = transfer;
     return this.#session(transfer, signal, async (call) => {
-      const index = await call(toNodeId, 'index');
-      const changes = call(fromNodeId, isFinal ? 'send-final' : 'send', index);
-      let progress: CopyProgress = { bytes: 0, totalBytes: 0, files: 0, totalFiles: 0 };
-      index.on('data', () => onProgress(progress));
-      const report = await call(toNodeId, 'receive', await changes);
-      for await (const line of jsonLines<Partial<CopyProgress> | ErrorBody>(report)) {
-        if ('code' in line) throw transferError(this.#components.nodeName(toNodeId), line);
-        progress = withCounts(progress, line);
-        onProgress(progress);
-      }
+      const data = isStamped ? await readText(await call(fromNodeId, 'data-id')) : '';
+      await relayPass({
+        index: () => call(toNodeId, 'index', undefined, { data }),
+        send: (body) => call(fromNodeId, isFinal ? 'send-final' : 'send', body),
+        receive: (body) => call(toNodeId, 'receive', body),
+        hasProbes: isStamped,
+        targetName: this.#components.nodeName(toNodeId),
+        onProgress,
+      });
     });
   }
 
@@ -83,20 +83,17 @@ export class NodeVolumeCopier implements VolumeCopier {
     work: (call: Call) => Promise<void>,
   ): Promise<void> {
     return withNodeSession(this.#components, signal, (call) =>
-      work((nodeId, step, body) => {
-        const query = { step, id, volume, epoch: `${epoch}`, stamped: `${isStamped}` };
+      work((nodeId, step, body, parameters) => {
+        const query = {
+          step,
+          id,
+          volume,
+          epoch: `${epoch}`,
+          stamped: `${isStamped}`,
+          ...parameters,
+        };
         return call(nodeId, `${TRANSFER_PATH}?${new URLSearchParams(query)}`, body);
       }),
     );
   }
-}
-
-function withCounts(progress: CopyProgress, line: Partial<CopyProgress>): CopyProgress {
-  const count = (key: keyof CopyProgress) => safeCount(line[key], progress[key]);
-  return {
-    bytes: count('bytes'),
-    totalBytes: count('totalBytes'),
-    files: count('files'),
-    totalFiles: count('totalFiles'),
-  };
 }

@@ -43,7 +43,9 @@ import { SwarmAttachments } from './network/swarm-attachments.ts';
 import { BackupJobs } from './restic/jobs.ts';
 import { Restic } from './restic/restic.ts';
 import { VolumeSnapshots } from './snapshot/snapshots.ts';
+import { VolumeStandbys } from './standby/standbys.ts';
 import { Staging } from './transfer/staging.ts';
+import { runOperation } from './transfer/transfer-process.ts';
 import { VolumeTransfers } from './transfer/transfers.ts';
 import { InjectedFiles } from './volume/injected-files.ts';
 import { Volumes } from './volume/volumes.ts';
@@ -138,6 +140,10 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { ...base, execs, staging, starter, volumes },
     { dir: join(stateDir, 'volumes', '.snapshots'), journalDir: join(runDir, 'snapshots') },
   );
+  const standbys = new VolumeStandbys(
+    { ...base, run: runOperation, snapshots, staging, volumes },
+    { dir: join(stateDir, 'volumes', '.standby') },
+  );
   const health = new HealthChecks({ ...base, execs, netdriver: components.netdriver });
   const exits = new ExitHandler({ ...base, starter, sandboxes, volumes, health });
   const pauses = new Pauses({ ...base, starter, health });
@@ -179,7 +185,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     snapshots,
     restic,
     backupJobs: new BackupJobs({ restic, snapshots, staging, volumes }),
-    volumeTransfers: new VolumeTransfers({ volumes, staging }),
+    standbys,
+    volumeTransfers: new VolumeTransfers({ volumes, staging, seeds: standbys }),
     files,
     apiSockets,
     attachments,

@@ -33,6 +33,7 @@ import { makePrivateDirectory } from './private-directory.ts';
 import type { BackupJobs } from './restic/jobs.ts';
 import type { Restic } from './restic/restic.ts';
 import type { VolumeSnapshots } from './snapshot/snapshots.ts';
+import type { VolumeStandbys } from './standby/standbys.ts';
 import type { VolumeTransfers } from './transfer/transfers.ts';
 import type {
   AttachOptions,
@@ -63,6 +64,7 @@ export class Engine implements EngineApi {
   readonly builder: Builder;
   readonly buildKit: BuildKit;
   readonly snapshots: VolumeSnapshots;
+  readonly standbys: VolumeStandbys;
   readonly volumes: Volumes;
   readonly backupJobs: BackupJobs;
   readonly restic: Restic;
@@ -78,6 +80,7 @@ export class Engine implements EngineApi {
     this.builder = builder;
     this.buildKit = this.#parts.buildKit;
     this.snapshots = this.#parts.snapshots;
+    this.standbys = this.#parts.standbys;
     this.volumes = volumes;
     this.backupJobs = this.#parts.backupJobs;
     this.restic = this.#parts.restic;
@@ -108,6 +111,7 @@ export class Engine implements EngineApi {
     await this.volumes.load();
     await this.restic.start();
     await this.#parts.staging.start();
+    await this.standbys.load();
     const toStart = await adopt(adoption, {
       containersDir: dirs.containers,
       ioDir: dirs.io,

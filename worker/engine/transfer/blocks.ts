@@ -6,14 +6,14 @@ import { seek } from '../../runtime/file-syscalls.ts';
 /** The unit in which file content is compared and sent. */
 export const BLOCK_BYTES = 1024 * 1024;
 export const ZEROS: Buffer = Buffer.alloc(BLOCK_BYTES);
-const PAGE_BYTES = 4096;
+export const PAGE_BYTES = 4096;
 
 /** SHA-256 by block number. Blocks of zeros have none, so filesystems may differ in their holes. */
 export type BlockHashes = Record<number, string>;
 
 /** The regions of the first `size` bytes that are not holes. */
-export function* dataExtents(fd: number, size: number): Generator<Extent> {
-  for (let at = 0; at < size; ) {
+export function* dataExtents(fd: number, size: number, start = 0): Generator<Extent> {
+  for (let at = start; at < size; ) {
     const offset = seek(fd, at, 'data');
     if (offset === undefined || offset >= size) return;
     // A concurrent writer may have punched a hole at `offset`.
@@ -23,9 +23,9 @@ export function* dataExtents(fd: number, size: number): Generator<Extent> {
 }
 
 /** The blocks that have data, each with its extents relative to the block. */
-export function* dataBlocks(fd: number, size: number): Generator<[number, Extent[]]> {
+export function* dataBlocks(fd: number, size: number, start = 0): Generator<[number, Extent[]]> {
   let current: [number, Extent[]] | undefined;
-  for (const { offset, length } of dataExtents(fd, size)) {
+  for (const { offset, length } of dataExtents(fd, size, start)) {
     for (let at = offset; at < offset + length; ) {
       const block = Math.floor(at / BLOCK_BYTES);
       if (current?.[0] !== block) {

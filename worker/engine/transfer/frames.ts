@@ -27,8 +27,13 @@ export interface PassProgress {
 }
 
 export type Frame =
-  /** `generation` names the index that the changes apply to. */
-  | { readonly op: 'begin'; readonly generation: string; readonly isFinal: boolean }
+  /** `generation` names the index that the changes apply to. Nodes of 0.2.0 know no probes. */
+  | {
+      readonly op: 'begin';
+      readonly generation: string;
+      readonly isFinal: boolean;
+      readonly hasProbes?: boolean;
+    }
   /** With `isPatch`, the staged file keeps the blocks that are not sent. */
   | {
       readonly op: 'entry';
@@ -36,17 +41,38 @@ export type Frame =
       readonly stamp: string;
       readonly isPatch: boolean;
     }
-  /** A block of the last entry. The body has the data of `extents`; the rest is a hole. */
+  /** A block of the last entry. The body has the data of `extents`; the rest is a hole, or stays if `isPartial`. */
   | {
       readonly op: 'block';
       readonly block: number;
       readonly extents: readonly Extent[];
       readonly hash?: string | undefined;
+      readonly isPartial?: boolean | undefined;
     }
+  /** Asks how the receiver's blocks of the last entry differ from these. */
+  | {
+      readonly op: 'probe';
+      readonly blocks: readonly { block: number; hash?: string | undefined }[];
+    }
+  /** The blocks of the last entry from `from`, and before `to`, have no data. */
+  | { readonly op: 'hole'; readonly from: number; readonly to: number }
   | { readonly op: 'remove'; readonly path: string }
   | { readonly op: 'progress'; readonly progress: PassProgress }
   | { readonly op: 'error'; readonly reply: Reply }
   | { readonly op: 'end'; readonly size: TreeSize; readonly origin: Origin };
+
+export type FrameOf<Op> = Extract<Frame, { op: Op }>;
+
+export interface ProbeAnswer {
+  /**
+   * For each block: null if it is the same, '' to ask for all of it, or the hashes of its pages.
+   * An empty list acknowledges the `end` frame.
+   */
+  readonly pages: readonly (string | null)[];
+}
+
+/** A line of the receiver's response. */
+export type PassReport = PassProgress | ProbeAnswer;
 
 const PREFIX_BYTES = 8;
 

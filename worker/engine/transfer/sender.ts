@@ -1,34 +1,36 @@
-import { closeSync, constants, openSync, statfsSync } from 'node:fs';
+import { closeSync, constants, openSync } from 'node:fs';
 import { writeBack } from '../../runtime/file-syscalls.ts';
 import { describe, type OpenEntry } from '../tree/entry.ts';
 import { walk } from '../tree/walk.ts';
-import { BLOCK_BYTES, type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
+import { type Base, type NextAnswer, sendBlocks } from './block-sender.ts';
+import { isSettled, tracksWrites } from './file-stamp.ts';
 import { encodeFrame, type Origin } from './frames.ts';
-import type { IndexRow, StagedIndex } from './staged-index.ts';
+import type { StagedIndex } from './staged-index.ts';
 import { stampOf, summarize, Tally, type TreeSize, type TreeSummary } from './tree-summary.ts';
 
-/** A write within the timestamp granularity of the last one leaves the ctime as it is. */
-export const RACY_MS = 2_000;
 const PROGRESS_MS = 250;
-/** tmpfs, ramfs and overlayfs: `writeBack` does not make writes through a mapping update the ctime. */
-const UNRELIABLE_CTIME = [0x01021994, 0x858458f6, 0x794c7630];
 
 export interface SendOptions {
   readonly dir: string;
   readonly isFinal: boolean;
   readonly origin: Origin;
+  /** Enables probes. */
+  readonly nextAnswer?: NextAnswer | undefined;
+  /** If `dir` is a snapshot: its index, whose stamps are those of the live files. */
+  readonly snapshot?: StagedIndex | undefined;
 }
 
 /** The frames that turn the staged copy described by `index` into a copy of `dir`. */
-export function* sendChanges(
-  { dir, isFinal, origin }: SendOptions,
+export async function* sendChanges(
+  { dir, isFinal, nextAnswer, origin, snapshot }: SendOptions,
   index: StagedIndex,
   now: () => number = Date.now,
-): Generator<Buffer, TreeSummary> {
-  yield encodeFrame({ op: 'begin', generation: index.generation, isFinal });
+): AsyncGenerator<Buffer, TreeSummary> {
+  const hasProbes = nextAnswer !== undefined;
+  yield encodeFrame({ op: 'begin', generation: index.generation, isFinal, hasProbes });
   const tally = new Tally();
   const progress = new ProgressFrames(tally, index.size ?? summarize(dir), now);
-  const hasReliableCtime = !UNRELIABLE_CTIME.includes(statfsSync(dir).type);
+  const hasReliableCtime = tracksWrites(dir);
   const unseen = new Map(index.rows);
   /** Sent entries with further names: the receiver may have given them a new inode. */
   const relinked = new Set<string>();
@@ -38,15 +40,17 @@ export function* sendChanges(
     const { firstPath, path, stats, type } = found;
     const staged = unseen.get(path);
     unseen.delete(path);
-    const stamp = stampOf(found);
+    const stamp = snapshot ? (snapshot.rows.get(path)?.stamp ?? '') : stampOf(found);
     const isLinkCurrent = !firstPath || (staged?.target === firstPath && !relinked.has(firstPath));
-    if (staged?.stamp !== stamp || staged.type !== type || !isLinkCurrent) {
-      const isSettled = hasReliableCtime && Number(stats.ctimeMs) < time - RACY_MS;
-      yield* sendEntry(found, isSettled ? stamp : '', staged, progress);
+    if (!stamp || staged?.stamp !== stamp || staged.type !== type || !isLinkCurrent) {
+      const keepsStamp = snapshot || (hasReliableCtime && isSettled(found, time));
+      const base =
+        type === 'file' && staged?.type === 'file' ? { hashes: staged.hashes, nextAnswer } : {};
+      yield* sendEntry(found, keepsStamp ? stamp : '', base, progress);
       if (stats.nlink > 1n) relinked.add(path);
     }
     tally.add(found);
-    yield* progress.ifDue(0);
+    for (const frame of progress.ifDue(0)) yield frame;
     time = now();
   }
   for (const path of unseen.keys()) yield encodeFrame({ op: 'remove', path });
@@ -55,47 +59,23 @@ export function* sendChanges(
   return summary;
 }
 
-function* sendEntry(
+async function* sendEntry(
   found: OpenEntry,
   stamp: string,
-  staged: IndexRow | undefined,
+  base: Base,
   progress: ProgressFrames,
-): Generator<Buffer> {
+): AsyncGenerator<Buffer> {
   const entry = describe(found);
-  const known = entry.type === 'file' && staged?.type === 'file' ? staged.hashes : undefined;
-  yield encodeFrame({ op: 'entry', entry, stamp, isPatch: known !== undefined });
+  const isPatch = (base.hashes ?? base.nextAnswer) !== undefined;
+  yield encodeFrame({ op: 'entry', entry, stamp, isPatch });
   if (entry.type !== 'file') return;
   const fd = openSync(found.file.path, constants.O_RDONLY);
   try {
     // A store to a mapped page updates the ctime only if the page is clean.
     if (stamp) writeBack(fd);
-    yield* sendBlocks(fd, entry.size, known, progress);
+    yield* sendBlocks(fd, entry.size, base, (read) => progress.ifDue(read));
   } finally {
     closeSync(fd);
-  }
-}
-
-function* sendBlocks(
-  fd: number,
-  size: number,
-  known: BlockHashes | undefined,
-  progress: ProgressFrames,
-): Generator<Buffer> {
-  const holes = new Set(Object.keys(known ?? {}).map(Number));
-  let read = 0;
-  for (const [block, extents] of dataBlocks(fd, size)) {
-    holes.delete(block);
-    const data = readBlock(fd, block, size, extents);
-    const hash = hashOf(data);
-    if (!known || known[block] !== hash) {
-      const body = extents.map(({ offset, length }) => data.subarray(offset, offset + length));
-      yield encodeFrame({ op: 'block', block, extents, hash }, body);
-    }
-    read += data.length;
-    yield* progress.ifDue(read);
-  }
-  for (const block of holes) {
-    if (block * BLOCK_BYTES < size) yield encodeFrame({ op: 'block', block, extents: [] });
   }
 }
 

@@ -7,7 +7,7 @@ import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
 import type { EntryType } from '../../../common/tar/entry.ts';
 import type { OpenEntry } from '../tree/entry.ts';
 import { walk } from '../tree/walk.ts';
-import { type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
+import { BLOCK_BYTES, type BlockHashes, dataBlocks, hashOf, readBlock } from './blocks.ts';
 import { interrupted } from './frames.ts';
 import type { TreeSize } from './tree-summary.ts';
 
@@ -20,6 +20,7 @@ export interface IndexRow {
   readonly target?: string;
   /** Of a directory, whose mtime must be restored after its children change. */
   readonly mtime?: string;
+  /** With probes, only of a file of at most one block. */
   readonly hashes?: BlockHashes;
 }
 
@@ -38,14 +39,28 @@ export const dataPath = (staging: string): string => join(staging, '_data');
 export const indexPath = (staging: string): string => join(staging, 'index');
 
 export async function readIndex(input: AsyncIterable<Buffer>): Promise<StagedIndex> {
-  let head: (Omit<StagedIndex, 'rows'> & { count: number }) | undefined;
+  const lines = readJsonLines(input, { maxBytes: TRANSFER_LIMITS.index.max });
+  const index = await takeIndex(lines);
+  for await (const _ of lines) throw interrupted();
+  return index;
+}
+
+/** Leaves the lines after the index unread. */
+export async function takeIndex(lines: AsyncIterator<unknown>): Promise<StagedIndex> {
+  type Head = Omit<StagedIndex, 'rows'> & { count: number };
+  const { count, generation, size } = await takeLine<Head>(lines);
   const rows = new Map<string, IndexRow>();
-  for await (const line of readJsonLines<unknown>(input, { maxBytes: TRANSFER_LIMITS.index.max })) {
-    if (head) rows.set((line as IndexRow).path, line as IndexRow);
-    else head = line as typeof head;
+  while (rows.size !== count) {
+    const row = await takeLine<IndexRow>(lines);
+    rows.set(row.path, row);
   }
-  if (head?.count !== rows.size) throw interrupted();
-  return { generation: head.generation, size: head.size, rows };
+  return { generation, size, rows };
+}
+
+export async function takeLine<T>(lines: AsyncIterator<unknown>): Promise<T> {
+  const { done, value } = await lines.next();
+  if (done) throw interrupted();
+  return value as T;
 }
 
 export async function writeIndex(
@@ -58,11 +73,18 @@ export async function writeIndex(
 }
 
 /** Hashes what an interrupted pass left, so that the next one does not send it again. */
-export async function rebuildIndex(staging: string): Promise<void> {
+export async function rebuildIndex(staging: string, hasProbes = false): Promise<void> {
   const rows = new Map<string, IndexRow>();
   for (const entry of walk(dataPath(staging))) {
-    const { path, type } = entry;
-    rows.set(path, { path, type, stamp: '', ...(type === 'file' && { hashes: hashesOf(entry) }) });
+    const { firstPath, path, stats, type } = entry;
+    const isHashed = type === 'file' && (!hasProbes || stats.size <= BLOCK_BYTES);
+    rows.set(path, {
+      path,
+      type,
+      stamp: '',
+      ...(firstPath && { target: firstPath }),
+      ...(isHashed && { hashes: hashesOf(entry) }),
+    });
   }
   await writeIndex(staging, { rows });
 }

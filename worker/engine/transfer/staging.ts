@@ -94,8 +94,18 @@ export class Staging implements Startable {
   }
 
   /** Frees the key at once; the files are deleted in the background. */
-  async discard(key: string): Promise<void> {
-    await rename(this.pathOf(key), this.pathOf(`trash-${randomUUID()}`)).catch(ignoreMissing);
+  discard(key: string): Promise<void> {
+    return this.#trash(this.pathOf(key));
+  }
+
+  /** Like `discard`, for any path on this filesystem. */
+  async discardPath(path: string): Promise<void> {
+    await mkdir(this.dir, { recursive: true, mode: 0o700 });
+    await this.#trash(path);
+  }
+
+  async #trash(path: string): Promise<void> {
+    await rename(path, this.pathOf(`trash-${randomUUID()}`)).catch(ignoreMissing);
     this.#collector.fire();
   }
 

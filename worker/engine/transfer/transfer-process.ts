@@ -33,3 +33,5 @@ export async function runOperation<N extends OperationName>(
     await helper.done;
   }
 }
+
+export type RunOperation = typeof runOperation;

@@ -1,7 +1,5 @@
-import { createReadStream } from 'node:fs';
 import { rm, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { unlessAborted } from '../../../common/async/abort.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import { machineFiles } from '../../../common/storage/files.ts';
@@ -13,22 +11,19 @@ import { VolumeBackups } from './backups.ts';
 import { EpochFence } from './epoch-fence.ts';
 import { interrupted } from './frames.ts';
 import { lineagePath, readLineage, writeLineage } from './lineage.ts';
+import { sendIndex } from './send-index.ts';
+import { checkSpace } from './space.ts';
 import { dataPath, indexPath } from './staged-index.ts';
 import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
 import type { TreeSize } from './tree-summary.ts';
-
-const MIB = 1024 * 1024;
-/** Disk space that a move leaves free, or `SPARE_SHARE` of a small filesystem. */
-const SPARE_BYTES = 256 * MIB;
-const SPARE_SHARE = 1 / 20;
 
 export interface TransferRef {
   readonly id: string;
   readonly volume: string;
   /** A fencing token: it grows with each leader that takes the move over. */
   readonly epoch: number;
-  /** The copy continues the source's stamp. Leaders before 0.3.0 never ask for that. */
+  /** The copy continues the source's stamp, and passes use probes. Leaders before 0.3.0 never ask for that. */
   readonly isStamped?: boolean;
 }
 
@@ -38,16 +33,29 @@ export interface VolumeOffer extends TreeSize {
   readonly stamp?: VolumeStamp | undefined;
 }
 
-type Streaming = Required<OperationIo>;
+/** The standby copies from which a move can start. */
+export interface Seeds {
+  find(volume: string, dataId: string): TreeSize | undefined;
+  /** Creates the staged copy `staging`, if there is a usable standby copy. */
+  seed(volume: string, dataId: string, staging: string, signal: AbortSignal): Promise<void>;
+}
+
+export type Streaming = Required<OperationIo>;
 
 /** This node's side of volume moves, as source or target. See docs/internals/volume-transfer.md. */
 export class VolumeTransfers {
   readonly backups: VolumeBackups;
   readonly #volumes: Volumes;
   readonly #staging: Staging;
+  readonly #seeds: Seeds;
   readonly #epochs = new EpochFence();
 
-  constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
+  constructor(components: {
+    readonly volumes: Volumes;
+    readonly staging: Staging;
+    readonly seeds: Seeds;
+  }) {
+    this.#seeds = components.seeds;
     this.backups = new VolumeBackups(components);
     this.#volumes = components.volumes;
     this.#staging = components.staging;
@@ -75,7 +83,12 @@ export class VolumeTransfers {
       const stamp = this.#stampToSend(ref);
       const lineage = await readLineage(dirname(dir));
       const transfers = [...lineage.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
-      const options = { dir, isFinal, origin: { labels, stamp, transfers } };
+      const options = {
+        dir,
+        isFinal,
+        hasProbes: ref.isStamped === true,
+        origin: { labels, stamp, transfers },
+      };
       const summary = await runOperation('send', options, { ...io, signal });
       if (!isFinal || !summary) return;
       const sent = { transfer: id, fingerprint: summary.fingerprint };
@@ -97,32 +110,29 @@ export class VolumeTransfers {
     const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
-      : { bytes: 0, files: 0 };
-    const { bavail, blocks, bsize, ffree, files } = await statfs(dirname(this.#staging.dir));
-    const free = bavail * bsize;
-    const needed = offer.bytes - staged.bytes + Math.min(SPARE_BYTES, blocks * bsize * SPARE_SHARE);
-    const mib = (bytes: number) => `${Math.ceil(bytes / MIB)} MiB`;
-    if (needed > free) throw noSpace(ref, 'disk space', mib(needed), mib(free));
-    // Some filesystems do not count inodes.
-    const inodes = offer.files - staged.files;
-    if (files > 0 && inodes > ffree) throw noSpace(ref, 'inodes', inodes, ffree);
-  }
-
-  /** On the target: writes the index of what is staged. */
-  async index(ref: TransferRef, { signal, write }: Streaming): Promise<void> {
-    await this.#withStaging(ref, signal, async (staging, stop) => {
-      await this.#staging.create(transferKey(ref.id));
-      if (!(await machineFiles.exists(indexPath(staging)))) {
-        await rm(lineagePath(staging), { force: true });
-        await runOperation('rebuildIndex', { staging }, { signal: stop });
-      }
-      for await (const chunk of createReadStream(indexPath(staging))) {
-        await unlessAborted(write(chunk), stop);
-      }
+      : this.#seeds.find(ref.volume, offer.stamp?.id ?? '');
+    checkSpace(await statfs(dirname(this.#staging.dir)), `volume ${ref.volume}`, {
+      bytes: offer.bytes - (staged?.bytes ?? 0),
+      files: offer.files - (staged?.files ?? 0),
     });
   }
 
-  /** On the target: applies the source's changes, and writes `PassProgress` as JSON lines. */
+  /** On the source: the ID of the data that a stamped move sends. */
+  dataId(ref: TransferRef): string {
+    return this.#stampToSend(ref)?.id ?? '';
+  }
+
+  /** On the target: writes the index of what is staged, which starts as the standby copy of `dataId`. */
+  async index(ref: TransferRef, io: Streaming, dataId = ''): Promise<void> {
+    await this.#withStaging(ref, io.signal, async (staging, signal) => {
+      if (!(await machineFiles.exists(staging)))
+        await this.#seeds.seed(ref.volume, dataId, staging, signal);
+      await this.#staging.create(transferKey(ref.id));
+      await sendIndex(runOperation, staging, ref.isStamped === true, { ...io, signal });
+    });
+  }
+
+  /** On the target: applies the source's changes, and writes each `PassReport` as a JSON line. */
   async receive(ref: TransferRef, io: Streaming): Promise<void> {
     await this.#withStaging(ref, io.signal, async (staging, signal) => {
       if (!(await machineFiles.exists(indexPath(staging)))) throw interrupted();
@@ -240,16 +250,4 @@ export class VolumeTransfers {
     const isAncestor = sent?.fingerprint === fingerprint && incoming.includes(sent.transfer);
     return isAncestor ? 'unchanged-ancestor' : 'other';
   }
-}
-
-function noSpace(
-  { volume }: TransferRef,
-  resource: string,
-  needed: number | string,
-  free: number | string,
-): SwarmError {
-  const message = `not enough ${resource} for volume ${volume}: ${needed} needed, ${free} free`;
-  return new SwarmError('SWM_RESOURCE_EXHAUSTED', message, {
-    hint: 'Free disk space there, or choose another node.',
-  });
 }

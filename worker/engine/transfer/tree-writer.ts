@@ -22,6 +22,11 @@ export class TreeWriter {
     return path === '' ? this.#root.hold('.') : this.#parent(path).hold(nameOf(path));
   }
 
+  /** For link(2) and rename(2). Valid until the next call of any method. */
+  locate(path: string): Buffer {
+    return this.#parent(path).child(nameOf(path));
+  }
+
   /** Opens a regular file that exists. */
   open(path: string, flags: number): HeldFile {
     const file = this.hold(path);

@@ -24,7 +24,7 @@ export async function keepData(
     throw new SwarmError('SWM_CONFLICT', message, { hint: 'Remove that volume, and try again.' });
   }
   await volumes.whileUnused(keptAs, async () => {
-    const labels = stack ? { [STACK_LABEL]: stack } : {};
+    const labels: Record<string, string> = stack ? { [STACK_LABEL]: stack } : {};
     const kept = await volumes.create({ name: keptAs, labels, isProvisional: true });
     await volumes.stamps.separate(keptAs);
     await rename(volumes.inspect(name).mountpoint, kept.mountpoint);

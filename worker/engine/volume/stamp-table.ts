@@ -254,6 +254,16 @@ export class StampTable {
     );
   }
 
+  /** Swaps in a standby copy, whose snapshot had the stamp `source`. */
+  promote(name: string, source: VolumeStamp, generation: number, swap: Swap): Promise<void> {
+    return this.#replace(name, swap, () => ({
+      ...source,
+      generation,
+      state: State.ACTIVE,
+      transfer: '',
+    }));
+  }
+
   /** For a removed volume, or a bind source that is about to be created again. */
   remove(name: string): Promise<void> {
     return this.#locks.run(name, () => this.#remove(name));

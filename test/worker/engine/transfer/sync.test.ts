@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import koffi from 'koffi';
-import { errorCode } from '../../../../common/system-errors.ts';
+import { RACY_MS } from '../../../../worker/engine/transfer/file-stamp.ts';
 import { decodeFrames, encodeFrame } from '../../../../worker/engine/transfer/frames.ts';
 import { drain } from '../../../../worker/engine/transfer/operations.ts';
 import { receiveChanges } from '../../../../worker/engine/transfer/receiver.ts';
-import { RACY_MS, sendChanges } from '../../../../worker/engine/transfer/sender.ts';
+import { sendChanges } from '../../../../worker/engine/transfer/sender.ts';
 import {
   dataPath,
   indexPath,
@@ -16,11 +16,10 @@ import {
   rebuildIndex,
 } from '../../../../worker/engine/transfer/staged-index.ts';
 import { walk } from '../../../../worker/engine/tree/walk.ts';
-import { punchHole, setMtime, setXattr } from '../../../../worker/runtime/file-syscalls.ts';
-import { mkfifo } from '../../../../worker/runtime/libc.ts';
+import { setMtime } from '../../../../worker/runtime/file-syscalls.ts';
 import fc from '../../../support/fast-check.ts';
+import { applyEdits, someEdits } from './edits.ts';
 import {
-  ACL,
   AS_ROOT,
   allocated,
   awaitNextCtime,
@@ -53,7 +52,7 @@ class Pair {
     if (isSettled) awaitNextCtime(this.dir);
     const now = isSettled ? Date.now() + 2 * RACY_MS : 0;
     const options = { dir: this.source, isFinal: true, origin: { labels: {}, transfers: [] } };
-    return [...sendChanges(options, index, () => now)];
+    return Readable.from(sendChanges(options, index, () => now)).toArray();
   }
 
   async apply(frames: readonly Buffer[]): Promise<void> {
@@ -177,36 +176,9 @@ test('the receiver removes nothing outside its directory', AS_ROOT, async (t) =>
   }
 });
 
-const EDITS = {
-  write: (path, _, n) => writeAt(path, n * 300_000, Buffer.alloc(5_000, n + 1)),
-  truncate: (path, _, n) => fs.truncateSync(path, n * 300_000),
-  punch(path, _, n) {
-    const fd = fs.openSync(path, 'r+');
-    punchHole(fd, n * 100_000, MIB);
-    fs.closeSync(fd);
-  },
-  mkdir: (path) => fs.mkdirSync(path, { recursive: true }),
-  remove: (path) => fs.rmSync(path, { recursive: true }),
-  rename: (path, other) => fs.renameSync(other, path),
-  link: (path, other) => fs.linkSync(other, path),
-  symlink: (path, _, n) => fs.symlinkSync(`missing/${n}`, path),
-  fifo: (path) => mkfifo(path, 0o600),
-  chmod: (path, _, n) => fs.chmodSync(path, 0o2700 + n),
-  chown: (path, _, n) => fs.lchownSync(path, n, n),
-  xattr: (path, _, n) => setXattr(path, `user.${n % 2}`, `${n}`),
-  acl: (path) => setXattr(path, 'system.posix_acl_default', ACL),
-} satisfies Record<string, (path: string, other: string, n: number) => unknown>;
-
 test('after any edits and interruptions, a pass yields an exact copy', AS_ROOT, async (t) => {
-  const path = fc.constantFrom('a', 'b', 'c', 'd', 'd/a', 'd/b');
-  const kind = fc.constantFrom(
-    'write',
-    'write',
-    'link',
-    ...(Object.keys(EDITS) as (keyof typeof EDITS)[]),
-  );
   const round = fc.record({
-    edits: fc.array(fc.tuple(kind, path, path, fc.nat(8)), { minLength: 3, maxLength: 12 }),
+    edits: someEdits,
     isSettled: fc.boolean(),
     cutAt: fc.option(fc.nat(12), { freq: 2 }),
   });
@@ -216,18 +188,7 @@ test('after any edits and interruptions, a pass yields an exact copy', AS_ROOT, 
       const pair = new Pair(t);
       fs.mkdirSync(join(pair.source, 'd'));
       for (const { cutAt, edits, isSettled } of rounds) {
-        for (const [name, one, other, n] of edits) {
-          try {
-            const file = join(pair.source, one);
-            // Opening a FIFO would block.
-            const isFifo = fs.lstatSync(file, { throwIfNoEntry: false })?.isFIFO();
-            if (isFifo && ['write', 'truncate', 'punch'].includes(name)) continue;
-            EDITS[name](file, join(pair.source, other), n);
-          } catch (error) {
-            // Many random edits do not apply to the tree.
-            assert.match(errorCode(error), /^E/);
-          }
-        }
+        applyEdits(pair.source, edits);
         if (cutAt === null) await pair.sync(isSettled);
         else {
           const frames = (await pair.changes(isSettled)).slice(0, -1).slice(0, cutAt);

@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import {
   getXattr,
   listXattrs,
@@ -22,7 +21,11 @@ export const ACL = Buffer.from(
 ).toString('latin1');
 const NET_RAW = Buffer.from('0100000200200000000000000000000000000000', 'hex').toString('latin1');
 
-export function scratch(t: TestContext): string {
+export interface Cleanup {
+  after(action: () => unknown): void;
+}
+
+export function scratch(t: Cleanup): string {
   const dir = fs.mkdtempSync(join(tmpdir(), 'swarm-transfer-'));
   t.after(() => execFileSync('rm', ['-rf', dir]));
   return dir;
