@@ -39,8 +39,9 @@ export type {
   RunRef,
 } from './backup-runs/executor.ts';
 export { chooseTarget } from './backup-runs/operations.ts';
-export { planRestore } from './backup-runs/restore/plan.ts';
-export { withoutCredentials } from './backup-runs/target-calls.ts';
+export { planRestore, validateRestore } from './backup-runs/restore/plan.ts';
+export { backupVolumesOf } from './backup-runs/stack-volumes.ts';
+export { callTarget, requireTarget, withoutCredentials } from './backup-runs/target-calls.ts';
 export { validateTargetAccess } from './backup-runs/target-spec.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {
@@ -113,6 +114,7 @@ export {
   containerIn,
   containerOf,
   imageOf,
+  nameOf,
   networksOf,
   registryOf,
   withContainer,
@@ -120,7 +122,7 @@ export {
 export { taskName } from './model/task-name.ts';
 export { isRunnable, isRunning } from './model/tasks.ts';
 export { defaultOrderOf } from './model/update-order.ts';
-export { claimId, ownerName } from './model/volumes/claims.ts';
+export { claimId, ownerName, usesOf } from './model/volumes/claims.ts';
 export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';

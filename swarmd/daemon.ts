@@ -12,6 +12,7 @@ import { configureImageGc, createEngine, reloadEngine } from './engine/wiring.ts
 import { createImageCopies } from './image-copies/wiring.ts';
 import { claimState } from './machine/state-format.ts';
 import { readSystemInfo } from './machine/system-info.ts';
+import { createDataPorts } from './membership/data-ports.ts';
 import { createNode } from './membership/wiring.ts';
 import { startMetricsListener } from './metrics/index.ts';
 import { socketPaths } from './options/api-addresses.ts';
@@ -60,7 +61,8 @@ export class Daemon implements Startable {
     const staleMounts = new StaleMounts(engine);
     // Created before the API, to which it adds routes.
     parts.dashboard = createDashboard(context, node);
-    const api = createApi(context, { node, staleMounts }, listen.api);
+    const { backupExecutor } = createDataPorts(context);
+    const api = createApi(context, { node, staleMounts, backupExecutor }, listen.api);
 
     parts.node = node;
     node.onState(() => onState(node.state()));

@@ -53,7 +53,7 @@ export function withoutCredentials(spec: BackupTargetSpec | undefined, error: un
 
 /** Runs restic while a client waits. */
 export async function callTarget<T>(
-  { clock, backupExecutor }: BackupContext,
+  { clock, backupExecutor }: Pick<BackupContext, 'clock' | 'backupExecutor'>,
   spec: BackupTargetSpec,
   call: (executor: BackupExecutor, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {

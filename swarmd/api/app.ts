@@ -23,6 +23,9 @@ import { accessLogRoutes } from './routes/access-logs.ts';
 import { alertRoutes } from './routes/alerts.ts';
 import { archiveRoutes } from './routes/archive.ts';
 import { auditRoutes } from './routes/audit.ts';
+import { backupRunRoutes } from './routes/backup-runs.ts';
+import { backupTargetRoutes } from './routes/backup-targets.ts';
+import { backupRoutes } from './routes/backups.ts';
 import { buildRoutes } from './routes/build.ts';
 import { containerStreamRoutes } from './routes/container-streams.ts';
 import { containerRoutes } from './routes/containers.ts';
@@ -79,6 +82,9 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   taskRoutes,
   findingRoutes,
   alertRoutes,
+  backupTargetRoutes,
+  backupRoutes,
+  backupRunRoutes,
   secretRoutes,
   configRoutes,
   fileRotationRoutes,

@@ -2,11 +2,16 @@ import type { DaemonContext } from '../daemon-context.ts';
 import { metricsRoute } from '../metrics/index.ts';
 import { recoveryOpener } from '../recovery/wiring.ts';
 import type { StaleMounts } from '../supervision/stale-mounts.ts';
-import { type ApiServer, createApiServer, type ListenAddress, type SwarmNodeApi } from './index.ts';
+import type { ApiComponents } from './components.ts';
+import { type ApiServer, createApiServer, type ListenAddress } from './index.ts';
+
+interface ApiParts extends Pick<ApiComponents, 'node' | 'backupExecutor'> {
+  readonly staleMounts: StaleMounts;
+}
 
 export function createApi(
   context: DaemonContext,
-  { node, staleMounts }: { readonly node: SwarmNodeApi; readonly staleMounts: StaleMounts },
+  { node, staleMounts, backupExecutor }: ApiParts,
   listen: readonly ListenAddress[],
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
@@ -15,6 +20,7 @@ export function createApi(
       ...context.base('api'),
       node,
       audit,
+      backupExecutor,
       readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
       warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
       openRecovery: recoveryOpener(context),

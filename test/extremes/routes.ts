@@ -35,6 +35,7 @@ export const OTHER_ROUTES = {
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
     ...['/webhooks/:id/test', '/certificates/:name/renew'],
+    ...['/backups/create', '/backup-runs/:id/cancel', '/backup-targets/:id/verify'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
     ...['/volume-promotions/:name/start', '/volume-promotions/:name/cancel'],
@@ -51,7 +52,12 @@ export const OTHER_ROUTES = {
     '/users/:id/tokens',
     '/users/:id/certificates',
   ],
-  'would make the daemon send requests to the mutated URL': ['/webhooks/create'],
+  'would make the daemon send requests to the mutated URL': [
+    '/webhooks/create',
+    '/backup-targets/create',
+    '/backup-targets/:id/update',
+  ],
+  'store only a valid volume name': ['/backups/restore'],
   'could agree to the terms of an ACME directory; test/swarmd/api/route-config.test.ts has its extreme values':
     ['/routes/config'],
   'are refused in a swarm, and would contact the mutated address': [

@@ -3,6 +3,7 @@
 import type { ServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ResponseFilter } from '../http/response-filter.ts';
 import type { Access } from './access.ts';
+import { BACKUP_FIELDS } from './fields/backups.ts';
 import { CLUSTER_FIELDS } from './fields/cluster.ts';
 import { ENGINE_FIELDS } from './fields/engine.ts';
 import { ROUTE_FIELDS } from './fields/routes.ts';
@@ -14,6 +15,7 @@ export const SHAPES = {
   ...WORKLOAD_FIELDS,
   ...CLUSTER_FIELDS,
   ...ROUTE_FIELDS,
+  ...BACKUP_FIELDS,
   ...ENGINE_FIELDS,
   /** A response without JSON fields. */
   none: '',

@@ -51,6 +51,21 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /webhooks/{id}/test': ['admin', 'webhook.test'],
   'DELETE /webhooks/{id}': ['admin', 'webhook.remove'],
 
+  'GET /backup-targets': ['read', 'backup-target.list', { redact: 'backupTarget' }],
+  'GET /backup-targets/{id}': ['read', 'backup-target.inspect', { redact: 'backupTarget' }],
+  'POST /backup-targets/create': ['admin', 'backup-target.create'],
+  'POST /backup-targets/{id}/update': ['admin', 'backup-target.update'],
+  'POST /backup-targets/{id}/verify': ['admin', 'backup-target.verify'],
+  'DELETE /backup-targets/{id}': ['admin', 'backup-target.remove'],
+  // manager/backup-runs/access.ts checks the stack of each volume, backup and run.
+  'GET /stacks/{id}/backup-volumes': ['deploy', 'stack.list-backup-volumes'],
+  'GET /backups': ['deploy', 'backup.list', { anyStack: true }],
+  'POST /backups/create': ['deploy', 'backup.create', { anyStack: true }],
+  'POST /backups/restore': ['deploy', 'backup.restore', { anyStack: true }],
+  'GET /backup-runs': ['deploy', 'backup-run.list', { anyStack: true }],
+  'GET /backup-runs/{id}': ['deploy', 'backup-run.inspect', { anyStack: true }],
+  'POST /backup-runs/{id}/cancel': ['deploy', 'backup-run.cancel', { anyStack: true }],
+
   'GET /audit': ['admin', 'audit.list'],
   'POST /dashboard/logins': ['read', 'dashboard.create-login', { redact: 'login' }],
   'POST /dashboard/tunnel': ['read', 'dashboard.tunnel', { redact: 'none', isSafe: true }],

@@ -126,6 +126,11 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
     case 'container.copy-from':
     case 'container.copy-to':
       return [query.get('path')];
+    case 'backup.create':
+    case 'backup.restore':
+      return ['Target', 'Backup', 'As'].map((key) => labelled(key.toLowerCase(), at(body, key)));
+    case 'backup-target.update':
+      return [at(body, 'Credentials') && 'credentials', at(body, 'Cluster') && 'cluster policy'];
     case 'swarm.inspect':
       return [response.JoinTokens !== undefined && 'join tokens'];
     default:

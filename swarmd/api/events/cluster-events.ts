@@ -4,6 +4,7 @@ import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
 import { nodeWords } from '../convert/node.ts';
 import { updateStateOf } from '../convert/service.ts';
+import { backupEvents } from './backup-events.ts';
 import type { ApiEvent, EventType } from './event-hub.ts';
 import { moveEvents } from './move-events.ts';
 import { certificateEvents, routeConfigEvents } from './route-events.ts';
@@ -17,6 +18,7 @@ const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
   secret: 'secret',
   config: 'config',
   user: 'user',
+  backupTarget: 'backup-target',
 };
 
 type Attributes = Record<string, string>;
@@ -28,6 +30,7 @@ type Attributes = Record<string, string>;
 export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
   return commit.changes.flatMap((change): ApiEvent[] => {
     if (change.kind === 'move') return moveEvents(change, now);
+    if (change.kind === 'backupRun') return backupEvents(change, now);
     if (change.kind === 'task') return taskEvents(change, now);
     if (change.kind === 'certificate') return certificateEvents(change, now);
     if (change.kind === 'routeConfig') return routeConfigEvents(change, now);

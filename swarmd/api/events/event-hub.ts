@@ -11,6 +11,8 @@ export type EventType =
   | 'user'
   | 'route'
   | 'certificate'
+  | 'backup'
+  | 'backup-target'
   | 'task'
   | 'node'
   | 'secret'

@@ -27,6 +27,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     await createSwarmObjects(node);
     await createEngineObjects(node);
     if (node.hasRoute('POST /volume-moves/create')) await moveVolume(node, cluster);
+    if (node.hasRoute('GET /backups')) await backUpVolume(lab, node);
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
     if (node.hasRoute('GET /stacks')) await deployStack(node);
     if (node.hasRoute('GET /stack-limits')) await limitStack(node);
@@ -124,6 +125,33 @@ async function moveVolume(node: RecordingClient, cluster: RecordingClient): Prom
     await node.must('POST /volume-claims/adopt', { Volume: 'manager/moved' });
   }
   await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
+}
+
+/** On the worker, so that the calls between nodes are recorded. The hosts share `Address`. */
+async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
+  const complete = async (route: string, body: object) => {
+    const { ID } = await node.must(route, body);
+    await waitFor(node.api, `/backup-runs/${ID}`, /"Phase":"completed"/);
+    await node.must(`GET /backup-runs/{${ID}}`);
+  };
+  await lab.swarmctl('worker-1', 'volume', 'create', 'saved');
+  const Address = lab.file(lab.manager, 'backups');
+  await node.must('POST /backup-targets/create', {
+    Name: 'nas',
+    Address,
+    Password: 'correct horse',
+  });
+  await node.must('POST /backup-targets/{nas}/update', { Cluster: { Keep: 'last=2' } });
+  await complete('POST /backups/create', { Volume: 'saved' });
+  await node.must('POST /backups/restore', { Volume: 'saved', DryRun: true });
+  await complete('POST /backups/restore', { Volume: 'saved' });
+  await complete('POST /backup-targets/{nas}/verify', {});
+  await node.must('GET /backups?volume=saved');
+  await node.must('GET /backup-runs');
+  await node.must('GET /backup-targets');
+  await node.must('GET /backup-targets/{nas}');
+  await node.must('GET /stacks/{shop}/backup-volumes');
+  await node.must('DELETE /backup-targets/{nas}');
 }
 
 async function runCronJob(node: RecordingClient): Promise<void> {

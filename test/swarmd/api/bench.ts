@@ -168,7 +168,7 @@ export interface Answer {
 }
 
 type ExtraComponents = Partial<
-  Pick<ApiComponents, 'audit' | 'clock' | 'entryProxies' | 'readRemoteAudit'>
+  Pick<ApiComponents, 'audit' | 'backupExecutor' | 'clock' | 'entryProxies' | 'readRemoteAudit'>
 >;
 
 /** `app.inject` has no listener to set a caller. */

@@ -1,5 +1,6 @@
 import type { TestContext } from 'node:test';
 import { Alert } from '../../../../proto/gen/swarm/alerts.ts';
+import { BackupTarget } from '../../../../proto/gen/swarm/backups.ts';
 import {
   Cluster,
   CronStatus,
@@ -89,6 +90,13 @@ async function storeCanaries({ manager }: World, error: string): Promise<void> {
     }
     const alert = { id: 'alert', kind: 'crash-loop', objectType: 'service', startSequence: 1 };
     tx.create('alert', Alert.fromPartial({ ...alert, summary: error }));
+    const spec = {
+      annotations: { name: 'nas' },
+      password: CANARY,
+      credentials: { sshKey: CANARY },
+    };
+    const target = { id: 'target', spec, clusterBackups: { error } };
+    tx.create('backupTarget', BackupTarget.fromPartial(target));
     tx.create('move', VolumeMove.fromPartial({ id: 'move', error }));
   });
 }

@@ -1,0 +1,100 @@
+import { formatClusterPolicy } from '../../../common/backups/cluster-policy.ts';
+import { completeGroupOf } from '../../../common/backups/groups.ts';
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import type {
+  BackupObject,
+  BackupRunObject,
+  BackupRunPhase,
+  BackupRunType,
+  BackupTargetObject,
+  VolumeSlot,
+} from '../../../common/docker/api-backups.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { nodeName, ownerName, type ReadTx, usesOf } from '../../../manager/index.ts';
+import {
+  type BackupRun,
+  type BackupTarget,
+  BackupRun_Phase as Phase,
+  BackupRun_Type as Type,
+} from '../../../proto/gen/swarm/backups.ts';
+import { rfc3339 } from '../http/time.ts';
+
+export function runTypeName(type: Type): BackupRunType {
+  return Type[type].toLowerCase().replace('_', '-') as BackupRunType;
+}
+
+export function runPhaseName(phase: Phase): BackupRunPhase {
+  return Phase[phase].toLowerCase() as BackupRunPhase;
+}
+
+export function backupTargetToApi(target: BackupTarget): BackupTargetObject {
+  const { id, meta, spec, clusterBackups } = target;
+  return {
+    ID: id,
+    Name: spec?.annotations?.name ?? '',
+    CreatedAt: rfc3339(meta?.createdAt),
+    Address: spec?.address ?? '',
+    Cluster: formatClusterPolicy(spec?.cluster),
+    LastClusterBackupAt: clusterBackups?.lastSuccessAt?.toISOString(),
+    Error: clusterBackups?.error || undefined,
+  };
+}
+
+/** `all` is the repository's whole list, which tells whether a snapshot is complete. */
+export function backupConverter(
+  all: readonly StoredBackup[],
+  target: string,
+  clusterId: string,
+): (backup: StoredBackup) => BackupObject {
+  const bySnapshot = groupBy(all, ({ snapshotId }) => snapshotId);
+  return (backup) => ({
+    ID: backup.id,
+    Target: target,
+    Volume: backup.volume,
+    Stack: backup.stack,
+    ClusterID: backup.clusterId,
+    OtherCluster: backup.clusterId !== clusterId,
+    SnapshotID: backup.snapshotId,
+    Group: backup.group,
+    Complete: completeGroupOf(bySnapshot.get(backup.snapshotId) ?? [], backup) !== undefined,
+    CreatedAt: new Date(backup.takenAtMs).toISOString(),
+    Size: backup.bytes,
+  });
+}
+
+export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
+  const restored = run.type === Type.RESTORE ? run.volumes.map(({ name }) => name) : [];
+  return {
+    ID: run.id,
+    CreatedAt: rfc3339(run.meta?.createdAt),
+    FinishedAt: run.finishedAt?.toISOString(),
+    Type: runTypeName(run.type),
+    Phase: runPhaseName(run.phase),
+    Target: run.target,
+    Volumes: run.volumes.map(({ name, backupId, keptAs }) => ({
+      Name: name,
+      BackupID: backupId || undefined,
+      KeptAs: (run.phase === Phase.COMPLETED && keptAs) || undefined,
+    })),
+    Node: run.nodeId ? { ID: run.nodeId, Name: nodeName(tx, run.nodeId) } : undefined,
+    Stack: run.stack,
+    Slots: slotsUsing(tx, restored, run.nodeId),
+    Scheduled: run.isScheduled,
+    Bytes: run.bytes,
+    TotalBytes: run.totalBytes,
+    BackupID: run.clusterBackupId || undefined,
+    Error: run.error || undefined,
+    Warnings: run.warnings,
+  };
+}
+
+/** On one node, or on any if `nodeId` is empty. */
+export function slotsUsing(tx: ReadTx, volumes: readonly string[], nodeId: string): VolumeSlot[] {
+  const owners = volumes
+    .flatMap((volume) => tx.find('claim', { volume }))
+    .filter((claim) => !nodeId || claim.nodeId === nodeId)
+    .flatMap((claim) => usesOf(tx, claim))
+    .filter(({ service }) => service.spec?.mode?.$case === 'replicated')
+    .map(({ owner }) => [ownerName(owner), { Service: owner.service, Slot: owner.slot }] as const);
+  return [...new Map(owners).values()];
+}

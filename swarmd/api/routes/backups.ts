@@ -1,0 +1,129 @@
+import type { FastifyReply } from 'fastify';
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import type { BackupObject, RestorePlan } from '../../../common/docker/api-backups.ts';
+import { invalid } from '../../../common/errors.ts';
+import {
+  backupVolumesOf,
+  callTarget,
+  chooseTarget,
+  maySeeBackup,
+  nameOf,
+  planRestore,
+  type RepositoryKind,
+  resolveLiveNode,
+  validateRestore,
+} from '../../../manager/index.ts';
+import type { BackupTargetSpec, StartRestoreRequest } from '../../../proto/gen/swarm/backups.ts';
+import { restrictedAccess } from '../access/access.ts';
+import type { ApiComponents, RouteGroup } from '../components.ts';
+import { controlFor } from '../control.ts';
+import { backupConverter, slotsUsing } from '../convert/backups.ts';
+import { requireManager } from '../guards.ts';
+import { readJson } from '../http/json-body.ts';
+import type { ById } from '../http/params.ts';
+import { Query } from '../http/query.ts';
+import { clientSignal } from '../http/stream-reply.ts';
+import { clusterOf } from '../lookup.ts';
+import { runResponse } from './backup-runs.ts';
+
+const RESTORE_FIELDS = ['Volume', 'Target', 'Backup', 'As', 'Node', 'Alone', 'DryRun'];
+
+/** The backups in the targets' repositories. */
+export const backupRoutes: RouteGroup = (app, components) => {
+  const { node } = components;
+
+  app.get('/backups', (request, reply) => listBackups(components, reply, new Query(request)));
+
+  app.get<ById>('/stacks/:id/backup-volumes', ({ params }) =>
+    requireManager(node).read((tx) => backupVolumesOf(tx, params.id)),
+  );
+
+  app.post('/backups/create', async (request, reply) => {
+    const manager = requireManager(node);
+    const json = await readJson(request);
+    const [volume, target] = [json.string('Volume'), json.string('Target')];
+    if ((volume !== '') === json.boolean('Cluster'))
+      throw invalid('a backup requires either a Volume or Cluster');
+    const run = await controlFor(manager, request).startBackup({ volume, target });
+    return reply.code(201).send(await runResponse(manager, request, run));
+  });
+
+  app.post('/backups/restore', async (request, reply) => {
+    const manager = requireManager(node);
+    const json = await readJson(request);
+    // A misspelled As or DryRun would restore in place.
+    const known = RESTORE_FIELDS.map((name) => name.toLowerCase());
+    const unknown = json.names.find((name) => !known.includes(name.toLowerCase()));
+    if (unknown !== undefined)
+      throw invalid(`unknown field ${unknown}`, `The fields are ${RESTORE_FIELDS.join(', ')}.`);
+    const nodeRef = json.string('Node');
+    const wanted = {
+      volume: json.string('Volume'),
+      target: json.string('Target'),
+      backupId: json.string('Backup'),
+      newName: json.string('As'),
+      nodeId: nodeRef && (await manager.read((tx) => resolveLiveNode(tx, nodeRef).id)),
+      isAlone: json.boolean('Alone'),
+    };
+    if (json.boolean('DryRun')) return previewRestore(components, reply, wanted);
+    const run = await controlFor(manager, request).startRestore(wanted);
+    return reply.code(201).send(await runResponse(manager, request, run));
+  });
+};
+
+async function listBackups(
+  components: ApiComponents,
+  reply: FastifyReply,
+  query: Query,
+): Promise<BackupObject[]> {
+  const caller = restrictedAccess(reply.request)?.caller;
+  const [volume, stack] = [query.string('volume'), query.string('stack')];
+  const kinds: RepositoryKind[] = query.flag('cluster') ? [] : ['volumes'];
+  if (!caller && !volume && !stack) kinds.push('cluster');
+  const wanted = { target: query.string('target'), volume };
+  const { target, backups } = await readRepositories(components, reply, wanted, kinds);
+  return requireManager(components.node).readLocal((tx) =>
+    backups
+      .filter((one) => (!volume || one.volume === volume) && (!stack || one.stack === stack))
+      .filter((one) => !caller || maySeeBackup(tx, caller, one))
+      .map(backupConverter(backups, target, clusterOf(tx).id)),
+  );
+}
+
+/** Makes the leader's decision on this manager, with the same refusals. */
+async function previewRestore(
+  components: ApiComponents,
+  reply: FastifyReply,
+  wanted: StartRestoreRequest,
+): Promise<RestorePlan> {
+  validateRestore(wanted);
+  const caller = restrictedAccess(reply.request)?.caller;
+  const { target, backups } = await readRepositories(components, reply, wanted, ['volumes']);
+  return requireManager(components.node).read((tx) => {
+    const { volumes, warnings } = planRestore(tx, { ...wanted, target }, backups, caller);
+    const chosen = volumes.flatMap(({ backupId }) => backups.filter(({ id }) => id === backupId));
+    const names = volumes.map(({ name }) => name);
+    return {
+      Backups: chosen.map(backupConverter(backups, target, clusterOf(tx).id)),
+      Slots: slotsUsing(tx, names, ''),
+      Warnings: warnings,
+    };
+  });
+}
+
+/** Newest first. restic stops when the client disconnects. */
+async function readRepositories(
+  { node, clock, backupExecutor }: ApiComponents,
+  reply: FastifyReply,
+  { target, volume }: { readonly target: string; readonly volume: string },
+  kinds: readonly RepositoryKind[],
+): Promise<{ target: string; backups: StoredBackup[] }> {
+  const client = clientSignal(reply);
+  const chosen = await requireManager(node).read((tx) => chooseTarget(tx, target, volume));
+  const spec = chosen.spec as BackupTargetSpec;
+  const lists = await callTarget({ clock, backupExecutor }, spec, (executor, timeout) => {
+    const signal = AbortSignal.any([client, timeout]);
+    return Promise.all(kinds.map((kind) => executor.list(spec, kind, signal)));
+  });
+  return { target: nameOf(spec), backups: lists.flat().sort((a, b) => b.takenAtMs - a.takenAtMs) };
+}
