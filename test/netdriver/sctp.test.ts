@@ -2,7 +2,7 @@ import { test } from 'node:test';
 import { noGuest, runInGuest } from '../support/guest/guest.ts';
 
 /** The guest is emulated, beside other work. */
-const TIMEOUT_MS = 280_000;
+const TIMEOUT_MS = 580_000;
 
 test('SCTP through the routing mesh, on a kernel that has it', { skip: noGuest() }, async (t) => {
   const output = await runInGuest({

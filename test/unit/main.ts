@@ -9,7 +9,8 @@ import { matching } from '../support/schedule.ts';
  */
 const SOURCES = 'test';
 const COMPILED = 'dist/test';
-const FILE_TIMEOUT_MS = 300_000;
+/** An emulated guest takes two minutes, and three times that on a slow machine. */
+const FILE_TIMEOUT_MS = 600_000;
 /** For what does not even come to notice that its time is over. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
 /** They take over or measure the process that they run in, or leave the kernel something to do. */

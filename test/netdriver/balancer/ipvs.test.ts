@@ -2,7 +2,7 @@ import { test } from 'node:test';
 import { noGuest, runInGuest } from '../../support/guest/guest.ts';
 
 /** The guest is emulated, beside other work. */
-const TIMEOUT_MS = 280_000;
+const TIMEOUT_MS = 580_000;
 
 test('both ways to balance do the same, on a kernel that has IPVS', {
   skip: noGuest(),
