@@ -6,6 +6,7 @@ import type { JobObject } from './docker/api-jobs.ts';
 import type { StackObject } from './docker/api-stack.ts';
 import type { EndpointPort } from './docker/api-types.ts';
 import type { VolumeMoveObject } from './docker/api-volume-move.ts';
+import type { VolumeProtectionObject } from './docker/api-volume-policies.ts';
 import type { Diagnosis } from './findings.ts';
 
 /** Paths on the dashboard's origin. */
@@ -141,6 +142,7 @@ export interface Rows {
   jobs: JobObject;
   networks: NetworkRow;
   claims: ClaimRow;
+  protections: VolumeProtectionObject;
   moves: VolumeMoveObject;
   tasks: TaskRow;
 }

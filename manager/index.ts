@@ -124,12 +124,15 @@ export { isRunnable, isRunning } from './model/tasks.ts';
 export { defaultOrderOf } from './model/update-order.ts';
 export { claimId, ownerName, usesOf } from './model/volumes/claims.ts';
 export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
+export { withoutPolicies } from './model/volumes/declared-policies.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
 export { policiesOf } from './model/volumes/protection.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { isUnfinished } from './model/volumes/restores.ts';
+export { homeCopies, snapshotGroup } from './model/volumes/snapshot-group.ts';
+export { isStandbyOverdue, standbyAgeMs } from './model/volumes/standby.ts';
 export { loadNodes } from './orchestrator/placement.ts';
 export {
   forkBackup,

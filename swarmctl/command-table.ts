@@ -145,6 +145,7 @@ const PROGRAM: Table = {
     description: 'Manage volumes',
     commands: {
       'create ls list inspect rm remove prune': () => import('./commands/volume/volume.ts'),
+      update: () => import('./commands/volume/policies.ts'),
       adopt: () => import('./commands/volume/adopt.ts'),
       release: () => import('./commands/volume/release.ts'),
       'backup restore': () => import('./commands/volume/backup.ts'),

@@ -1,4 +1,5 @@
 // The labels that declare standby copies and backups. They are apart from the parser, which loads croner.
+import { invalid } from '../errors.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -39,4 +40,14 @@ export function onlyPolicyLabels(labels: Labels = {}): Record<string, string> {
 
 export function withoutPolicyLabels(labels: Labels = {}): Record<string, string> {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !policyKindOf(key)));
+}
+
+/** For the labels that a node stores with a volume, which no manager reads. */
+export function refusePolicyLabels(labels: Labels | undefined): void {
+  const [key] = Object.keys(onlyPolicyLabels(labels));
+  if (!key) return;
+  throw invalid(
+    `the label ${key} has an effect only on the mount of a service`,
+    'Omit it, and set the policy with "swarmctl volume update".',
+  );
 }

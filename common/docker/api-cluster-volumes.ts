@@ -1,4 +1,5 @@
 import type { ObjectOwner } from '../owners.ts';
+import type { VolumeProtectionObject } from './api-volume-policies.ts';
 
 /** A route of the cluster API. */
 export const CLUSTER_VOLUMES_PATH = '/cluster/volumes';
@@ -31,6 +32,8 @@ export interface VolumeStatus {
   readonly Users: readonly string[];
   /** Set for a stale copy that may have writes which the current copy lacks. */
   readonly MayHaveUniqueWrites?: boolean;
+  /** Its standby copy and backups. Only a manager knows. */
+  readonly Protection?: VolumeProtectionObject;
 }
 
 /** A volume or bind source on one node. Anonymous volumes and older nodes have no status. */

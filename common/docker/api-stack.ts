@@ -11,6 +11,8 @@ export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 export const PRE_START_LABEL = 'swarm.stack.pre-start';
 /** A plan has a field per route, `Route[HOST/PATH]`, instead of their label. */
 export const ROUTE_FIELD = 'Route';
+/** Likewise for a setting of a standby or backup policy: `Volumes[db].standby`. */
+export const POLICY_FIELD = 'Volumes';
 
 /**
  * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets

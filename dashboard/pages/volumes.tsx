@@ -15,10 +15,11 @@ import { useSwarm } from '../ui/context.ts';
 import { NodeLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
 import { useResource } from '../ui/requests.ts';
+import { Protections } from './volume-protections.tsx';
 
 export function Volumes() {
   const swarm = useSwarm();
-  const { claims, moves } = swarm.tables;
+  const { claims, moves, protections } = swarm.tables;
   // Sizes are measured on request, since each node walks all its files.
   const [measurements, setMeasurements] = useState(0);
   const { value, error, isPending } = useResource<ClusterVolumes>(
@@ -75,6 +76,7 @@ export function Volumes() {
           </Empty>
         }
       />
+      {protections.size > 0 && <Protections rows={protections.sorted()} />}
       {moves.size > 0 && <Moves moves={moves.sorted().toReversed()} />}
     </>
   );

@@ -71,6 +71,7 @@ export class Swarm {
     jobs: new RowSet(({ Name }) => Name),
     networks: new RowSet(({ name }) => name),
     claims: new RowSet(({ volume }) => volume),
+    protections: new RowSet(({ Volume }) => Volume),
     moves: new RowSet(({ CreatedAt }) => CreatedAt),
     tasks: new RowSet(({ id }) => id),
   };

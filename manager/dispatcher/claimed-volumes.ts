@@ -7,13 +7,15 @@ import { firstTask, stableName, volumeMounts } from '../model/volumes/local-volu
 import { isActive } from '../model/volumes/moves.ts';
 import type { ReadTx } from '../store/types.ts';
 
-/** A node's volumes that a service has used or is going to, or that are being moved. */
+/** A node's volumes that a service has used or is going to, that have a backup policy, or that are being moved. */
 export function claimedVolumes(tx: ReadTx, nodeId: string): string[] {
   const wanted = wantedNames(tx, nodeId);
   const isSpared = (claim: VolumeClaim) => {
     const { owners, formerOwners, volume, stamp, desiredStamp } = claim;
     if (owners.length > 0 || desiredStamp) return true;
-    if (stamp?.state !== State.MOVED) return formerOwners.length > 0 || wanted.has(volume);
+    const hasPolicy = tx.get('protection', volume)?.assigned !== undefined;
+    if (stamp?.state !== State.MOVED)
+      return formerOwners.length > 0 || wanted.has(volume) || hasPolicy;
     // An old copy is the best that is left if the current one is lost.
     const current = currentCopyOf(tx, claim);
     return !claim.isReleased && (!current || isOnLostNode(tx, current));

@@ -1,5 +1,6 @@
 import {
   type FieldChange,
+  POLICY_FIELD,
   ROUTE_FIELD,
   type StackChange,
   type StackData,
@@ -17,12 +18,12 @@ const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
 const RESTARTS = ' (restarts tasks)';
 const DIGEST_TAIL = /(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g;
 
-/** One line per object and per changed field. Without `verbose`, new objects show only their routes. */
+/** One line per object and per changed field. Without `verbose`, new objects show only routes and policies. */
 export function planLines(changes: readonly StackChange[], { verbose = false } = {}): string[] {
   return changes
     .flatMap(({ Action, Fields = [], Kind, Name, Restarts }) => [
       `  ${SIGNS[Action]} ${Action} ${Kind} ${Name}${Restarts ? RESTARTS : ''}`,
-      ...(verbose || Action !== 'create' ? Fields : Fields.filter(isRoute)).map(fieldLine),
+      ...(verbose || Action !== 'create' ? Fields : Fields.filter(isAlwaysShown)).map(fieldLine),
     ])
     .map(escapeLine);
 }
@@ -31,8 +32,8 @@ export function dataLines(data: readonly StackData[]): string[] {
   return data.map((row) => escapeLine(`  ${describeStackData(row)}`));
 }
 
-function isRoute({ Path }: FieldChange): boolean {
-  return Path.startsWith(`${ROUTE_FIELD}[`);
+function isAlwaysShown({ Path }: FieldChange): boolean {
+  return [ROUTE_FIELD, POLICY_FIELD].some((field) => Path.startsWith(`${field}[`));
 }
 
 function fieldLine({ From, Path, Restarts, To }: FieldChange): string {

@@ -58,6 +58,7 @@ import { userRoutes } from './routes/users.ts';
 import { volumeClaimRoutes } from './routes/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/volume-moves.ts';
 import { volumePromotionRoutes } from './routes/volume-promotions.ts';
+import { volumePolicyRoutes } from './routes/volume-policies.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
 
@@ -100,6 +101,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   volumeRoutes,
   ownerRoutes,
   volumeClaimRoutes,
+  volumePolicyRoutes,
   volumeMoveRoutes,
   volumePromotionRoutes,
   pluginRoutes,

@@ -15,6 +15,7 @@ import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
 import { updateStateOf } from '../api/convert/service.ts';
 import { listCertificates } from '../api/entry/route-list.ts';
 import { countTasks } from '../api/service-counts.ts';
+import { BACKUP_HELP, collectBackups } from './backup-metrics.ts';
 import { RestartCounter } from './restart-counter.ts';
 import { type AddSample, Samples } from './samples.ts';
 
@@ -33,6 +34,7 @@ const HELP = {
   swarm_certificate_expiry_timestamp_seconds:
     "Expiry of a routed host's certificate, in Unix seconds.",
   swarm_certificate_state: "1 for the state of a routed host's certificate.",
+  ...BACKUP_HELP,
   swarm_webhook_failures: 'Consecutive failed attempts to notify a webhook.',
   swarm_controller_queue_depth: 'Keys of a controller that are due and have not started.',
   swarm_controller_failing_keys: 'Keys of a controller whose last attempt failed.',
@@ -89,6 +91,7 @@ export class ClusterMetrics {
       yield;
     }
     yield* collectCertificates(tx, new Date(this.#pacing.clock.now()), add);
+    yield* collectBackups(tx, this.#pacing.clock.now(), add);
     for (const stack of tx.all('stack')) {
       add(
         'swarm_stack_state',

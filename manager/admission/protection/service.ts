@@ -7,8 +7,10 @@ import {
   POLICY_KINDS,
   POLICY_LABELS,
 } from '../../../common/backups/policy-labels.ts';
+import { isReservedLabel } from '../../../common/docker/labels.ts';
 import { invalid } from '../../../common/errors.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
+import { closestWord } from '../../../common/spelling.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -20,7 +22,7 @@ import {
   slotNumbers,
   volumeOfMount,
 } from '../../model/volumes/declared-policies.ts';
-import { dataMounts, firstTask } from '../../model/volumes/local-volumes.ts';
+import { dataMounts, firstTask, volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import { stackOf } from '../../store/index-keys.ts';
@@ -80,6 +82,12 @@ export function* protectionViolations(
 }
 
 export function* protectionWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
+  for (const { volumeOptions } of volumeMounts(spec.task)) {
+    for (const key of Object.keys(volumeOptions?.labels ?? {}).filter(isReservedLabel)) {
+      const closest = closestWord(key, Object.values(POLICY_LABELS));
+      if (closest && closest !== key) yield `The label ${key} is ignored: did you mean ${closest}?`;
+    }
+  }
   const [stored] = declaresPolicies({ spec }) ? tx.find('service', { name: nameOf(spec) }) : [];
   if (!stored) return;
   const service = { ...stored, spec };

@@ -10,6 +10,7 @@ import type { Context } from '../../context.ts';
 import { queryEveryNode } from '../../every-node.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { type Column, type ListOptions, printList } from '../../output/list.ts';
+import { protectionColumns } from './protection-columns.ts';
 import { slotsText, stateText, statusColumns } from './status.ts';
 
 const COLUMNS: readonly Column<VolumeCopyObject>[] = [
@@ -47,7 +48,8 @@ export async function listClusterVolumes(
   const copies = answer.Volumes.toSorted(
     (a, b) => naturalCompare(a.Name, b.Name) || naturalCompare(a.Node.Name, b.Node.Name),
   );
-  printList(context, copies, COLUMNS, flags, ({ Name, Node }) => `${Node.Name}/${Name}`);
+  const columns = [...COLUMNS, ...protectionColumns(copies, (copy) => copy.Protection)];
+  printList(context, copies, columns, flags, ({ Name, Node }) => `${Node.Name}/${Name}`);
   for (const warning of answer.Warnings) context.err.write(`WARNING: ${warning}\n`);
 }
 

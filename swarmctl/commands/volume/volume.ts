@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
+import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
+import { errorMessage } from '../../../common/errors.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiError, filtersQuery } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
@@ -10,6 +12,8 @@ import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { addPrune, reclaimed } from '../../prune.ts';
 import { inspectCopies, listClusterVolumes } from './list-cluster.ts';
+import { addPolicyOptions, type PolicyFlags, policyLabels, updatePolicies } from './policies.ts';
+import { noteOtherNodes, protectionColumns } from './protection-columns.ts';
 import { stateText, statusColumns } from './status.ts';
 
 interface VolumeObject {
@@ -22,7 +26,12 @@ interface VolumeObject {
   readonly Status?: Partial<VolumeStatus>;
 }
 
-interface CreateFlags {
+interface VolumeList {
+  readonly Volumes: readonly VolumeObject[] | null;
+  readonly ProtectedElsewhere?: readonly VolumeProtectionObject[];
+}
+
+interface CreateFlags extends PolicyFlags {
   driver: string;
   label: string[];
   name?: string;
@@ -62,6 +71,7 @@ export function register(volume: Command, context: Context): void {
     .option('--name <name>', 'volume name; deprecated alternative to the argument')
     .option('-o, --opt <key=value>', 'set a driver option', collect, [])
     .action((name: string | undefined, flags: CreateFlags) => create(context, name, flags));
+  addPolicyOptions(createCommand);
   for (const name of CSI_FLAGS.split(' ')) refuseFlag(createCommand, `--${name} <value>`, NO_CSI);
   volume
     .command('ls')
@@ -126,6 +136,13 @@ async function create(
       'conflicting options: cannot specify a volume-name through both --name and as a positional arg',
     );
   }
+  const policies = policyLabels(flags);
+  const hasPolicies = Object.keys(policies).length > 0;
+  if (hasPolicies) {
+    if (!(name ?? flags.name) || flags.opt.length > 0)
+      throw new CliError('a standby or backup policy requires a named volume without --opt');
+    (await import('../../../common/backups/policy.ts')).parsePolicyLabels(policies);
+  }
   const { Name } = await context.api.post<VolumeObject>('/volumes/create', {
     body: {
       Name: name ?? flags.name ?? '',
@@ -134,6 +151,12 @@ async function create(
       Labels: toMap(flags.label),
     },
   });
+  if (hasPolicies) {
+    await updatePolicies(context, { Volume: Name, Labels: policies, Remove: [] }).catch((error) => {
+      const remedy = `Volume ${Name} exists, but its policy was not set: run "swarmctl volume update" on a manager.`;
+      throw new CliError(`${errorMessage(error)}\n${remedy}`);
+    });
+  }
   print(context, Name);
 }
 
@@ -141,14 +164,20 @@ async function list(
   context: Context,
   flags: { filter: string[]; format?: string; quiet?: boolean },
 ): Promise<void> {
-  const { Volumes } = await context.api.get<{ Volumes: VolumeObject[] | null }>(
+  const { Volumes, ProtectedElsewhere = [] } = await context.api.get<VolumeList>(
     '/volumes',
     filtersQuery(flags.filter),
   );
   const volumes = [...(Volumes ?? [])].sort((a, b) => naturalCompare(a.Name, b.Name));
   const hidden = !volumes.some(({ Status }) => Status?.DataID);
-  const columns = [...COLUMNS, ...STATUS_COLUMNS.map((column) => ({ ...column, hidden }))];
+  const columns = [
+    ...COLUMNS,
+    ...STATUS_COLUMNS.map((column) => ({ ...column, hidden })),
+    ...protectionColumns(volumes, ({ Status }) => Status?.Protection),
+  ];
   printList(context, volumes, columns, flags, ({ Name }) => Name);
+  if (!flags.quiet && !flags.format && flags.filter.length === 0)
+    noteOtherNodes(context, ProtectedElsewhere);
 }
 
 /** This node's volume or else, on a manager, another node's. */

@@ -161,6 +161,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /volumes/{id}': ['read', 'volume.inspect', { redact: 'volume' }],
   'GET /cluster/volumes': ['read', 'volume.list', { redact: 'volumeCopies' }],
   'POST /volumes/create': ['admin', 'volume.create'],
+  'POST /volume-policies/update': ['admin', 'volume.update'],
   'POST /volumes/prune': ['admin', 'volume.prune'],
   'DELETE /volumes/{id}': ['admin', 'volume.remove'],
   'GET /volume-archive': ['admin', 'volume.backup'],

@@ -1,11 +1,13 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
+import { HOOK_LABELS, onlyPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
-import { ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
+import { POLICY_FIELD, ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
 import { routeTexts } from '../../../common/routes/label.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { containerOf, withoutPolicies } from '../../../manager/index.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
@@ -31,7 +33,13 @@ export function stackChangeToApi({
     Action: action as Api.StackChange['Action'],
     ...(restarts ? { Restarts: true } : {}),
     ...(after
-      ? { Fields: [...fieldChanges(before, after, restarts), ...routeChanges(before, after)] }
+      ? {
+          Fields: [
+            ...fieldChanges(before, after, restarts),
+            ...routeChanges(before, after),
+            ...policyChanges(before, after),
+          ],
+        }
       : {}),
   };
 }
@@ -68,7 +76,10 @@ function fieldChanges(
   after: ServiceSpec,
   restarts: boolean,
 ): Api.FieldChange[] {
-  const fields = diffSpecs(before ? serviceSpecToApi(before) : {}, serviceSpecToApi(after));
+  const fields = diffSpecs(
+    before ? serviceSpecToApi(withoutPolicies(before)) : {},
+    serviceSpecToApi(withoutPolicies(after)),
+  );
   return fields
     .filter(({ path }) => path !== `Labels.${ROUTES_LABEL}`)
     .map(({ path, from, to }) => ({
@@ -90,6 +101,29 @@ function routeChanges(
     .map((name) =>
       compact({ Path: `${ROUTE_FIELD}[${name}]`, From: from.get(name), To: to.get(name) }),
     );
+}
+
+function policyChanges(before: ServiceSpec | undefined, after: ServiceSpec): Api.FieldChange[] {
+  const [from, to] = [policySettings(before), policySettings(after)];
+  return [...new Set([...from.keys(), ...to.keys()])]
+    .filter((path) => from.get(path)?.value !== to.get(path)?.value)
+    .map((Path) => compact({ Path, From: from.get(Path)?.shown, To: to.get(Path)?.shown }));
+}
+
+function policySettings(
+  spec: ServiceSpec | undefined,
+): Map<string, { value: string; shown: string }> {
+  return new Map(
+    (containerOf(spec)?.mounts ?? []).flatMap(({ source, target, volumeOptions }) =>
+      Object.entries(onlyPolicyLabels(volumeOptions?.labels)).map(
+        ([key, value]) =>
+          [
+            `${POLICY_FIELD}[${source || target}]${key.replace('swarm.volume', '')}`,
+            { value, shown: HOOK_LABELS.includes(key) ? HIDDEN : value },
+          ] as const,
+      ),
+    ),
+  );
 }
 
 function display(path: string, value: unknown): string {

@@ -7,6 +7,7 @@ import { updateStateOf } from '../convert/service.ts';
 import { backupEvents } from './backup-events.ts';
 import type { ApiEvent, EventType } from './event-hub.ts';
 import { moveEvents } from './move-events.ts';
+import { policyEvents } from './policy-events.ts';
 import { certificateEvents, routeConfigEvents } from './route-events.ts';
 import { taskEvents } from './task-events.ts';
 
@@ -31,6 +32,7 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
   return commit.changes.flatMap((change): ApiEvent[] => {
     if (change.kind === 'move') return moveEvents(change, now);
     if (change.kind === 'backupRun') return backupEvents(change, now);
+    if (change.kind === 'protection') return policyEvents(change, now);
     if (change.kind === 'task') return taskEvents(change, now);
     if (change.kind === 'certificate') return certificateEvents(change, now);
     if (change.kind === 'routeConfig') return routeConfigEvents(change, now);

@@ -1,7 +1,10 @@
+import { refusePolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
+import { nonEmptyList } from '../convert/common.ts';
+import { copyProtection, protectedElsewhere } from '../convert/volume-protection.ts';
 import { homeOf, volumeOwnerToApi, volumeStatusToApi } from '../convert/volume-status.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { notImplemented } from '../http/errors.ts';
@@ -16,7 +19,7 @@ import type { SwarmNodeApi } from '../node-api.ts';
 export const VOLUME_FILTERS = ['dangling', 'driver', 'label', 'name'];
 
 /** Volumes of this node. */
-export const volumeRoutes: RouteGroup = (app, { node }) => {
+export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
   const { volumes } = node.engine;
 
   app.get('/volumes', async (request) => {
@@ -25,12 +28,20 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
     const chosen = filters.select(volumes.list(), (volume) =>
       matches(filters, volume, isDangling(volume)),
     );
-    return { Volumes: withStatus(node, chosen), Warnings: null };
+    const now = clock.now();
+    const others = node.manager?.readLocal((tx) =>
+      protectedElsewhere(tx, node.state().nodeId, now),
+    );
+    return {
+      Volumes: withStatus(node, chosen, now),
+      Warnings: null,
+      ...nonEmptyList('ProtectedElsewhere', others ?? []),
+    };
   });
 
   app.get<ByName>(
     '/volumes/:name',
-    async ({ params }) => withStatus(node, [volumes.inspect(params.name)])[0],
+    async ({ params }) => withStatus(node, [volumes.inspect(params.name)], clock.now())[0],
   );
 
   app.post('/volumes/create', async (request, reply) => {
@@ -40,10 +51,12 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
     }
     const name = body?.string('Name') ?? '';
     const driver = body?.string('Driver') ?? '';
+    const labels = body?.stringMap('Labels') ?? {};
+    refusePolicyLabels(labels);
     const volume = await volumes.create({
       ...(name ? { name } : {}),
       ...(driver ? { driver } : {}),
-      labels: body?.stringMap('Labels') ?? {},
+      labels,
       options: body?.stringMap('DriverOpts') ?? {},
     });
     await node.flushVolumes();
@@ -71,7 +84,7 @@ export const volumeRoutes: RouteGroup = (app, { node }) => {
   });
 };
 
-function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[]) {
+function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[], now: number) {
   const { hostname } = node.systemInfo();
   const { nodeId } = node.state();
   return volumes.map((volume) => {
@@ -81,8 +94,11 @@ function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[]) {
       stamp.state === State.ACTIVE
         ? hostname
         : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
-    const owner = node.manager?.readLocal((tx) => volumeOwnerToApi(tx, nodeId, volume.name));
-    return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...owner } };
+    const recorded = node.manager?.readLocal((tx) => ({
+      ...volumeOwnerToApi(tx, nodeId, volume.name),
+      ...copyProtection(tx, nodeId, volume.name, now),
+    }));
+    return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...recorded } };
   });
 }
 

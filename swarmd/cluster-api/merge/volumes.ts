@@ -1,6 +1,7 @@
 import type { VolumeCopyObject } from '../../../common/docker/api-cluster-volumes.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import { claimId, nodeName, type ReadTx } from '../../../manager/index.ts';
+import { copyProtection } from '../../api/convert/volume-protection.ts';
 import { isListedCopy, volumeCopyToApi } from '../../api/convert/volume-status.ts';
 
 /** A volume as its node lists it. */
@@ -13,6 +14,7 @@ export interface NodeVolume {
 export function volumeCopies(
   tx: ReadTx,
   listed: ReadonlyMap<string, readonly NodeVolume[]>,
+  now: number,
 ): VolumeCopyObject[] {
   const copies = new Map<string, VolumeCopyObject>();
   for (const [nodeId, volumes] of listed) {
@@ -34,5 +36,8 @@ export function volumeCopies(
     } else if (isBindName(volume)) copies.set(id, copy);
     else if (owners.length > 0) copies.set(id, { ...copy, State: 'missing' });
   }
-  return [...copies.values()];
+  return Array.from(copies.values(), (copy) => ({
+    ...copy,
+    ...copyProtection(tx, copy.Node.ID, copy.Name, now),
+  }));
 }

@@ -33,7 +33,9 @@ export function volumeCopyRoutes(app: FastifyInstance, components: ClusterRouteC
       }),
     );
     // A local read, so that the list also works without a leader.
-    const copies = call.manager.readLocal((tx) => volumeCopies(tx, new Map(listed)));
+    const copies = call.manager.readLocal((tx) =>
+      volumeCopies(tx, new Map(listed), components.clock.now()),
+    );
     const Volumes = filters.select(
       copies,
       ({ Name, Node, Owners }) =>

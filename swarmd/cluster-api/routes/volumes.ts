@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
+import { copyProtection } from '../../api/convert/volume-protection.ts';
 import { homeOf, volumeOwnerToApi } from '../../api/convert/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
@@ -40,7 +41,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     markUnreachable(reply, unreachable);
     const all = answers.flatMap((answer) =>
       contentOf<{ Volumes: Volume[] }>(answer).Volumes.map((volume) => ({
-        ...withRecord(call, answer.node, volume),
+        ...withRecord(call, answer.node, volume, components.clock.now()),
         Name: `${answer.node.name}/${volume.Name}`,
       })),
     );
@@ -67,7 +68,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const call = new ClusterCall(components, request);
     const { name, node } = await findVolume(call, request.params['*'], { prefersCurrent: true });
     const answer = await call.ask(node, { path: `/volumes/${encodeURIComponent(name)}` });
-    return withRecord(call, node, contentOf<Volume>(answer));
+    return withRecord(call, node, contentOf<Volume>(answer), components.clock.now());
   });
 
   app.delete<ByWildcard>('/volumes/*', async (request, reply) => {
@@ -102,13 +103,14 @@ export async function ensureVolumes(
   }
 }
 
-/** A worker knows neither a volume's owner, nor where the current copy of its stale one is. */
-function withRecord(call: ClusterCall, node: ClusterNode, volume: Volume): Volume {
+/** A worker knows neither a volume's owner and policies, nor where the current copy of its stale one is. */
+function withRecord(call: ClusterCall, node: ClusterNode, volume: Volume, now: number): Volume {
   const { Name, Status } = volume;
   if (!Status) return volume;
   const recorded = call.manager.readLocal((tx) => ({
     Home: Status.Home || homeOf(tx, node.id, Name),
     ...volumeOwnerToApi(tx, node.id, Name),
+    ...copyProtection(tx, node.id, Name, now),
   }));
   return { ...volume, Status: { ...Status, ...recorded } };
 }

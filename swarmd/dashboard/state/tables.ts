@@ -11,6 +11,7 @@ import {
 } from '../../../manager/index.ts';
 import { jobToApi } from '../../api/convert/job.ts';
 import { volumeMoveToApi } from '../../api/convert/volume-move.ts';
+import { isProtected, protectionToApi } from '../../api/convert/volume-protection.ts';
 import { readStack, type StackSource } from '../../api/stack-watch.ts';
 import { claimRow, networkRow, nodeRow, serviceRow, taskRow } from './rows.ts';
 
@@ -54,6 +55,16 @@ export const TABLES: { readonly [T in Table]: TableSource<Rows[T]> } = {
   },
   networks: ofKind('network', networkRow),
   claims: ofKind('claim', claimRow),
+  protections: {
+    keys: (tx) => idsOf(tx, 'protection'),
+    read({ manager, clock }, volume) {
+      const row = manager.readLocal((tx) => protectionToApi(tx, volume, clock.now()));
+      return {
+        row: isProtected(row) ? row : undefined,
+        isVolatile: row.Standby?.Overdue === false,
+      };
+    },
+  },
   moves: ofKind('move', volumeMoveToApi),
   tasks: ofKind('task', (_tx, task) => taskRow(task)),
 };
@@ -86,6 +97,7 @@ export function markAffected(change: StoreChange, mark: (table: Table, key: stri
       break;
     case 'network':
     case 'claim':
+    case 'protection':
     case 'move':
       mark(`${change.kind}s`, id);
       break;

@@ -124,6 +124,11 @@ async function moveVolume(node: RecordingClient, cluster: RecordingClient): Prom
   if (node.hasRoute('POST /volume-claims/adopt')) {
     await node.must('POST /volume-claims/adopt', { Volume: 'manager/moved' });
   }
+  if (node.hasRoute('POST /volume-policies/update')) {
+    await node.must('POST /volumes/create', { Name: 'protected' });
+    const Labels = { 'swarm.volume.standby': '1h', 'swarm.volume.snapshot.max-pause': '1m' };
+    await node.must('POST /volume-policies/update', { Volume: 'protected', Labels });
+  }
   await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
 }
 

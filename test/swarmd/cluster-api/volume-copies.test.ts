@@ -41,7 +41,7 @@ test('each copy is judged by the records and by what its node lists', async () =
     ['b', [{ Name: 'data' }]],
     ['c', [{ Name: 'data' }]],
   ]);
-  const copies = store.view((tx) => volumeCopies(tx, listed));
+  const copies = store.view((tx) => volumeCopies(tx, listed, 0));
   assert.deepEqual(copies.map(({ Node, Name, State }) => `${Node.ID}/${Name} ${State}`).sort(), [
     'a//srv/db owned',
     'a/data stale',

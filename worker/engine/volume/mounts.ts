@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { refusePolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
 import { invalid } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
@@ -200,6 +201,7 @@ function fromMount(mount: MountConfig): MountRequest {
   }
   if (source) checkVolumeName(source);
   const options = mount.VolumeOptions ?? {};
+  refusePolicyLabels(options.Labels);
   return request({
     ...common,
     mode: SHARED,

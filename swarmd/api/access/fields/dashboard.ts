@@ -1,7 +1,7 @@
 // The fields of the dashboard's state stream.
 import type { Rows, RowsMessage, StateMessage } from '../../../../common/dashboard.ts';
 import { CLUSTER_FIELDS } from './cluster.ts';
-import { ENGINE_FIELDS } from './engine.ts';
+import { ENGINE_FIELDS, volumeProtection } from './engine.ts';
 import { message } from './rules.ts';
 import { port } from './specs.ts';
 import { fieldsOf } from './table.ts';
@@ -26,6 +26,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
     nodes: 'id addresses',
   },
   claims: 'id volume nodeId owners formerOwners state generation users',
+  protections: volumeProtection,
   moves: ENGINE_FIELDS.volumeMove,
   tasks: {
     $: 'id serviceId slot nodeId state desiredState since containerId',

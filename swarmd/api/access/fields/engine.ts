@@ -5,6 +5,7 @@ import type {
 } from '../../../../common/docker/api-cluster-volumes.ts';
 import type { NetworkObject } from '../../../../common/docker/api-types.ts';
 import type { VolumeMoveObject } from '../../../../common/docker/api-volume-move.ts';
+import type { VolumeProtectionObject } from '../../../../common/docker/api-volume-policies.ts';
 import type { ContainerConfig, HostConfig } from '../../../../worker/index.ts';
 import type { containerSummary } from '../../convert/container-summary.ts';
 import type {
@@ -84,11 +85,21 @@ const images = fieldsOf<ReturnType<typeof imageSummary | typeof imageManifests>>
 
 const volumeStatus = 'DataID Generation State Home Users MayHaveUniqueWrites';
 const volumeOwner = 'Stack SharedWith Detached';
+export const volumeProtection = fieldsOf<VolumeProtectionObject>()({
+  $: 'Volume Home Group Assigned',
+  Standby: { $: 'Every Overdue', Copy: 'Node TakenAt Bytes SentBytes Pause', Error: message },
+  Backup: { $: 'Target Schedule Timezone Keep LastSuccessAt', Error: message },
+  Snapshot: { $: 'MaxPause Service Timeout', Before: hide, After: hide },
+});
 const volume = {
   $: 'Name Driver Mountpoint CreatedAt Labels Scope',
   Options: hide,
   Owner: owner,
-  Status: fieldsOf<VolumeStatus>()({ $: volumeStatus, Owner: volumeOwner }),
+  Status: fieldsOf<VolumeStatus>()({
+    $: volumeStatus,
+    Owner: volumeOwner,
+    Protection: volumeProtection,
+  }),
   UsageData: 'RefCount Size',
 };
 
@@ -160,11 +171,12 @@ export const ENGINE_FIELDS = {
     },
   }),
   volume,
-  volumes: { Volumes: volume, Warnings: message },
+  volumes: { ProtectedElsewhere: volumeProtection, Volumes: volume, Warnings: message },
   volumeCopies: fieldsOf<ClusterVolumes>()({
     Volumes: {
       $: `${volumeStatus} Name Owners Size`,
       Owner: volumeOwner,
+      Protection: volumeProtection,
       Node: 'ID Name',
       Current: 'Owner Node',
     },

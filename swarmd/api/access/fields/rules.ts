@@ -1,5 +1,6 @@
 // The rules for fields that are not public.
 import { isAllowed, type Right } from '../../../../common/access.ts';
+import { HOOK_LABELS } from '../../../../common/backups/policy-labels.ts';
 import { HIDDEN, withoutHiddenValues } from '../../../../common/docker/hidden-values.ts';
 import { withoutCheckOutput } from '../../../../common/docker/task-errors.ts';
 import type { Rule } from './table.ts';
@@ -12,6 +13,11 @@ export const urlCredentials: Rule = everyText((url) => url.replace(/\/\/[^/]*@/,
 export const execCommand: Rule = everyText((text) =>
   text.replace(/^(exec_\w+): .*/s, `$1: ${HIDDEN}`),
 );
+export const snapshotHooks: Rule = (labels) =>
+  labels &&
+  Object.fromEntries(
+    Object.entries(labels).map(([key, value]) => [key, HOOK_LABELS.includes(key) ? HIDDEN : value]),
+  );
 
 const quotedValues = everyText(withoutHiddenValues);
 const checkOutput = unless('logs', everyText(withoutCheckOutput));

@@ -1,7 +1,7 @@
 // The fields of a service spec, and parts that other tables share.
 // Values that may be credentials are for the owner's deployers.
 import type { ServiceSpec } from '../../../../common/docker/api-types.ts';
-import { envValues, hide, unless } from './rules.ts';
+import { envValues, hide, snapshotHooks, unless } from './rules.ts';
 import { fieldsOf } from './table.ts';
 
 export const env = unless('deploy', envValues);
@@ -20,7 +20,11 @@ export const mount = {
   $: 'Type Source Target ReadOnly Consistency ClusterOptions',
   BindOptions:
     'Propagation NonRecursive CreateMountpoint ReadOnlyNonRecursive ReadOnlyForceRecursive',
-  VolumeOptions: { $: 'NoCopy Labels Subpath', DriverConfig: driver },
+  VolumeOptions: {
+    $: 'NoCopy Subpath',
+    Labels: unless('deploy', snapshotHooks),
+    DriverConfig: driver,
+  },
   ImageOptions: 'Subpath',
   TmpfsOptions: 'SizeBytes Mode Options',
 } as const;
