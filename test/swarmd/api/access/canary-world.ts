@@ -9,6 +9,7 @@ import {
   Task,
   VolumeMove,
 } from '../../../../proto/gen/swarm/objects.ts';
+import { VolumeProtection } from '../../../../proto/gen/swarm/protection.ts';
 import { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { Stack, Stack_State, StackRevision_State } from '../../../../proto/gen/swarm/stacks.ts';
 import { TaskState, UpdateStatus_UpdateState } from '../../../../proto/gen/swarm/types.ts';
@@ -21,6 +22,12 @@ const Options = { type: CANARY, device: `:/${CANARY}`, o: `addr=${CANARY}` };
 const Mounts = [
   { Type: 'volume', Source: 'a_share', Target: '/s', VolumeOptions: { DriverConfig: { Options } } },
 ];
+const HOOKED = {
+  Type: 'volume',
+  Source: 'a_hooked',
+  Target: '/h',
+  VolumeOptions: { Labels: { 'swarm.volume.snapshot.before': CANARY } },
+};
 
 /** A world with a canary in each sensitive field of stack `a`, and `error` wherever a release stored one. */
 export async function canaryWorld(t: TestContext, error: string) {
@@ -34,7 +41,7 @@ export async function canaryWorld(t: TestContext, error: string) {
 
 async function requestCanaries({ manager, root, workload }: World): Promise<void> {
   const LogDriver = { Name: 'json-file', Options: { tag: CANARY } };
-  await workload(serviceSpec('a', 'db', { Mounts }, { LogDriver }));
+  await workload(serviceSpec('a', 'db', { Mounts: [...Mounts, HOOKED] }, { LogDriver }));
   const db = {
     Key: 'db',
     Spec: serviceSpec('a', 'db', { Env: [`NEW=${CANARY}`] }),
@@ -97,6 +104,11 @@ async function storeCanaries({ manager }: World, error: string): Promise<void> {
     };
     const target = { id: 'target', spec, clusterBackups: { error } };
     tx.create('backupTarget', BackupTarget.fromPartial(target));
+    const assigned = { standby: { everyMs: 1_000 }, snapshot: { before: [CANARY] } };
+    tx.create(
+      'protection',
+      VolumeProtection.fromPartial({ id: 'a_far', assigned, standby: { error } }),
+    );
     tx.create('move', VolumeMove.fromPartial({ id: 'move', error }));
   });
 }
