@@ -57,8 +57,8 @@ import { taskRoutes } from './routes/tasks.ts';
 import { userRoutes } from './routes/users.ts';
 import { volumeClaimRoutes } from './routes/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/volume-moves.ts';
-import { volumePromotionRoutes } from './routes/volume-promotions.ts';
 import { volumePolicyRoutes } from './routes/volume-policies.ts';
+import { volumePromotionRoutes } from './routes/volume-promotions.ts';
 import { volumeRoutes } from './routes/volumes.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
 

@@ -37,7 +37,7 @@ export function protectionToApi(tx: ReadTx, volume: string, now: number): Volume
       Timezone: backup.timeZone || 'UTC',
       Keep: formatRetention(backup.keep),
       LastSuccessAt: record?.backups?.lastSuccessAt?.toISOString(),
-      Error: record?.backups?.error || undefined,
+      Error: record?.backups?.obstacle || record?.backups?.error || undefined,
     },
     Snapshot: snapshot && {
       MaxPause: (snapshot.maxPauseMs || DEFAULT_MAX_PAUSE_MS) * NS_PER_MS,
