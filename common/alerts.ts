@@ -13,6 +13,12 @@ export type AlertKind =
   | 'standby-overdue'
   | 'standby-failed'
   | 'standby-promotable'
+  | 'backup-failed'
+  | 'backup-missed'
+  | 'backup-prune-failed'
+  | 'backup-target-missing'
+  | 'backup-verify-failed'
+  | 'restore-failed'
   | 'certificate-failed'
   | 'certificate-expiring'
   | 'entry-node-failed'
@@ -21,7 +27,7 @@ export type AlertKind =
   | 'disk-nearly-full';
 
 export interface AlertSubject {
-  readonly type: 'service' | 'stack' | 'node' | 'host' | 'volume';
+  readonly type: 'service' | 'stack' | 'node' | 'host' | 'volume' | 'target';
   readonly id: string;
   readonly name: string;
 }

@@ -41,6 +41,13 @@ export type FindingKind =
   | 'standby-no-node'
   | 'standby-promotable'
   | 'standby-promoting'
+  // Backups.
+  | 'backup-failed'
+  | 'backup-missed'
+  | 'backup-prune-failed'
+  | 'backup-target-missing'
+  | 'backup-verify-failed'
+  | 'restore-failed'
   // Cron jobs.
   | 'certificate-invalid'
   | 'root-ca-invalid'

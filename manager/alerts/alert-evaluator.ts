@@ -17,6 +17,7 @@ import {
 import { isConntrackFull } from '../model/nodes.ts';
 import { serviceIdsOf } from '../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
+import { targetCheckAt, targetKeysOf } from './backup-conditions.ts';
 import type { Condition } from './condition.ts';
 import { allTargets, conditionsOf, type Target } from './conditions.ts';
 import { HoldDown } from './hold-down.ts';
@@ -61,7 +62,12 @@ export class AlertEvaluator implements Controller {
     if (change.kind === 'alert')
       this.#index(change.object, change.type !== 'remove' && isFiring(change.object));
     return tx.count('webhook') > 0
-      ? [...affectedBy(change, tx), ...routeKeysOf(change, tx), ...volumeKeysOf(change, tx)]
+      ? [
+          ...affectedBy(change, tx),
+          ...routeKeysOf(change, tx),
+          ...volumeKeysOf(change, tx),
+          ...targetKeysOf(change, tx),
+        ]
       : [];
   }
 
@@ -74,6 +80,8 @@ export class AlertEvaluator implements Controller {
     }
     if (kind === 'protection')
       wakeIn(store.view((tx) => volumeCheckAt(tx, volumeOfSubject(id), clock.now())) - clock.now());
+    if (kind === 'backupTarget')
+      wakeIn(store.view((tx) => targetCheckAt(tx, id, clock.now())) - clock.now());
     const firing = this.#firing.get(id) ?? [];
     const kinds = firing.map((alert) => alert.kind as AlertKind);
     const target = targetOf({ kind, id });
@@ -123,11 +131,13 @@ export class AlertEvaluator implements Controller {
 }
 
 function targetOf({ kind, id }: Key): Target {
+  if (kind === 'backupTarget') return { type: 'target', id };
   if (kind === 'protection') return { type: 'volume', id };
   return { type: (kind === 'certificate' ? 'host' : kind) as Target['type'], id };
 }
 
 function keyOf({ type, id }: Target): Key {
+  if (type === 'target') return { kind: 'backupTarget', id };
   if (type === 'volume') return { kind: 'protection', id };
   return type === 'host' ? hostKey(id) : { kind: type, id };
 }

@@ -14,7 +14,9 @@ import {
   NodeState,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
+import { targetBackupProblems } from '../backup-runs/problems.ts';
 import { runsOf } from '../cron/advance.ts';
+import { backedUpVolumes } from '../findings/backup-findings.ts';
 import type { Context } from '../findings/context.ts';
 import { cronFindings } from '../findings/cron-findings.ts';
 import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
@@ -30,9 +32,11 @@ import { isDown } from '../model/nodes.ts';
 import { routedHosts } from '../model/routes/hosts.ts';
 import { exposureOf, NOT_LISTENING_MS, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
+import { nameOf } from '../model/specs.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
+import { backupConditions } from './backup-conditions.ts';
 import {
   after,
   type Condition,
@@ -68,6 +72,12 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'standby-overdue': 0,
   'standby-failed': 30_000,
   'standby-promotable': 30_000,
+  'backup-failed': 0,
+  'backup-missed': 0,
+  'backup-prune-failed': 0,
+  'backup-target-missing': 0,
+  'backup-verify-failed': 0,
+  'restore-failed': 0,
   'certificate-failed': 0,
   'certificate-expiring': 0,
   'entry-node-failed': 30_000,
@@ -80,13 +90,14 @@ export function allTargets(tx: ReadTx): Target[] {
   const stored = (['node', 'stack', 'service'] as const).flatMap((type) =>
     Array.from(tx.all(type), ({ id }) => ({ type, id })),
   );
-  const volumes = Array.from(tx.all('protection'), ({ id }) => ({
+  const volumes = backedUpVolumes(tx).map((id) => ({
     type: 'volume' as const,
     id: volumeSubjectId(id),
   }));
   return [
     ...stored,
     ...volumes,
+    ...Array.from(tx.all('backupTarget'), ({ id }) => ({ type: 'target' as const, id })),
     ...Array.from(routedHosts(tx), (id) => ({ type: 'host' as const, id })),
   ];
 }
@@ -109,6 +120,12 @@ export function conditionsOf(
   if (type === 'volume') {
     const name = volumeOfSubject(id);
     return about(name, 'Run "swarmctl why".', volumeConditions(tx, name, now));
+  }
+  if (type === 'target') {
+    const target = tx.get('backupTarget', id);
+    return target
+      ? about(nameOf(target.spec), '', backupConditions(targetBackupProblems(tx, target), now))
+      : [];
   }
   if (type === 'node') {
     const node = tx.get(type, id);

@@ -1,11 +1,13 @@
 // The alerts of volumes.
 
 import type { FindingKind } from '../../common/findings.ts';
+import { volumeBackupProblems } from '../backup-runs/problems.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
 import { reportedGroup, standbyProblems } from '../findings/standby-findings.ts';
 import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
 import { standbyOverdueAt } from '../model/volumes/standby.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
+import { backupCheckAt, backupConditions, backupVolumesOf } from './backup-conditions.ts';
 import { after, type Found } from './condition.ts';
 
 /** Keeps the ID apart from a host of the same name. */
@@ -33,14 +35,15 @@ export function volumeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
     change.kind === 'protection'
       ? [change.object.id, ...reportedGroup(tx, change.object.id)]
       : protectionsAffectedBy(change, tx);
-  return keysFor('protection', volumes.map(volumeSubjectId));
+  return keysFor('protection', [...volumes, ...backupVolumesOf(change, tx)].map(volumeSubjectId));
 }
 
 export function volumeConditions(tx: ReadTx, volume: string, now: number): Found[] {
-  return standbyProblems({ tx, now }, volume).flatMap(({ kind, summary, advice }) => {
+  const ofStandby = standbyProblems({ tx, now }, volume).flatMap(({ kind, summary, advice }) => {
     const alert = STANDBY_ALERTS[kind];
     return alert ? { ...alert, summary, ...(advice && { advice }) } : [];
   });
+  return [...ofStandby, ...backupConditions(volumeBackupProblems(tx, volume), now)];
 }
 
 /** The next time at which a condition begins without a change in the store. */
@@ -48,5 +51,8 @@ export function volumeCheckAt(tx: ReadTx, volume: string, now: number): number {
   const times = reportedGroup(tx, volume).map((name) =>
     standbyOverdueAt(tx.get('protection', name)),
   );
-  return Math.min(...times.filter((time) => time > now));
+  return Math.min(
+    backupCheckAt(volumeBackupProblems(tx, volume), now),
+    ...times.filter((time) => time > now),
+  );
 }

@@ -20,6 +20,8 @@ const SKEW_MAX_MS = 3_600_000;
 /** Leaves space in the queue for users' runs. */
 const QUEUED_MAX = BACKUP_RUN_LIMITS.unfinished.max / 5;
 
+export const QUEUE_FULL = 'it waits for other runs';
+
 /** The first instant for which no backup has started. Infinity without a schedule. */
 export function nextInstant({ policy, status }: Series): number {
   if (!status.handledUntil || status.schedule !== scheduleKey(policy)) return Infinity;
@@ -71,8 +73,7 @@ function startDue(tx: WriteTx, series: Series, now: number, random: Random): str
   const backups = unfinishedRuns(tx).filter(isBackup);
   if (backups.some((other) => other.target === run.target && backsUpSameData(run, other)))
     return 'the previous backup has not finished';
-  if (backups.filter(({ isScheduled }) => isScheduled).length >= QUEUED_MAX)
-    return 'too many other backups are queued';
+  if (backups.filter(({ isScheduled }) => isScheduled).length >= QUEUED_MAX) return QUEUE_FULL;
   tx.create('backupRun', { ...run, id: newId(random), isScheduled: true });
   for (const member of seriesOfGroup(tx, run.target, namesOf(run))) markHandled(tx, member, now);
   return '';

@@ -4,6 +4,7 @@ import { plural } from '../../common/text.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { stateOf } from '../model/tasks.ts';
+import { swarmBackupFindings } from './backup-findings.ts';
 import { rootFindings } from './certificate-findings.ts';
 import type { Context } from './context.ts';
 import { SWARM, serviceRef } from './describe.ts';
@@ -63,6 +64,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   for (const service of services) findings.push((await serviceResult(pass, service)).findings);
   findings.push(await pass.steps(ownerFindings));
   findings.push(await pass.step(unusedStandbyFindings));
+  findings.push(await pass.steps(swarmBackupFindings));
   const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
   const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;
   return { object: SWARM, status, findings: findings.flat() };

@@ -28,8 +28,9 @@ export class Pass {
     return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft }));
   }
 
-  steps<T>(read: (tx: ReadTx) => Steps<T>): Promise<T> {
-    return this.#slices.run(this.#components.view(read));
+  steps<T>(read: (tx: ReadTx, now: number) => Steps<T>): Promise<T> {
+    const { view, clock } = this.#components;
+    return this.#slices.run(view((tx) => read(tx, clock.now())));
   }
 
   async loadNode(node: Node): Promise<void> {

@@ -8,6 +8,7 @@ import { exposureOf, type Serving, servingOf } from '../model/serving.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
+import { serviceBackupFindings } from './backup-findings.ts';
 import type { Context } from './context.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
@@ -39,6 +40,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     ...serviceStandbyFindings(context, service),
     ...findings,
     ...ofRoutes.filter(({ kind }) => !namesPort || kind !== 'route-not-ready'),
+    ...serviceBackupFindings(context, service),
   ];
   return {
     object: serviceRef(service),

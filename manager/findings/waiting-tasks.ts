@@ -6,6 +6,7 @@ import { enlargeAdvice, findNetwork, isIngress } from '../model/networks.ts';
 import { exhaustedNetworkOf } from '../model/task-addresses.ts';
 import { stateOf } from '../model/tasks.ts';
 import { holdAgainst } from '../model/volumes/holds.ts';
+import { awaitingRestore, restoresOfTask } from '../model/volumes/restores.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
 import type { Context } from './context.ts';
 import { createdAt, splitRemedy, stateName } from './describe.ts';
@@ -31,6 +32,14 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
           ? enlargeAdvice(network)
           : 'Free addresses on the network, or use one with a larger subnet.',
     };
+  }
+  const restore = restoresOfTask(tx, task).find(({ copies }) => copies.length === 0);
+  if (restore) {
+    const { problem, advice } = splitRemedy(awaitingRestore(restore));
+    const wait = { ...base, text: `must wait: ${problem}`, advice };
+    return restore.run.error
+      ? { ...wait, kind: 'volume-unavailable' }
+      : { ...wait, kind: 'volume-held', severity: 'warning' };
   }
   const { obstacle, pins } = volumeAffinity(tx, task);
   const [pin] = pins;

@@ -70,8 +70,20 @@ export function chooseNode(tx: ReadTx, run: BackupRun, excluded: readonly string
   );
 }
 
+/** Whether the run belongs on another node by now: its home has returned, or a service has changed. */
+export function isMisplaced(tx: ReadTx, run: BackupRun): boolean {
+  const home = homeNode(tx, run);
+  if (home) return home !== run.nodeId;
+  const mounters = mountersOf(tx, namesOf(run));
+  const fits = (node: Node) => hasStamps(tx, node.id) && !misfit(tx, run, node, mounters);
+  if (run.requestedNodeId || mounters.length === 0) return false;
+  const sibling = siblingNode(tx, run, mounters);
+  if (sibling) return sibling !== run.nodeId;
+  return !fits(requireUp(tx, run.nodeId)) && rankedNodes(tx, run).some(fits);
+}
+
 /** The live node whose copies the restore must replace, if there is one. */
-export function homeNode(tx: ReadTx, { volumes, requestedNodeId }: BackupRun): string | undefined {
+function homeNode(tx: ReadTx, { volumes, requestedNodeId }: BackupRun): string | undefined {
   const nodeIds = new Set(volumes.flatMap(({ name }) => liveHome(tx, name, requestedNodeId) ?? []));
   if (nodeIds.size <= 1) return [...nodeIds][0];
   const nodes = [...nodeIds].map((id) => nodeName(tx, id)).sort();

@@ -24,7 +24,7 @@ import { markRestored } from '../../volumes/restored-volumes.ts';
 import { stackOfCopy } from '../access.ts';
 import type { RestoreJob } from '../executor.ts';
 import { copiesOfRun, endRun, namesOf } from '../records.ts';
-import { chooseNode, homeNode, homesOf, isInPlace, mountersOf } from './placement.ts';
+import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
 
 export function restoreJob({ id, epoch, nodeId, volumes }: BackupRun): RestoreJob {
   const restored = volumes.map((volume) => {
@@ -56,9 +56,9 @@ export function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
   );
 }
 
-/** Stops the writers. If the volumes' home has returned meanwhile, starts over there instead. */
+/** Stops the writers. Starts over instead if the placement no longer holds. */
 export function holdWriters(tx: WriteTx, run: BackupRun): void {
-  if ((homeNode(tx, run) ?? run.nodeId) !== run.nodeId || isRecoveryObsolete(tx, run)) {
+  if (isMisplaced(tx, run) || isRecoveryObsolete(tx, run)) {
     requeue(tx, run);
     return;
   }

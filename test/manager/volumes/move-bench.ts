@@ -32,6 +32,7 @@ export interface ServiceOptions {
 export class MoveBench {
   readonly store: Bench['store'];
   readonly control: Bench['control'];
+  readonly context: Bench['context'];
   readonly random: Bench['context']['random'];
   readonly clock: VirtualClock;
   readonly calls: (Transfer & { readonly step: Step })[] = [];
@@ -42,6 +43,7 @@ export class MoveBench {
   private constructor({ store, control, context }: Bench) {
     this.store = store;
     this.control = control;
+    this.context = context;
     this.random = context.random;
     this.clock = context.clock as VirtualClock;
     store.subscribe(({ changes }) => {

@@ -1,0 +1,50 @@
+// The alerts of backups. Their subject is a volume, or a target.
+
+import { type BackupProblem, holdsAt, targetBackupProblems } from '../backup-runs/problems.ts';
+import { namesOf } from '../backup-runs/records.ts';
+import { type Key, keysFor } from '../controller/controller.ts';
+import type { ReadTx, StoreChange } from '../store/types.ts';
+import { after, type Found } from './condition.ts';
+
+/** A deploy may precede its target, and a restore that retries often gets past a brief fault. */
+const HOLD_DOWN_MS: Partial<Record<BackupProblem['kind'], number>> = {
+  'backup-target-missing': 60_000,
+  'restore-failed': 30_000,
+};
+
+export function backupConditions(problems: readonly BackupProblem[], now: number): Found[] {
+  const current = problems.filter((problem) => holdsAt(problem, now));
+  const byKind = new Map(current.map((problem) => [problem.kind, problem]));
+  return Array.from(byKind.values(), ({ kind, summary, advice }) => ({
+    kind,
+    summary,
+    advice,
+    causes: after(HOLD_DOWN_MS[kind] ?? 0),
+  }));
+}
+
+/** The next time at which a problem begins or ends without a change in the store. */
+export function backupCheckAt(problems: readonly BackupProblem[], now: number): number {
+  const times = problems.flatMap(({ from = 0, until = 0 }) => [from, until]);
+  return Math.min(...times.filter((time) => time > now));
+}
+
+export function targetCheckAt(tx: ReadTx, id: string, now: number): number {
+  const target = tx.get('backupTarget', id);
+  return target ? backupCheckAt(targetBackupProblems(tx, target), now) : Infinity;
+}
+
+export function targetKeysOf({ kind, object }: StoreChange, tx: ReadTx): Key[] {
+  if (kind === 'backupTarget') return keysFor(kind, [object]);
+  const isOfTarget = kind === 'backupRun' && object.volumes.length === 0;
+  return isOfTarget
+    ? keysFor('backupTarget', tx.find('backupTarget', { name: object.target }))
+    : [];
+}
+
+export function backupVolumesOf({ type, kind, object }: StoreChange, tx: ReadTx): string[] {
+  if (kind === 'backupRun') return namesOf(object);
+  return kind === 'backupTarget' && type !== 'update'
+    ? Array.from(tx.all('protection'), ({ id }) => id)
+    : [];
+}
