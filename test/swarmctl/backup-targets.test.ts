@@ -23,7 +23,7 @@ const routes = {
   [CREATE]: result,
   [UPDATE]: result,
 };
-const KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
+const KEYS = { AWS_CA_BUNDLE: '/unread', AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key' };
 const Credentials = { AccessKeyID: 'id', SecretAccessKey: 'key' };
 const target = (line: string) => ['backup', 'target', ...line.split(' ')];
 const refused = (line: string, stderr: RegExp, env = {}): Case => ({

@@ -19,7 +19,8 @@ type Settings = Record<string, string | undefined>;
 export async function gatherS3(context: Context, flags: S3Flags): Promise<TargetCredentialsObject> {
   const { env } = context;
   const keys = await gatherKeys(context, flags.s3Credentials);
-  const caFile = flags.cacert ?? (env.RESTIC_CACERT || env.AWS_CA_BUNDLE);
+  // Not AWS_CA_BUNDLE, which is usually the client's whole trust store.
+  const caFile = flags.cacert ?? env.RESTIC_CACERT;
   return {
     ...keys,
     Region: flags.s3Region ?? (keys.Region || env.AWS_REGION || env.AWS_DEFAULT_REGION),
