@@ -59,7 +59,8 @@ class LinkAgent extends Agent {
     // The transport has its own timeout.
     const { signal } = new AbortController();
     this.#links.dial(host ?? '', LINK_PROTOCOL, signal).then(
-      (connection) => callback(null, connection.setKeepAlive(true, KEEP_ALIVE_MS)),
+      // `tls.connect` ignores `noDelay`, and a transfer waits for the answer to each small probe.
+      (connection) => callback(null, connection.setKeepAlive(true, KEEP_ALIVE_MS).setNoDelay()),
       (error: Error) => callback(error, undefined as unknown as Duplex),
     );
   }
