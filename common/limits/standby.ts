@@ -9,5 +9,6 @@ export const STANDBY_LIMITS = {
     subject: 'nodes on which leftover standby copies of a volume are tracked',
     max: 16,
   },
+  fenced: { subject: 'tasks of a down node that promotions cut off the overlays', max: 1_000 },
   error: { subject: 'characters of the stored error of a standby copy', max: 1_000 },
 } as const satisfies LimitTable;

@@ -117,5 +117,6 @@ function peerOf(node: Node): GossipPeer | undefined {
     isManager: node.role === NodeRole.MANAGER,
     espNonce: espNonce ?? Buffer.alloc(0),
     wireguardKey: wireguardKey ?? Buffer.alloc(0),
+    ...(node.fencedTasks && { fencedTasks: node.fencedTasks }),
   };
 }

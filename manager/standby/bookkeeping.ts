@@ -2,8 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { StandbyStatus } from '../../proto/gen/swarm/protection.ts';
-import { policiesOf } from '../model/volumes/protection.ts';
-import { snapshotGroup } from '../model/volumes/snapshot-group.ts';
 import {
   runningPromotion,
   standbyOf,
@@ -12,22 +10,11 @@ import {
 } from '../model/volumes/standby.ts';
 import { homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
+import { intervalOf, isGroupLost, membersOf } from './group.ts';
 import { NO_ERROR } from './status.ts';
 
 /** Lets a client that waits out an election read the outcome. */
 export const PROMOTION_KEPT_MS = 120_000;
-
-export function membersOf(tx: ReadTx, volume: string): readonly string[] {
-  return snapshotGroup(tx, volume)?.volumes ?? [volume];
-}
-
-/** The shortest interval of these volumes' policies, or 0. */
-export function intervalOf(tx: ReadTx, volumes: readonly string[]): number {
-  const all = volumes.flatMap(
-    (name) => policiesOf(tx.get('protection', name)).standby?.everyMs ?? [],
-  );
-  return all.length > 0 ? Math.min(...all) : 0;
-}
 
 export function isStatusCurrent(tx: ReadTx, volume: string, now: number): boolean {
   return isDeepStrictEqual(standbyOf(tx, volume), nextStatus(tx, volume, now));
@@ -45,7 +32,8 @@ function nextStatus(tx: ReadTx, volume: string, now: number): StandbyStatus | un
   const wantedMs = intervalOf(tx, membersOf(tx, volume));
   const exists = (nodeId: string) => tx.get('node', nodeId) !== undefined;
   let status = { ...(standbyOf(tx, volume) ?? StandbyStatus.fromPartial({})) };
-  if (wantedMs === 0 && (state === 'healthy' || !claim)) status = withReleased(status);
+  if (wantedMs === 0 && (!claim || (state === 'healthy' && !isGroupLost(tx, volume))))
+    status = withReleased(status);
   status.placements = status.placements.filter(({ nodeId }) => exists(nodeId));
   status.snapshotNodeIds = status.snapshotNodeIds.filter(exists);
   const { copy, promotion } = status;

@@ -7,6 +7,7 @@ import { hasReported, homeOf, succeeds } from '../model/volumes/standby-home.ts'
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { callCopier, type JobContext, listStandbys } from './components.ts';
 import type { StoredStandby } from './copier.ts';
+import { isGroupLost } from './group.ts';
 import { removePlacement, takenAtMs } from './status.ts';
 
 export interface Leftover {
@@ -65,7 +66,8 @@ function isObsolete(tx: ReadTx, nodeId: string, stored: StoredStandby): boolean 
   const { placements = [], copy } = standbyOf(tx, stored.volume) ?? {};
   if (placements.some((one) => one.nodeId === nodeId && one.isReleased)) return true;
   const { state, claim } = homeOf(tx, stored.volume);
-  if (state !== 'healthy' || !succeeds(claim, stored)) return false;
+  if (state !== 'healthy' || isGroupLost(tx, stored.volume) || !succeeds(claim, stored))
+    return false;
   return nodeId === claim.nodeId || takenAtMs(copy) > stored.takenAtMs;
 }
 

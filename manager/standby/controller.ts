@@ -12,13 +12,15 @@ import {
 import { hasStamps } from '../model/volumes/copy-state.ts';
 import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
 import { runningPromotion, standbyOf, updateStandby } from '../model/volumes/standby.ts';
-import { hasReported, homeOf } from '../model/volumes/standby-home.ts';
+import { hasReported } from '../model/volumes/standby-home.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { isStatusCurrent, membersOf, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping.ts';
+import { isStatusCurrent, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping.ts';
 import { cleanUp, leftoversOf } from './cleanup.ts';
 import { inTurn, type JobContext, type StandbyComponents } from './components.ts';
+import { isGroupLost, membersOf } from './group.ts';
 import { survey, surveyKey, takeInventory } from './inventory.ts';
 import type { VolumeMemory } from './memory.ts';
+import { isFenceObsolete, liftFence } from './promotion/fence.ts';
 import { advancePromotion, promotionStep } from './promotion/runner.ts';
 import { isStillWanted, nextSync, type Sync, type Wait } from './schedule.ts';
 import { errorText } from './status.ts';
@@ -57,6 +59,10 @@ export class StandbyController implements Controller {
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {
+    if (change.kind === 'task') {
+      const { nodeId } = change.object;
+      return isFenceObsolete(tx, nodeId) ? [{ kind: 'node', id: nodeId }] : [];
+    }
     if (change.kind !== 'protection' && tx.count('protection') === 0) return [];
     if (change.kind === 'node') {
       const old = change.type === 'update' ? change.old : undefined;
@@ -89,6 +95,8 @@ export class StandbyController implements Controller {
 
   async #reconcileNode(nodeId: string, { signal }: Attempt): Promise<void> {
     const context = { ...this.#components, signal };
+    if (context.store.view((tx) => isFenceObsolete(tx, nodeId)))
+      await context.store.update((tx) => liftFence(tx, nodeId));
     const isNeeded = (tx: ReadTx) =>
       hasReported(tx, nodeId) &&
       hasStamps(tx, nodeId) &&
@@ -139,7 +147,7 @@ export class StandbyController implements Controller {
 
   #surveyJob(tx: ReadTx, volume: string, enqueue: Attempt['enqueue']): Job | undefined {
     const memory = this.#memoryOf(volume);
-    const key = homeOf(tx, volume).state === 'lost' ? surveyKey(tx, volume) : undefined;
+    const key = isGroupLost(tx, volume) ? surveyKey(tx, volume) : undefined;
     if (key === undefined) memory.surveyed = undefined;
     if (key === memory.surveyed) return undefined;
     // The status may be newer than the nodes' inventories.

@@ -6,6 +6,7 @@ import { standbyOf, updateStandby } from '../model/volumes/standby.ts';
 import { hasReported, homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { type JobContext, listStandbys } from './components.ts';
+import { isGroupLost } from './group.ts';
 import { addPlacement, copyFrom, takenAtMs } from './status.ts';
 
 /** Records which of the known volumes have a standby copy on the node. */
@@ -40,9 +41,9 @@ function recordNewest(
   asked: readonly string[],
   found: readonly StandbyCopy[],
 ): void {
-  const { state, claim } = homeOf(tx, volume);
+  const { claim } = homeOf(tx, volume);
   const status = standbyOf(tx, volume);
-  if (!status || state !== 'lost') return;
+  if (!status || !isGroupLost(tx, volume)) return;
   const known = status.copy;
   const dataId = known?.dataId ?? (claim && stampOf(claim)?.id);
   const all = known && !asked.includes(known.nodeId) ? [...found, known] : found;

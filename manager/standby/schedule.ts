@@ -15,7 +15,7 @@ import {
 import { runningPromotion, standbyOf } from '../model/volumes/standby.ts';
 import { hasReported, homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx } from '../store/types.ts';
-import { intervalOf } from './bookkeeping.ts';
+import { intervalOf, isGroupLost } from './group.ts';
 import type { VolumeMemory } from './memory.ts';
 import { takenAtMs } from './status.ts';
 import { chooseTarget, currentNodes, unfitness } from './target.ts';
@@ -81,6 +81,7 @@ function sourceOf(tx: ReadTx, volume: string): Source | Wait {
   const group = snapshotGroup(tx, volume);
   const members = group?.volumes ?? [volume];
   if (intervalOf(tx, members) === 0) return wait();
+  if (isGroupLost(tx, volume)) return { kind: 'wait', ms: RECHECK_MS };
   for (const name of members) {
     const home = homeOf(tx, name);
     if (home.state !== 'healthy') return wait(home.state === 'unknown' ? home.problem : undefined);

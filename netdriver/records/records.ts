@@ -40,6 +40,8 @@ export class Records {
   #refused = new WeakSet<Uint8Array>();
   #grants = new GrantVerifier([]);
   #dataPaths: ReadonlyMap<string, string> = new Map();
+  /** The tasks whose grants the managers have revoked. */
+  #fenced: ReadonlySet<string> = new Set();
   /** Undefined after a change that a node's silence may have caused. */
   #silent: ReadonlySet<string> | undefined;
   /** This node: its own grants came from the managers themselves. */
@@ -61,12 +63,14 @@ export class Records {
     const known = peers.filter(({ dataPathAddr }) => isIP(dataPathAddr) !== 0);
     const dataPaths = new Map(known.map(({ nodeId, dataPathAddr }) => [nodeId, dataPathAddr]));
     const grants = new GrantVerifier(grantKeys);
-    const hasSameKeys = grants.equals(this.#grants);
-    if (hasSameKeys && isDeepStrictEqual(dataPaths, this.#dataPaths)) return undefined;
+    const fenced = new Set(peers.flatMap(({ fencedTasks }) => fencedTasks?.ids ?? []));
+    const hasSameGrants = grants.equals(this.#grants) && isDeepStrictEqual(fenced, this.#fenced);
+    if (hasSameGrants && isDeepStrictEqual(dataPaths, this.#dataPaths)) return undefined;
     this.#rejections.keep(new Set(peers.map(({ nodeId }) => nodeId)));
     this.#dataPaths = dataPaths;
-    if (hasSameKeys) return 'nodes';
+    if (hasSameGrants) return 'nodes';
     this.#grants = grants;
+    this.#fenced = fenced;
     this.#refused = new WeakSet();
     return 'keys';
   }
@@ -154,6 +158,7 @@ export class Records {
     }
     const known = this.#known.get(value);
     if (known?.nodeId !== owner || known.networkId !== networkId) return undefined;
+    if (this.#fenced.has(known.endpoint.taskId)) return undefined;
     return isOwn || this.#grants.trusts(known.key) ? known.endpoint : undefined;
   }
 

@@ -1,3 +1,4 @@
+import { roleHas } from '../../../common/access.ts';
 import { failedPrecondition, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import type { Empty } from '../../../proto/gen/swarm/control.ts';
@@ -44,6 +45,8 @@ export async function cancelPromotion(
 
 /** The caller's stacks must own every volume that loses writes, or is renamed because it is in the way. */
 export function authorizePromotion({ tx, caller }: Actor, { volume }: PromoteVolumeRequest): void {
+  // Viewers can list all volumes, so the operation's own refusal reveals nothing.
+  if (!standbyOf(tx, volume) && roleHas(caller.Role, 'deploy')) return;
   const volumes =
     runningPromotion(tx.get('protection', volume))?.volumes ?? promotedWith(tx, volume);
   for (const name of volumes) {

@@ -9,12 +9,13 @@ import { isDown } from '../../model/nodes.ts';
 import { includesOwner, ownerName, usesOf } from '../../model/volumes/claims.ts';
 import { slotOf } from '../../model/volumes/holds.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
+import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { standbyOf } from '../../model/volumes/standby.ts';
 import { homeOf } from '../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { heldError, holdOf, slotsUsing, tasksMounting } from '../../volumes/holds/holds.ts';
 import { requireIdle } from '../../volumes/moves/plan.ts';
-import { membersOf } from '../bookkeeping.ts';
+import { relativesOf } from '../group.ts';
 import { takenAtMs } from '../status.ts';
 import { unfitness } from '../target.ts';
 
@@ -42,26 +43,20 @@ export function planPromotion(tx: ReadTx, volume: string): PromotionPlan {
     throw failedPrecondition(message, 'Start that node.');
   }
   for (const name of volumes) {
+    requireNoRestore(tx, name);
     for (const claim of tx.find('claim', { volume: name })) requireIdle(tx, claim);
     requireVacant(tx, name, copy.nodeId);
   }
   return { volumes, copy, fromNodeId: homeOf(tx, volume).claim?.nodeId ?? '' };
 }
 
-/** The volumes of the same snapshot, except intact ones that have left the group since. `volume` is first. */
+/** The volumes that shared its snapshot, except those that have moved to another node since. `volume` is first. */
 export function promotedWith(tx: ReadTx, volume: string): string[] {
-  const copy = standbyOf(tx, volume)?.copy;
-  if (!copy) return [volume];
-  const members = membersOf(tx, volume);
-  // The records of a group are corrected one by one, so members count whatever their snapshot.
-  const others = [...tx.all('protection')]
-    .filter(({ id, standby }) => id !== volume && standby?.copy?.nodeId === copy.nodeId)
-    .filter(
-      ({ id, standby }) =>
-        members.includes(id) ||
-        (standby?.copy?.snapshotId === copy.snapshotId && homeOf(tx, id).state === 'lost'),
-    );
-  return [volume, ...others.map(({ id }) => id).sort()];
+  const [copy, home] = [standbyOf(tx, volume)?.copy, homeOf(tx, volume).claim];
+  const others = relativesOf(tx, volume)
+    .filter((name) => name !== volume && copy && standbyOf(tx, name)?.copy?.nodeId === copy.nodeId)
+    .filter((name) => !home || homeOf(tx, name).claim?.nodeId === home.nodeId);
+  return [volume, ...others.sort()];
 }
 
 export function oldestSnapshotMs(tx: ReadTx, volumes: readonly string[]): number {

@@ -16,6 +16,7 @@ import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { createHold, releaseHold } from '../../volumes/holds/holds.ts';
 import type { StoredStandby } from '../copier.ts';
 import { copyFrom, NO_ERROR, takenAtMs } from '../status.ts';
+import { fenceTasks } from './fence.ts';
 import { requireLostHome, requireVacant } from './plan.ts';
 
 /** The lost home may have a generation that it never reported, from a restore. */
@@ -106,6 +107,7 @@ export function completePromotion(tx: WriteTx, ref: Ref, now: number): void {
       const isOtherData = stampOf(from)?.id !== to.stamp.id;
       if (isOtherData) updateClaim(tx, from.id, { isReleased: true });
     }
+    fenceTasks(tx, { volume, nodeId: fromNodeId });
     end(tx, part, { phase: Phase.COMPLETED, error: '', endedAt: new Date(now) });
     updateStandby(tx, volume, { ...NO_ERROR, copy: undefined, targetNodeId: '' });
   }

@@ -299,3 +299,15 @@ describe('what nodes announce', () => {
     );
   });
 });
+
+test("a fenced task has no backend, name or data path, even as its service's only task", async () => {
+  const world = new World();
+  const empty = await world.view();
+  world.run(honest, '10.0.1.3');
+  assert.notDeepEqual(await world.view(), empty);
+  const fenced = peers.map((one) =>
+    one.nodeId === honest ? { ...one, fencedTasks: { ids: ['t'] } } : one,
+  );
+  assert.equal(world.records.trust(fenced, testGrantKeys), 'keys');
+  assert.deepEqual(await world.view(), empty);
+});

@@ -1,0 +1,35 @@
+// The volumes whose standby copies belong together.
+
+import { policiesOf } from '../model/volumes/protection.ts';
+import { snapshotGroup } from '../model/volumes/snapshot-group.ts';
+import { standbyOf } from '../model/volumes/standby.ts';
+import { homeOf } from '../model/volumes/standby-home.ts';
+import type { ReadTx } from '../store/types.ts';
+
+export function membersOf(tx: ReadTx, volume: string): readonly string[] {
+  return snapshotGroup(tx, volume)?.volumes ?? [volume];
+}
+
+/** The members, and the owned volumes of the last snapshot: losing a volume can take it out of its group. */
+export function relativesOf(tx: ReadTx, volume: string): string[] {
+  const relatives = new Set(membersOf(tx, volume));
+  const snapshotId = standbyOf(tx, volume)?.copy?.snapshotId;
+  for (const { id, standby } of snapshotId ? tx.all('protection') : []) {
+    if (standby?.copy?.snapshotId !== snapshotId || relatives.has(id)) continue;
+    if (homeOf(tx, id).claim?.owners.length) relatives.add(id);
+  }
+  return [...relatives];
+}
+
+/** A promotion needs the group's copies from one snapshot, so one lost volume freezes them all. */
+export function isGroupLost(tx: ReadTx, volume: string): boolean {
+  return relativesOf(tx, volume).some((name) => homeOf(tx, name).state === 'lost');
+}
+
+/** The shortest interval of these volumes' policies, or 0. */
+export function intervalOf(tx: ReadTx, volumes: readonly string[]): number {
+  const all = volumes.flatMap(
+    (name) => policiesOf(tx.get('protection', name)).standby?.everyMs ?? [],
+  );
+  return all.length > 0 ? Math.min(...all) : 0;
+}
