@@ -68,7 +68,12 @@ testCases('volume move', [
     },
     stdout: ['Cancelled the move of data. The data stays on a.'],
   },
-  { args: ['volume', 'move', 'data'], routes: {}, code: 1, stderr: /specify the target with --to/ },
+  {
+    args: ['volume', 'move', '-d', 'data'],
+    routes: begins,
+    sent: { 'POST /volume-moves/create': { Volume: 'data' } },
+    stdout: ['m1'],
+  },
 ]);
 
 test('a terminal gets a progress bar', () => {
