@@ -6,6 +6,8 @@ export interface Accessor {
   /** Empty for a standalone container. */
   readonly service: string;
   readonly slot: number;
+  /** Its task was replaced while its host was down, which has not heard of that yet. */
+  readonly isReplaced?: boolean;
 }
 
 /** A volume on one host. It holds a log, to which each write appends the writer's id. */
@@ -42,4 +44,6 @@ export interface Driver {
   /** Read from the disks, also from those of hosts without power. */
   copies(): Promise<Copy[]>;
   services(): Promise<ServiceState[]>;
+  /** The volumes that lack their standby copy for no stated reason. */
+  unprotected?(): Promise<string[]>;
 }

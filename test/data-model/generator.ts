@@ -62,6 +62,8 @@ class Generator {
     () => this.#add({ kind: 'prune', host: this.#host() }),
     () => this.#add({ kind: 'remove-volume', host: this.#host(), volume: this.#volume() }),
     () => this.#standalone(),
+    () => this.#standby(),
+    () => this.#promote(),
   ];
 
   constructor(seed: number) {
@@ -162,6 +164,27 @@ class Generator {
     this.#add({ kind: 'recover' });
   }
 
+  #standby(volume = this.#volume()): void {
+    this.#add({ kind: 'standby', volume });
+    this.#meanwhile();
+    if (this.#chance(0.3)) this.#add({ kind: 'no-standby', volume });
+    if (this.#chance(0.2)) this.#add({ kind: 'promote', volume });
+  }
+
+  #promote(volume = this.#chance(0.5) ? 'app_vol' : this.#volume()): void {
+    const host = { homeOf: volume };
+    const leaves = this.#chance(0.4);
+    this.#add({ kind: 'standby', volume }, 2_500);
+    this.#meanwhile();
+    const removesNode = this.#chance(0.5);
+    this.#add(leaves ? { kind: 'leave', host, removesNode } : { kind: 'power-off', host }, 6_000);
+    if (this.#chance(0.3)) this.#meanwhile();
+    this.#add({ kind: 'promote', volume });
+    if (this.#chance(0.3)) this.#add({ kind: 'failover' });
+    this.#meanwhile();
+    this.#add({ kind: leaves ? 'join' : 'power-on', host: PREVIOUS });
+  }
+
   #standalone(): void {
     const volume = this.#volume();
     this.#add({ kind: 'run-container', host: this.#host(volume), volume });
@@ -176,8 +199,8 @@ class Generator {
     for (let left = this.#pick([0, 1, 1, 2]); left > 0; left--) this.#queue.pop()?.();
   }
 
-  #add(operation: Drawn): void {
-    this.#steps.push({ operation, delayMs: this.#pick(DELAYS_MS) });
+  #add(operation: Drawn, delayMs = this.#pick(DELAYS_MS)): void {
+    this.#steps.push({ operation, delayMs });
   }
 
   #workloads(): Workload[] {

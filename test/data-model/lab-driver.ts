@@ -127,6 +127,13 @@ export class LabDriver implements Driver {
         return this.#removeOldNodes();
       case 'release':
         return this.#manage('volume', 'release', operation.copy);
+      case 'standby':
+        return this.#manage('volume', 'update', '--standby=5s', operation.volume);
+      case 'no-standby':
+        return this.#manage('volume', 'update', '--no-standby', operation.volume);
+      case 'promote':
+        // Refused for lack of --yes: only the simulator can mark the fork for the oracle.
+        return this.#manage('volume', 'promote', operation.volume);
       case 'failover':
         return this.#failOver();
       case 'backup':

@@ -1,4 +1,5 @@
 import type { Access, Accessor, BeginAccess, Copy } from './driver.ts';
+import { forkNumber, isCopyOf } from './forks.ts';
 import { type Operation, type Order, SLOT_TEMPLATE, type Workload } from './steps.ts';
 import { WORKLOADS } from './workloads.ts';
 
@@ -23,7 +24,7 @@ interface Dataset {
   /** In the order of their first writes. */
   readonly writers: Accessor[];
   /** It existed before any service asked for its name. Later data may race with a task's placement. */
-  readonly isPrepared: boolean;
+  isPrepared: boolean;
   isUsedByTask: boolean;
   /** A user has deleted a complete copy on purpose. */
   isGivenUp: boolean;
@@ -49,6 +50,9 @@ export class Oracle {
   /** A recovered manager may know nothing of a move that its loss interrupted. */
   #moves: 'none' | 'known' | 'forgotten' = 'none';
   #hasHostLeft = false;
+  /** By volume name: the latest fork on any disk, and the latest at the last access of a pinned task. */
+  readonly #latestFork = new Map<string, number>();
+  readonly #decidedFork = new Map<string, number>();
   accesses = 0;
   /** The first one. */
   violation: DataViolation | undefined;
@@ -76,7 +80,12 @@ export class Oracle {
     if (operation.kind !== 'remove-volume' && operation.kind !== 'prune') return;
     for (const data of this.#datasets) {
       const isMeant = 'volume' in operation ? data.volume === operation.volume : !data.isUsedByTask;
-      if (!isMeant || !hostsOf(data, before).includes(operation.host)) continue;
+      const isLaterFork = ({ host, volume, origin }: Copy) =>
+        host === operation.host &&
+        volume === data.volume &&
+        forkNumber(origin) > forkNumber(data.origin);
+      const hasData = hostsOf(data, before).includes(operation.host) || before.some(isLaterFork);
+      if (!isMeant || !hasData) continue;
       data.isGivenUp = true;
       if (this.#pinned.get(data.volume) === data) this.#pinned.delete(data.volume);
     }
@@ -85,8 +94,13 @@ export class Oracle {
   async checkDisks(read: () => Promise<readonly Copy[]>): Promise<void> {
     const acknowledged = this.#lengths();
     const copies = await read();
+    for (const copy of copies) this.#noteFork(copy);
     for (const [data, length] of acknowledged) {
-      if (data.isGivenUp || hostsOf({ ...data, length }, copies).length > 0) continue;
+      const { volume } = data;
+      const kept = copies
+        .filter((one) => isCopyOf(one.volume, volume))
+        .map((one) => ({ ...one, volume }));
+      if (data.isGivenUp || hostsOf({ ...data, length }, kept).length > 0) continue;
       this.#fail('deleted', `no host has the ${length} writes of ${data.host}/${data.volume}`);
     }
   }
@@ -156,7 +170,12 @@ export class Oracle {
     this.accesses++;
     this.active.add(`${by.service}.${Math.max(1, by.slot)}`);
     const data = this.#datasetOf(access);
-    if (isPinned(by)) this.#checkIdentity(access, data, acknowledged);
+    this.#noteFork(access);
+    const isOnOldCopy = forkNumber(access.origin) < (this.#latestFork.get(volume) ?? 0);
+    if (isPinned(by) && !(by.isReplaced && isOnOldCopy)) {
+      this.#followFork(access, data);
+      this.#checkIdentity(access, data, acknowledged);
+    }
     if (!data) return;
     const [found, wanted] = [length - Number(isWrite), acknowledged.get(data) ?? 0];
     if (found < wanted) {
@@ -169,6 +188,19 @@ export class Oracle {
     if (!isWrite) return;
     data.length = Math.max(data.length, length);
     this.#checkOverlap(by, data);
+  }
+
+  #noteFork({ volume, origin }: Copy): void {
+    this.#latestFork.set(volume, Math.max(forkNumber(origin), this.#latestFork.get(volume) ?? 0));
+  }
+
+  /** Pinned tasks may change to a promoted copy, unless they have gone on without it since it exists. */
+  #followFork({ volume, origin }: Access, data: Dataset | undefined): void {
+    if (data && forkNumber(origin) > (this.#decidedFork.get(volume) ?? 0)) {
+      for (const each of this.#named(volume)) each.isPrepared = false;
+      this.#pinned.set(volume, data);
+    }
+    this.#decidedFork.set(volume, this.#latestFork.get(volume) ?? 0);
   }
 
   /** A pinned task gets the data of its predecessors. The first one gets existing data, if there is any. */

@@ -59,6 +59,10 @@ export class ScenarioRun {
     await this.#repair();
     await this.#requireServices();
     await this.#redeploy();
+    await this.#until(async () => {
+      const volumes = (await this.#components.driver.unprotected?.()) ?? [];
+      return volumes.map((volume) => `${volume} has no standby copy`).join('; ');
+    });
     for (const host of HOSTS) await this.#perform({ kind: 'prune', host });
   }
 

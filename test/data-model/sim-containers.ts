@@ -1,7 +1,9 @@
+import { isRunnable } from '../../manager/model/tasks.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
 import type { VolumeAccess } from '../sim/cluster/sim-volumes.ts';
 import type { SimWorker } from '../sim/cluster/sim-worker.ts';
 import type { BeginAccess, Copy } from './driver.ts';
+import { forked } from './forks.ts';
 import { WORKLOADS } from './workloads.ts';
 
 const ACCESS_INTERVAL_MS = 700;
@@ -11,9 +13,11 @@ const JOBS = WORKLOADS.filter(({ isCron }) => isCron).map(({ name }) => name);
 export class SimContainers {
   readonly #cluster: SimCluster;
   #names = 0;
+  #forks = 0;
 
   constructor(cluster: SimCluster, begin: BeginAccess) {
     this.#cluster = cluster;
+    cluster.standbys.onPromote = (log) => forked(log, ++this.#forks);
     for (const { name, engine } of cluster.workers) {
       engine.volumes.writesOnStop = true;
       engine.volumes.onAccess((access) => this.#report(name, access, begin));
@@ -57,13 +61,21 @@ export class SimContainers {
     this.#cluster.world.schedule(ACCESS_INTERVAL_MS, () => this.#tick());
   }
 
+  /** Without a leader, nothing can have told the host. */
+  #isReplaced(taskName: string): boolean {
+    const id = taskName.split('.').at(-1) ?? '';
+    const task = this.#cluster.leader()?.life?.store.view((tx) => tx.get('task', id));
+    return !task || !isRunnable(task);
+  }
+
   #report(host: string, access: VolumeAccess, begin: BeginAccess): void {
     const { entry, volume, found, isWritable: isWrite } = access;
     const id = `${entry}/${host}`;
     const [service = '', slot = '0'] = id.includes('.') ? id.split('.') : [];
     const copy = copyOf(host, volume, isWrite ? [...found, entry] : found);
     this.#cluster.world.log(host, 'access', `${id} finds ${found.length} writes in ${volume}`);
-    begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0 } });
+    const isReplaced = this.#forks > 0 && this.#isReplaced(access.taskName);
+    begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0, isReplaced } });
   }
 }
 

@@ -20,9 +20,11 @@ import { Violation } from '../sim/world/world.ts';
 import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
 import { SimContainers } from './sim-containers.ts';
 import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
+import { hasUnsettledPromotion, unprotectedVolumes } from './sim-standby-checks.ts';
 import { type Operation, STACK } from './steps.ts';
 
 const TIMEOUT_MS = 120_000;
+const STANDBY_LABELS = { 'swarm.volume.standby': '3s' };
 
 /** Drives real managers and agents on virtual time. */
 export class SimDriver implements Driver {
@@ -72,6 +74,11 @@ export class SimDriver implements Driver {
     );
   }
 
+  async unprotected(): Promise<string[]> {
+    await this.#untilLeader();
+    return this.#view((tx) => unprotectedVolumes(this.#cluster, tx));
+  }
+
   async #request(operation: Operation): Promise<unknown> {
     if ('host' in operation) return this.#requestFor(this.#worker(operation.host), operation);
     const control = this.#control;
@@ -104,12 +111,20 @@ export class SimDriver implements Driver {
         return this.#removeOldNodes();
       case 'release':
         return control.releaseVolume(this.#view((tx) => resolveClaim(tx, operation.copy)));
+      case 'standby':
+        return control.updateVolumePolicies({ ...operation, labels: STANDBY_LABELS, remove: [] });
+      case 'no-standby':
+        return control.updateVolumePolicies({ ...operation, labels: {}, remove: ['standby'] });
+      case 'promote':
+        return control.promoteVolume(operation);
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':
+        this.#requireSettledPromotions();
         this.#backup = await takeBackup(this.#leader);
         return undefined;
       case 'recover':
+        this.#requireSettledPromotions();
         return restore(this.#cluster, this.#backup as SimBackup);
       default:
         return this.#containers.applyToAll(operation.kind);
@@ -158,6 +173,12 @@ export class SimDriver implements Driver {
     for (const { id } of this.#view((tx) => [...tx.all('node')])) {
       if (!current.includes(id)) await this.#control.removeNode({ nodeId: id, force: true });
     }
+  }
+
+  /** A store that forgets a promotion cannot keep tasks off the old copy while the new one's host is down. */
+  #requireSettledPromotions(): void {
+    if (this.#view((tx) => hasUnsettledPromotion(this.#cluster, tx)))
+      throw new SwarmError('SWM_CONFLICT', 'skipped: a promotion has not reached both disks');
   }
 
   #failOver(leader: SimManager): void {

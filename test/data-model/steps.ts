@@ -39,6 +39,7 @@ export type Operation<Host = string> =
   /** `node rm` of the node IDs that hosts had before they joined again. */
   | { readonly kind: 'remove-old-nodes' }
   | { readonly kind: 'release'; readonly copy: string }
+  | { readonly kind: 'standby' | 'no-standby' | 'promote'; readonly volume: string }
   | { readonly kind: 'create'; readonly workload: Workload }
   | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
   | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }

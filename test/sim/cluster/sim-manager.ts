@@ -26,6 +26,7 @@ import { SimRpcServer } from '../world/sim-rpc-server.ts';
 import type { World } from '../world/world.ts';
 import { ManagerLife, type OpenedLog } from './manager-life.ts';
 import { SimSecurity } from './sim-security.ts';
+import type { SimStandbys } from './sim-standbys.ts';
 import type { SimTransfers } from './sim-transfers.ts';
 
 export const CLUSTER_ID = 'cluster';
@@ -49,6 +50,7 @@ export interface SimManagerComponents {
   readonly grpc: SimGrpc;
   readonly observer: ManagerObserver;
   readonly transfers: SimTransfers;
+  readonly standbys: SimStandbys;
   readonly receiver: WebhookReceiver;
   readonly acme: FakeAcme;
   /** Where a manager without a log asks to be let in. */
@@ -196,9 +198,10 @@ export class SimManager {
       openLog,
     };
     const volumeCopier = this.#components.transfers.copierFor(process);
+    const standbyCopier = this.#components.standbys.copierFor(process);
     const alerts = { postWebhook: this.#components.receiver.postFrom(clock), alertTimeScale: 0.02 };
     return new Manager(
-      { ...components, ...edge, ...alerts, securityConfig, keys, volumeCopier },
+      { ...components, ...edge, ...alerts, securityConfig, keys, volumeCopier, standbyCopier },
       {
         stateDir: this.name,
         listenAddr: this.addr,
