@@ -37,7 +37,7 @@ test('a standby copy is no volume until it is promoted, with all metadata', AS_R
 });
 
 test('only the changed pages are sent, and nothing for an unchanged volume', AS_ROOT, async (t) => {
-  const { a, standbyTrees, sync, trees } = await standbyPair(t, ['data']);
+  const { a, b, standbyTrees, sync, trees } = await standbyPair(t, ['data']);
   const [table, size] = [pathOn(a, 'data', 'table'), 10 * MIB];
   fs.writeFileSync(table, randomBytes(size));
   await sync('1');
@@ -45,6 +45,8 @@ test('only the changed pages are sent, and nothing for an unchanged volume', AS_
   for (let at = 0; at < size; at += 100 * 4_096) writeAt(table, at, randomBytes(4_096));
   const { sentBytes } = await sync('3');
   assert.ok(sentBytes > size / 100 && sentBytes < size / 50, `${sentBytes}`);
+  const index = join(b.dir, '.standby', (await b.standbys.list())[0]?.dir ?? '', 'index');
+  assert.doesNotMatch(fs.readFileSync(index, 'utf8'), /hashes/, 'they would grow with the bytes');
   assert.deepEqual(await standbyTrees(), trees(a));
 });
 

@@ -64,6 +64,7 @@ export async function volumeNode(
   await standbys.load();
   return {
     dir,
+    serveTransfer,
     standbys,
     volumes,
     staging,
@@ -93,7 +94,7 @@ export function accessTo(nodes: Readonly<Record<string, VolumeNode>>): NodeAcces
       const query = new URLSearchParams(incoming.url?.split('?')[1]);
       const node = nodes[nodeId] as VolumeNode;
       if (incoming.url === STANDBY_PATH) void serveStandby(node, incoming, response);
-      else void serveTransfer(node, query, incoming, response);
+      else void node.serveTransfer(node, query, incoming, response);
     }).emit('connection', theirs);
     return ours;
   };
