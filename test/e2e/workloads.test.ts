@@ -175,6 +175,23 @@ test('a task stays with its volume, and moves with it', { skip }, async (t) => {
   assert.equal(await inTask('db', 'cat /data/rows'), 'one\ntwo');
 });
 
+test('a standby copy replaces a volume that its node has lost', { skip }, async (t) => {
+  await create(t, 'ledger', '--mount src=books,dst=/data');
+  await inTask('ledger', 'echo copied >/data/rows');
+  const [home = ''] = await hostsOf('ledger');
+  await swarmctl('volume update --standby 1h books');
+  const refusal = async () => (await lab.trySwarmctl(MANAGER, 'volume', 'promote', 'books')).stderr;
+  await converges(async () => assert.match(await refusal(), /books is intact/));
+
+  await lab.exec(home, 'rm', '-r', lab.stateFile(home, 'volumes/books/_data'));
+  await swarmctl('service update -d --force --restart-delay 100ms ledger');
+  await converges(async () => assert.match(await refusal(), /add --yes/));
+  assert.match(await swarmctl('volume promote --yes books'), /loses all writes of the last \d/);
+  assert.deepEqual(await hostsOf('ledger'), [home === WORKER ? MANAGER : WORKER]);
+  assert.equal(await inTask('ledger', 'cat /data/rows'), 'copied');
+  await swarmctl('volume update --no-standby books');
+});
+
 test('a restore brings back the data of a volume backup', { skip }, async (t) => {
   await create(t, 'wiki', '--mount src=pages,dst=/data --constraint node.role==worker');
   await inTask('wiki', 'echo saved >/data/page');
