@@ -30,6 +30,7 @@ case ${1:-} in
   bench) wanted=("${LAB[@]}" "${BENCH[@]}") ;;
   *) echo "usage: $0 lab|clocks|tests|long|host|bench" >&2; exit 2 ;;
 esac
+[[ $1 != long && $1 != bench ]] || wanted+=("${SNAPSHOTS[@]}")
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
 has() { case $1 in /*) compgen -G "$1" ;; *) command -v "$1" ;; esac >/dev/null; }

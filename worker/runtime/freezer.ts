@@ -21,8 +21,8 @@ export function freezerState({ dir, version }: Freezer): FreezerState {
   const read = (file: string) => readFileSync(join(dir, file), 'utf8').trim();
   const state = (): FreezerState => {
     if (version === 1) return read('freezer.state').toLowerCase() as FreezerState;
-    if (read('cgroup.events').includes('frozen 1')) return 'frozen';
-    return read('cgroup.freeze') === '1' ? 'freezing' : 'thawed';
+    if (read('cgroup.freeze') === '0') return 'thawed';
+    return read('cgroup.events').includes('frozen 1') ? 'frozen' : 'freezing';
   };
   return ignoringErrors(GONE, state) ?? 'gone';
 }

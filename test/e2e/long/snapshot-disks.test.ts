@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { waitFor } from '../../../common/async/abort.ts';
+import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
+import { Lab, skipReason } from '../../worker/engine/harness.ts';
+import { CopyPair, checkRandomEdits } from '../../worker/engine/snapshot/copy-pair.ts';
+import {
+  cannotMount,
+  isFrozen,
+  onFilesystem,
+  runTask,
+  shell,
+  storedSnapshots,
+  type Take,
+  take,
+  volumesDir,
+} from '../../worker/engine/snapshot/snapshot-lab.ts';
+import { MIB, plantTree } from '../../worker/engine/transfer/trees.ts';
+
+let lab: Lab;
+
+const snapshot = (options?: Take) => take(lab.engine, ['data'], options);
+const dd = (name: string, mib: number) =>
+  `dd if=/dev/urandom of=/data/${name} bs=1M count=${Math.floor(mib)} conv=notrunc,fsync`;
+const write = (name: string, mib: number) => shell(lab.engine, 'db', dd(name, mib));
+
+function freeMib(): number {
+  const { bavail, bsize } = statfsSync(volumesDir(lab));
+  return (bavail * bsize) / MIB;
+}
+
+function diskTest(
+  title: string,
+  disk: Parameters<typeof onFilesystem>[1],
+  action: () => Promise<void>,
+): void {
+  test(`${disk.type}: ${title}`, { skip: cannotMount(disk.type) }, () =>
+    onFilesystem(lab, disk, async () => {
+      await runTask(lab.engine, 'db', ['data:/data']);
+      await action();
+    }),
+  );
+}
+
+before(async () => {
+  if (!skipReason) lab = await Lab.open();
+});
+after(() => lab?.close());
+
+for (const type of ['ext4', 'xfs', 'btrfs'] as const) {
+  diskTest('copies are exact', { type, mib: 512 }, async () => {
+    const pair = new CopyPair(volumesDir(lab), type !== 'ext4');
+    plantTree(pair.source);
+    await pair.sync();
+    await checkRandomEdits(volumesDir(lab), type !== 'ext4', 60);
+  });
+}
+
+const SMALL = { type: 'ext4', mib: 100 } as const;
+
+diskTest('a snapshot that would not fit is refused', SMALL, async () => {
+  await write('big', 45);
+  await assert.rejects(snapshot(), /not enough disk space for a snapshot: it needs 45.* more/);
+  assert.deepEqual(storedSnapshots(lab), []);
+});
+
+diskTest('so is one with too many files', { ...SMALL, flags: ['-N', '1000'] }, async () => {
+  await shell(lab.engine, 'db', 'cd /data; touch $(seq 600)');
+  await assert.rejects(snapshot(), /not enough inodes/);
+});
+
+diskTest('a volume that outgrows the disk meanwhile ends the snapshot', SMALL, async () => {
+  const [before, after] = [
+    ['sh', '-c', dd('dump', 45)],
+    ['touch', '/data/after'],
+  ];
+  const hooks = [{ service: 'db', before, after, timeoutMs: DEADLINE_MS }];
+  await assert.rejects(snapshot({ hooks }), /not enough disk space/);
+  assert.deepEqual([storedSnapshots(lab), isFrozen(lab.engine, 'db')], [[], false]);
+  await shell(lab.engine, 'db', 'test -e /data/after');
+  await write('more', 25);
+});
+
+diskTest('a full disk evicts all snapshots, also one in use', SMALL, async () => {
+  await write('small', 1);
+  await snapshot();
+  const action = (_: unknown, signal: AbortSignal) => {
+    const fill = () => writeFileSync(join(volumesDir(lab), 'filler'), Buffer.alloc(100 * MIB));
+    assert.throws(fill, { code: 'ENOSPC' });
+    return waitFor(signal, () => () => {});
+  };
+  await assert.rejects(snapshot({ purpose: 'backup', action }), /evicted.* low on disk space/);
+  assert.deepEqual(storedSnapshots(lab), []);
+  await assert.rejects(snapshot(), /not enough disk space/);
+});
+
+diskTest('a reflinked snapshot is evicted as it diverges', { type: 'xfs', mib: 320 }, async () => {
+  await write('big', 150);
+  await snapshot();
+  await write('big', freeMib() - 8);
+  await eventually(() => assert.deepEqual(storedSnapshots(lab), []));
+  await write('big', 150);
+});
+
+diskTest('a reflinked snapshot needs no space', { type: 'btrfs', mib: 320 }, async () => {
+  await write('big', 150);
+  await snapshot();
+});
