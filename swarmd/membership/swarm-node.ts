@@ -284,6 +284,7 @@ export class SwarmNode implements SwarmNodeApi {
         throw new SwarmError('SWM_NOT_MANAGER', 'This node is not part of a swarm');
       }
       await membership.leave(force);
+      this.#discardSnapshots();
       status.membership = undefined;
       await removeMembership(this.#init.stateDir);
       status.set('inactive');
@@ -423,10 +424,19 @@ export class SwarmNode implements SwarmNodeApi {
     const { engine, logger, netdriver } = this.#components;
     if (this.#status.locked?.record.cloneOf) await engine.volumes.stamps.disown();
     await sweepContainers({ engine, logger }, new Set());
+    this.#discardSnapshots();
     await netdriver.leaveSwarm();
     this.#status.open();
     await removeMembership(this.#init.stateDir);
     this.#status.set('inactive');
+  }
+
+  /** In the background: a large snapshot takes long to remove. */
+  #discardSnapshots(): void {
+    const { engine, logger } = this.#components;
+    engine.snapshots.discard().catch((err: unknown) => {
+      logger.warn({ err }, 'failed to remove volume snapshots');
+    });
   }
 
   async #forceNewCluster(

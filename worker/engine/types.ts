@@ -260,6 +260,8 @@ export interface EngineApi {
   readonly builder: BuilderApi;
   readonly buildKit: BuildKitApi;
   readonly volumes: VolumesApi;
+  /** Without arguments, `discard` removes all local snapshots of volumes. */
+  readonly snapshots: { discard(volumes?: readonly string[]): Promise<void> };
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void;
   /** What containers have now, or are to run with again. */
   attachments(): readonly ContainerAttachment[];

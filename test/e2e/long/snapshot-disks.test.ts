@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { statfsSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { RACY_MS } from '../../../worker/engine/transfer/file-stamp.ts';
+import { readFileSync, statSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { waitFor } from '../../../common/async/abort.ts';
@@ -59,6 +61,24 @@ for (const type of ['ext4', 'xfs', 'btrfs'] as const) {
 }
 
 const SMALL = { type: 'ext4', mib: 100 } as const;
+
+diskTest('a direct write that outlasts its timestamp is not missed', SMALL, async () => {
+  await write('file', 1);
+  const file = join(volumesDir(lab), 'data/_data/file');
+  const { ctimeMs } = statSync(file);
+  const Path = execFileSync('findmnt', ['-no', 'SOURCE', volumesDir(lab)]).toString().trim();
+  const HostConfig = { Binds: ['data:/data'], BlkioDeviceWriteBps: [{ Path, Rate: MIB / 8 }] };
+  await runTask(lab.engine, 'slow', [], { HostConfig });
+  const written = shell(lab.engine, 'slow', `${dd('file', 1)} oflag=direct`);
+  await eventually(() => {
+    const changedAt = statSync(file).ctimeMs;
+    assert.ok(changedAt > ctimeMs && changedAt < Date.now() - RACY_MS);
+  });
+  await Promise.all([snapshot(), written]);
+  await snapshot({
+    action: (dataOf) => assert.ok(readFileSync(join(dataOf('data'), 'file')).equals(readFileSync(file))),
+  });
+});
 
 diskTest('a snapshot that would not fit is refused', SMALL, async () => {
   await write('big', 45);

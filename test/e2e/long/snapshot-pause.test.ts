@@ -182,9 +182,9 @@ describe('a snapshot', { skip }, () => {
     assert.ok(isFrozen(engine, 'pause') && !isFrozen(engine, 'unpause'));
   });
 
-  test('fails no health check whose timeout passes in the pause', async () => {
+  test('fails no health check whose timeout passes in the pause', async (t) => {
     const { engine } = lab;
-    const script = 'touch /data/probing; until test -e /data/go; do sleep 0.1; done';
+    const script = 'until test -e /data/go; do sleep 0.1; done';
     const timeoutMs = 2 * HOUR_MS;
     const Healthcheck = {
       Test: ['CMD-SHELL', script],
@@ -195,10 +195,9 @@ describe('a snapshot', { skip }, () => {
     await runTask(engine, 'probed', ['data:/data'], { Healthcheck });
     await eventually(() => assert.ok(lab.clock.isWaitedFor(timeoutMs)));
     const release = await holdPause();
+    t.mock.method(lab.clock, 'monotonic', () => systemClock.monotonic() + timeoutMs);
     lab.clock.expire(timeoutMs);
     writeFileSync(join(volumesDir(lab), 'data/_data/go'), '');
-    // The probe gets back only as much time as the pause has lasted.
-    await runTask(engine, 'unrelated', []);
     await release();
     await eventually(() => assert.equal(engine.get('probed').state.health, 'healthy'));
     assert.ok(!lab.events.some(({ action }) => action.includes('unhealthy')));
@@ -211,10 +210,11 @@ describe('a snapshot', { skip }, () => {
       /"before".* db exited with code 3: .*the cause$/s,
     );
     await assert.rejects(snapshot({ hooks: hooksOf('', 'exit 4') }), /"after".* code 4/);
-    const slow = snapshot({ hooks: hooksOf('exec sleep 3600', '', HOUR_MS) });
+    const slow = snapshot({ hooks: hooksOf('sleep 7200 | cat', '', HOUR_MS) });
     await eventually(() => assert.ok(hookLog() === '()()(' && lab.clock.expire(HOUR_MS)));
     await assert.rejects(slow, /"before".* timed out after 1h/);
     assert.equal(hookLog(), '()()()');
+    await eventually(async () => assert.doesNotMatch(await shell(lab.engine, 'db', 'ps'), /7200/));
   });
 
   test('skips the hooks of a service that has no running task', async () => {

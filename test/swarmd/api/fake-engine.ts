@@ -41,6 +41,7 @@ interface Running {
 export class FakeEngine implements EngineApi {
   readonly images = new FakeImages();
   readonly builder = new FakeBuilder();
+  readonly snapshots = { discard: async (): Promise<void> => undefined };
   readonly buildKit = missingBuildKit();
   readonly volumes = new FakeVolumes((name) =>
     this.list().flatMap(({ hostConfig, id }) =>

@@ -71,6 +71,7 @@ export class FakeEngine {
     const partial: Partial<EngineApi> = {
       images: this.#images(),
       volumes: this.volumes,
+      snapshots: { discard: async () => undefined },
       create: async (body, options) =>
         this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
       checkStart: async () => undefined,

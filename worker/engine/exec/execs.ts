@@ -5,6 +5,8 @@ import { endsWithin } from '../../../common/async/deadline.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
+import { killProcessGroup } from '../../runtime/cgroup.ts';
+import { cgroupDirectory } from '../../runtime/oci/cgroups-path.ts';
 import { callMessage } from '../../runtime/containerd/errors.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { buildExecProcess } from '../../runtime/oci/spec.ts';
@@ -157,18 +159,21 @@ export class Execs {
       .map(({ id }) => id);
   }
 
-  /** Runs a health check or hook to completion. Returns the first `maxBytes` of output, or the last. */
+  /**
+   * Runs a health check to completion and returns its first `maxBytes` of output. A snapshot hook returns
+   * the last ones, and its timeout also kills its children, which would go on writing.
+   */
   async probe(
     entry: ContainerEntry,
     args: readonly string[],
-    init: { timeoutMs: number; maxBytes: number; keepsEnd?: boolean; signal: AbortSignal },
+    init: { timeoutMs: number; maxBytes: number; isHook?: boolean; signal: AbortSignal },
   ): Promise<{ exitCode: number; output: string; timedOut: boolean }> {
     const exec = this.#add(entry, { Cmd: [...args] }, []);
     exec.state = 'running';
     let output: Buffer = Buffer.alloc(0);
     exec.output.add({
       accept(_stream, chunk) {
-        if (init.keepsEnd) output = Buffer.concat([output, chunk]).subarray(-init.maxBytes);
+        if (init.isHook) output = Buffer.concat([output, chunk]).subarray(-init.maxBytes);
         else if (output.length < init.maxBytes) {
           output = Buffer.concat([output, chunk]).subarray(0, init.maxBytes);
         }
@@ -186,6 +191,9 @@ export class Execs {
         ended,
         init.signal,
       ));
+      if (timedOut && init.isHook && entry.run) {
+        await killProcessGroup(cgroupDirectory(entry.run.spec.linux.cgroupsPath), exec.pid);
+      }
       if (timedOut) {
         const { tasks } = this.#parts.runtime;
         const killed = tasks.kill(entry.id, SIGKILL, { execId: exec.id });

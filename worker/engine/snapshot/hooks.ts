@@ -80,7 +80,7 @@ async function runHook(
     return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
   };
   const tryIt = 'Check that the command works in the task.';
-  const options = { timeoutMs, maxBytes: OUTPUT_BYTES, keepsEnd: true, signal };
+  const options = { timeoutMs, maxBytes: OUTPUT_BYTES, isHook: true, signal };
   const { exitCode, output, timedOut } = await execs
     .probe(table.get(containerId), command, options)
     .catch((error: unknown) => {
@@ -88,7 +88,7 @@ async function runHook(
     });
   signal.throwIfAborted();
   if (timedOut) {
-    const hint = "Raise the timeout in the volume's snapshot options.";
+    const hint = "Raise timeout in the volume's x-snapshot, or --snapshot-timeout.";
     throw failure(`timed out after ${formatDuration(timeoutMs)}`, output.trim(), hint);
   }
   if (exitCode !== 0) throw failure(`exited with code ${exitCode}`, output.trim(), tryIt);
