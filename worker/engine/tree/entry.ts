@@ -27,6 +27,8 @@ export interface OpenEntry {
 
 /** Each host assigns SELinux labels by its own policy. */
 const HOST_XATTR = 'security.selinux';
+/** XFS lists each ACL a second time, in its own format. */
+const XFS_ACL_PREFIX = 'trusted.SGI_ACL_';
 
 export function describe(
   { file, firstPath, path, stats, type }: OpenEntry,
@@ -82,6 +84,6 @@ export async function applyMetadata({ path }: HeldFile, entry: Entry): Promise<v
 
 function xattrNames(file: HeldFile): string[] {
   return listXattrs(file.path)
-    .filter((name) => name !== HOST_XATTR)
+    .filter((name) => name !== HOST_XATTR && !name.startsWith(XFS_ACL_PREFIX))
     .sort();
 }
