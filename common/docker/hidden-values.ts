@@ -53,6 +53,7 @@ const QUOTES: readonly Quote[] = [
     const [backlog = ''] = /: \d+ line\(s\) of \d+ container\(s\) wait on disk$/.exec(rest) ?? [];
     return `${start}${systemErrorIn(rest)} ${NOTE}${backlog}`;
   }),
+  quote('snapshot hook of service [^:(]{1,200}(?=: )', (start) => `${start} ${NOTE}`),
   quote('invalid environment variable', (start) => `${start}: no name, or a NUL byte ${NOTE}`),
 ];
 

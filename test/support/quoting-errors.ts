@@ -30,6 +30,10 @@ export function quotingErrors(): [error: string, cause: RegExp][] {
     [logError({ tag: '{{.canary}}' }), /log option tag.*field/],
     [logError({ 'env-regex': '(canary' }), /env-regex: syntax error/],
     ['invalid environment variable: =canary', /environment variable: no name/],
+    [
+      'the "before" snapshot hook of service db exited with code 3: canary',
+      /db exited with code 3/,
+    ],
     ['cannot pull from https://ann:canary@mirror.example/v2', /@mirror\.example/],
     [
       'cannot deliver logs to gelf at tcp://canary:1 (getaddrinfo ENOTFOUND canary): 3 line(s) of 1 container(s) wait on disk',
