@@ -12,6 +12,7 @@ PYTHON=/usr/lib/python3/dist-packages
 LAB=(containerd:containerd runc:runc nft:nftables ip:iproute2 conntrack:conntrack iptables:iptables
   /bin/busybox:busybox-static docker-registry:docker-registry curl:curl nsenter:util-linux ps:procps
   buildah:buildah tini-static:tini haproxy:haproxy)
+SNAPSHOTS=(mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs mkfs.btrfs:btrfs-progs /usr/bin/python3:python3)
 CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
 BENCH=(/usr/bin/time:time iperf3:iperf3 wrk:wrk chromium:chromium rsync:rsync)
 TESTS=(ssh:openssh-client git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
