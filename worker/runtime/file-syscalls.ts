@@ -143,6 +143,14 @@ export function removeXattr(path: string, name: string): void {
   check(removexattr(path, cName(name)), `removexattr ${name}`);
 }
 
+/**
+ * Waits for the write calls in progress, which set the ctime when they began. Removing an attribute that
+ * does not exist takes the inode's lock exclusively, and changes nothing.
+ */
+export function awaitWrites(fd: number): void {
+  removexattr(`/proc/self/fd/${fd}`, cName('trusted.swarm-ts.absent'));
+}
+
 function check(result: number, call: string): void {
   if (result < 0) throw systemError(errnoName(), call);
 }

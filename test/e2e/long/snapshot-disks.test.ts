@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { RACY_MS } from '../../../worker/engine/transfer/file-stamp.ts';
-import { readFileSync, statSync, statfsSync, writeFileSync } from 'node:fs';
+import { readFileSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { waitFor } from '../../../common/async/abort.ts';
+import { RACY_MS } from '../../../worker/engine/transfer/file-stamp.ts';
 import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
 import { Lab, skipReason } from '../../worker/engine/harness.ts';
 import { CopyPair, checkRandomEdits } from '../../worker/engine/snapshot/copy-pair.ts';
@@ -19,6 +19,7 @@ import {
   take,
   volumesDir,
 } from '../../worker/engine/snapshot/snapshot-lab.ts';
+import { DIRECT_WRITES, PYTHON, PYTHON_BINDS } from '../../worker/engine/snapshot/writers.ts';
 import { MIB, plantTree } from '../../worker/engine/transfer/trees.ts';
 
 let lab: Lab;
@@ -62,23 +63,32 @@ for (const type of ['ext4', 'xfs', 'btrfs'] as const) {
 
 const SMALL = { type: 'ext4', mib: 100 } as const;
 
-diskTest('a direct write that outlasts its timestamp is not missed', SMALL, async () => {
-  await write('file', 1);
-  const file = join(volumesDir(lab), 'data/_data/file');
-  const { ctimeMs } = statSync(file);
-  const Path = execFileSync('findmnt', ['-no', 'SOURCE', volumesDir(lab)]).toString().trim();
-  const HostConfig = { Binds: ['data:/data'], BlkioDeviceWriteBps: [{ Path, Rate: MIB / 8 }] };
-  await runTask(lab.engine, 'slow', [], { HostConfig });
-  const written = shell(lab.engine, 'slow', `${dd('file', 1)} oflag=direct`);
-  await eventually(() => {
-    const changedAt = statSync(file).ctimeMs;
-    assert.ok(changedAt > ctimeMs && changedAt < Date.now() - RACY_MS);
+for (const [kind, script] of Object.entries(DIRECT_WRITES)) {
+  diskTest(`a slow ${kind} direct write is not missed`, SMALL, async () => {
+    await write('file', 1);
+    const file = join(volumesDir(lab), 'data/_data/file');
+    const { ctimeMs } = statSync(file);
+    const Path = execFileSync('findmnt', ['-no', 'SOURCE', volumesDir(lab)])
+      .toString()
+      .trim();
+    const HostConfig = {
+      Binds: ['data:/data', ...PYTHON_BINDS],
+      BlkioDeviceWriteBps: [{ Path, Rate: MIB / 8 }],
+    };
+    await runTask(lab.engine, 'slow', [], { HostConfig, Cmd: [PYTHON, '-c', script] });
+    const written = lab.engine.wait('slow', 'not-running');
+    await eventually(() => {
+      const changedAt = statSync(file).ctimeMs;
+      assert.ok(changedAt > ctimeMs && changedAt < Date.now() - RACY_MS);
+    });
+    await snapshot();
+    assert.equal((await written).exitCode, 0);
+    await snapshot({
+      action: (dataOf) =>
+        assert.ok(readFileSync(join(dataOf('data'), 'file')).equals(readFileSync(file))),
+    });
   });
-  await Promise.all([snapshot(), written]);
-  await snapshot({
-    action: (dataOf) => assert.ok(readFileSync(join(dataOf('data'), 'file')).equals(readFileSync(file))),
-  });
-});
+}
 
 diskTest('a snapshot that would not fit is refused', SMALL, async () => {
   await write('big', 45);

@@ -6,6 +6,7 @@ import { readJsonLines } from '../../../common/async/json-lines.ts';
 import { ignoringErrors } from '../../../common/system-errors.ts';
 import { cloneRange } from '../../runtime/file-syscalls.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
+import { asyncWrittenInodes } from './async-io.ts';
 import { checkSpace } from './disk-space.ts';
 import { type CopyContext, type CopyPaths, LocalCopy, measure } from './local-copy.ts';
 
@@ -23,6 +24,8 @@ export interface CopyOptions {
 
 export interface PassRequest {
   readonly isFinal: boolean;
+  /** Of the writers. A final pass needs none. */
+  readonly cgroupDirs: readonly string[];
 }
 
 export interface PassEvent {
@@ -57,9 +60,10 @@ export async function copyVolumes(
     const bytes = context.hasReflinks ? 0 : total.bytes - staged.bytes;
     checkSpace(statfsSync(dir), { bytes, files: total.files - staged.files });
     const normal = getPriority();
-    for await (const { isFinal } of readJsonLines<PassRequest>(input)) {
+    for await (const { cgroupDirs, isFinal } of readJsonLines<PassRequest>(input)) {
       if (isFinal) ignoringErrors(['ERR_SYSTEM_ERROR'], () => setPriority(FINAL_PRIORITY));
-      for (const copy of copies) await copy.pass(isFinal);
+      const asyncInodes = asyncWrittenInodes(cgroupDirs);
+      for (const copy of copies) await copy.pass(isFinal, asyncInodes);
       await report(true);
       setPriority(normal);
     }

@@ -4,7 +4,7 @@ import { syncDirectory } from '../../../common/storage/atomic-file.ts';
 import { parentOf } from '../../../common/tar/entry.ts';
 import { setMtime, statChild, writeBack } from '../../runtime/file-syscalls.ts';
 import { using } from '../../runtime/held-file.ts';
-import { isSettled, tracksWrites } from '../transfer/file-stamp.ts';
+import { armStamp, isSettled, tracksWrites } from '../transfer/file-stamp.ts';
 import {
   dataPath,
   type IndexRow,
@@ -16,6 +16,7 @@ import { stampOf, type TreeSize } from '../transfer/tree-summary.ts';
 import { TreeWriter } from '../transfer/tree-writer.ts';
 import { applyEntry, describe, type OpenEntry } from '../tree/entry.ts';
 import { type SkipChild, walk } from '../tree/walk.ts';
+import { ASYNC_WRITE_MS } from './async-io.ts';
 import { copyContent } from './copy-content.ts';
 
 const SECTOR_BYTES = 512;
@@ -72,7 +73,7 @@ export class LocalCopy {
   }
 
   /** Copies what has changed. A final pass leaves all that needs no frozen source to `finish`. */
-  async pass(isFinal: boolean): Promise<void> {
+  async pass(isFinal: boolean, asyncInodes?: ReadonlySet<bigint>): Promise<void> {
     const { now } = this.#context;
     const givesStamps = !isFinal && tracksWrites(this.#paths.source);
     /** Copied entries with further names: the copy may have a new inode. */
@@ -88,7 +89,9 @@ export class LocalCopy {
       const isLinkCurrent =
         !firstPath || (staged?.target === firstPath && !relinked.has(firstPath));
       if (staged?.stamp !== stamp || staged.type !== type || !isLinkCurrent) {
-        await this.#copy(found, givesStamps && isSettled(found, time) ? stamp : '', isFinal);
+        const inFlightMs = asyncInodes?.has(stats.ino) ? ASYNC_WRITE_MS : 0;
+        const hasStamp = givesStamps && isSettled(found, time - inFlightMs);
+        await this.#copy(found, hasStamp ? stamp : '', isFinal);
         if (stats.nlink > 1n) relinked.add(path);
       }
       this.#count(path, type === 'link' ? 0n : stats.blocks);
@@ -157,9 +160,9 @@ export class LocalCopy {
     const { bytes } = this.size;
     const source = openSync(file.path, constants.O_RDONLY | constants.O_NOATIME);
     try {
-      // A store to a mapped page updates the ctime only if the page is clean. A clone would write the
-      // pages back too, but with the file locked.
-      if (hasStamp || hasReflinks) writeBack(source);
+      if (hasStamp) armStamp(source);
+      // A clone would write dirty pages back with the file locked.
+      else if (hasReflinks) writeBack(source);
       for (const done of copyContent({ source, copy, size, hasReflinks, beforeWrite })) {
         // A backlog of dirty pages would throttle the final pass, and the writers.
         if (!isFinal && size >= WRITE_BACK_BYTES) writeBack(copy);

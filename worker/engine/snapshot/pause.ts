@@ -6,8 +6,9 @@ import { UndoStack } from '../../../common/async/undo.ts';
 import { formatDuration } from '../../../common/docker/duration.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
-import { freezerOf, freezerState } from '../../runtime/freezer.ts';
+import { type Freezer, freezerOf, freezerState } from '../../runtime/freezer.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import type { ContainerEntry } from '../container/container.ts';
 import type { Starter } from '../container/starter.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { WriteGate } from '../container/write-gate.ts';
@@ -25,6 +26,13 @@ export interface PauseComponents {
   readonly starter: Starter;
   readonly writeGate: WriteGate;
   readonly journal: Journal;
+}
+
+export interface Writer {
+  readonly entry: ContainerEntry;
+  readonly cgroup: string;
+  readonly freezer: Freezer;
+  readonly isPaused: boolean;
 }
 
 export interface PauseOptions {
@@ -78,10 +86,11 @@ async function closeGate(
   }
 }
 
-function writersOf(
+/** The containers with a process that can write one of `dirs`. */
+export function writersOf(
   { runtime, starter, table, writeGate }: PauseComponents,
   dirs: readonly string[],
-) {
+): Writer[] {
   return table
     .all()
     .filter(({ active, record }) => active && writeGate.canWrite(record.mounts, dirs))

@@ -4,10 +4,10 @@ import type { JobOptions, SnapshotRequest } from '../../../common/backups/snapsh
 import { formatDuration } from '../../../common/docker/duration.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
-import type { CopyOptions } from './copy-operation.ts';
+import type { CopyOptions, PassRequest } from './copy-operation.ts';
 import { CopyProcess } from './copy-process.ts';
 import { type HookComponents, withHooks } from './hooks.ts';
-import { type PauseComponents, whilePaused } from './pause.ts';
+import { type PauseComponents, whilePaused, writersOf } from './pause.ts';
 import { Watchdog } from './watchdog.ts';
 import type { PauseEnd } from './watchdog-main.ts';
 
@@ -30,27 +30,31 @@ export async function takeSnapshot(
 ): Promise<{ pausedMs: number; sizes: TreeSize[] }> {
   const { clock } = parts;
   const { copies, dir, exclusively, signal } = options;
+  const dirs = copies.map(({ source }) => source);
   const copier = new CopyProcess({ copies, dir }, options);
   const watchdog = new Watchdog(parts);
   let end: PauseEnd = { outcome: 'broken', pausedMs: 0 };
   let finalPassMs: Promise<number> | undefined;
 
+  const livePass = () => {
+    const cgroupDirs = writersOf(parts, dirs).map(({ freezer }) => freezer.dir);
+    return timedPass(clock, copier, { isFinal: false, cgroupDirs });
+  };
   const pause = async (convergedAt: number) => {
     const hasWaited = clock.monotonic() - convergedAt > SHORT_PASS_MS;
-    if (hasWaited || request.hooks.length > 0) await converge(clock, copier);
-    const dirs = copies.map(({ source }) => source);
+    if (hasWaited || request.hooks.length > 0) await converge(livePass);
     end = await whilePaused(
       parts,
       { dirs, limitMs: request.maxPauseMs, signal, watchdog },
       async () => {
-        finalPassMs = timedPass(clock, copier, true);
+        finalPassMs = timedPass(clock, copier, { isFinal: true, cgroupDirs: [] });
         await finalPassMs;
       },
     );
   };
   const passes = async () => {
     await watchdog.ready();
-    await converge(clock, copier);
+    await converge(livePass);
     const convergedAt = clock.monotonic();
     await exclusively(() => withHooks(parts, request, signal, () => pause(convergedAt)));
   };
@@ -67,18 +71,18 @@ export async function takeSnapshot(
 }
 
 /** Repeats the pass while the writers run, as long as that shortens it. */
-async function converge(clock: Clock, copier: CopyProcess): Promise<void> {
+async function converge(pass: () => Promise<number>): Promise<void> {
   let previousMs = Number.POSITIVE_INFINITY;
   for (let count = 0; count < LIVE_PASSES_MAX; count++) {
-    const ms = await timedPass(clock, copier, false);
+    const ms = await pass();
     if (ms < SHORT_PASS_MS || ms > previousMs / 2) return;
     previousMs = ms;
   }
 }
 
-async function timedPass(clock: Clock, copier: CopyProcess, isFinal: boolean): Promise<number> {
+async function timedPass(clock: Clock, copier: CopyProcess, request: PassRequest): Promise<number> {
   const began = clock.monotonic();
-  await copier.pass({ isFinal });
+  await copier.pass(request);
   return Math.ceil(clock.monotonic() - began);
 }
 
@@ -89,6 +93,6 @@ function pauseExpired({ maxPauseMs }: SnapshotRequest, passMs: number | undefine
       : `the final pass took ${formatDuration(passMs)}`;
   const message = `the pause exceeded its limit of ${formatDuration(maxPauseMs)}, so the writers resumed and the snapshot was discarded: ${cause}`;
   return new SwarmError('SWM_FAILED_PRECONDITION', message, {
-    hint: "Raise the maximum pause in the volume's snapshot options, or keep the node's volumes on a filesystem with reflinks, such as XFS or btrfs.",
+    hint: "Raise max_pause in the volume's x-snapshot (or --snapshot-max-pause), or keep the node's volumes on a filesystem with reflinks, such as XFS or btrfs.",
   });
 }

@@ -1,9 +1,8 @@
 import { closeSync, constants, openSync } from 'node:fs';
-import { writeBack } from '../../runtime/file-syscalls.ts';
 import { describe, type OpenEntry } from '../tree/entry.ts';
 import { walk } from '../tree/walk.ts';
 import { type Base, type NextAnswer, sendBlocks } from './block-sender.ts';
-import { isSettled, tracksWrites } from './file-stamp.ts';
+import { armStamp, isSettled, tracksWrites } from './file-stamp.ts';
 import { encodeFrame, type Origin } from './frames.ts';
 import type { StagedIndex } from './staged-index.ts';
 import { stampOf, summarize, Tally, type TreeSize, type TreeSummary } from './tree-summary.ts';
@@ -71,8 +70,7 @@ async function* sendEntry(
   if (entry.type !== 'file') return;
   const fd = openSync(found.file.path, constants.O_RDONLY);
   try {
-    // A store to a mapped page updates the ctime only if the page is clean.
-    if (stamp) writeBack(fd);
+    if (stamp) armStamp(fd);
     yield* sendBlocks(fd, entry.size, base, (read) => progress.ifDue(read));
   } finally {
     closeSync(fd);

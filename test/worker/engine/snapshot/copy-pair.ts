@@ -5,7 +5,7 @@ import { LocalCopy } from '../../../../worker/engine/snapshot/local-copy.ts';
 import { RACY_MS } from '../../../../worker/engine/transfer/file-stamp.ts';
 import { dataPath } from '../../../../worker/engine/transfer/staged-index.ts';
 import fc from '../../../support/fast-check.ts';
-import { applyEdits, EDIT_LISTS } from '../transfer/edits.ts';
+import { applyEdits, someEdits } from '../transfer/edits.ts';
 import { awaitNextCtime, snapshot } from '../transfer/trees.ts';
 
 /** A source and its snapshot, with a clock by which every file has settled. */
@@ -59,7 +59,7 @@ export function checkRandomEdits(
   numRuns: number,
 ): Promise<void> {
   const cutAt = fc.option(fc.nat(40_000), { freq: 2, nil: undefined });
-  const round = fc.record({ before: EDIT_LISTS, between: EDIT_LISTS, cutAt });
+  const round = fc.record({ before: someEdits, between: someEdits, cutAt });
   const property = fc.asyncProperty(
     fc.array(round, { minLength: 3, maxLength: 4 }),
     async (rounds) => {

@@ -91,3 +91,23 @@ last = found[-1]
 assert found == [max(n, 0) for n in range(last - 511, last + 1)], found
 print(last)`,
 };
+
+const [IO_SETUP, IO_SUBMIT, IO_GETEVENTS] = process.arch === 'arm64' ? [0, 2, 4] : [206, 209, 208];
+const DIRECT = `
+import ctypes as c, mmap, os, struct
+fd = os.open('/data/file', os.O_WRONLY | os.O_DIRECT)
+data = mmap.mmap(-1, 1 << 20)
+data.write(os.urandom(len(data)))`;
+
+/** Each overwrites the first MiB of /data/file with one direct write, and exits when that is done. */
+export const DIRECT_WRITES = {
+  synchronous: `${DIRECT}
+os.write(fd, data)`,
+  asynchronous: `${DIRECT}
+syscall, ring = c.CDLL(None).syscall, c.c_ulong()
+address = c.addressof(c.c_char.from_buffer(data))
+request = c.c_char_p(struct.pack('16xHhIQQ24x', 1, 0, fd, address, len(data)))
+assert syscall(${IO_SETUP}, 1, c.byref(ring)) == 0
+assert syscall(${IO_SUBMIT}, ring, 1, c.byref(request)) == 1
+while syscall(${IO_GETEVENTS}, ring, 1, 1, c.create_string_buffer(32), None) != 1: pass`,
+};
