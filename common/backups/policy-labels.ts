@@ -6,6 +6,8 @@ export type Labels = Readonly<Record<string, string>>;
 export const POLICY_KINDS = ['standby', 'backup', 'snapshot'] as const;
 export type PolicyKind = (typeof POLICY_KINDS)[number];
 
+export const POLICY_LABEL_PREFIX = 'swarm.volume.';
+
 export const POLICY_LABELS = {
   standby: 'swarm.volume.standby',
   backup: 'swarm.volume.backup',
@@ -27,7 +29,7 @@ export const DEFAULT_HOOK_TIMEOUT_MS = 300_000;
 
 /** Also for an unknown label with a policy's prefix, so that the parser refuses it. */
 export function policyKindOf(label: string): PolicyKind | undefined {
-  return POLICY_KINDS.find((kind) => label.startsWith(`swarm.volume.${kind}`));
+  return POLICY_KINDS.find((kind) => label.startsWith(`${POLICY_LABEL_PREFIX}${kind}`));
 }
 
 export function hasPolicyLabels(labels: Labels | undefined): boolean {

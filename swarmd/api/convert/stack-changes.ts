@@ -1,5 +1,9 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
-import { HOOK_LABELS, onlyPolicyLabels } from '../../../common/backups/policy-labels.ts';
+import {
+  HOOK_LABELS,
+  onlyPolicyLabels,
+  POLICY_LABEL_PREFIX,
+} from '../../../common/backups/policy-labels.ts';
 import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { POLICY_FIELD, ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
@@ -118,7 +122,7 @@ function policySettings(
       Object.entries(onlyPolicyLabels(volumeOptions?.labels)).map(
         ([key, value]) =>
           [
-            `${POLICY_FIELD}[${source || target}]${key.replace('swarm.volume', '')}`,
+            `${POLICY_FIELD}[${source || target}].${key.slice(POLICY_LABEL_PREFIX.length)}`,
             { value, shown: HOOK_LABELS.includes(key) ? HIDDEN : value },
           ] as const,
       ),

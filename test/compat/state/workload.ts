@@ -59,6 +59,14 @@ const DEPLOY_ROUTES = `
   ${SERVICE} --name routed --replicas 0 --route shop.test/api:80,strip-prefix,sticky,hsts ${HTTPD}
   swarmctl cert renew shop.test`;
 
+/** Nothing is scheduled, so a fixture opens without its target. */
+const DEPLOY_BACKUPS = `
+  echo 'the backup password' | swarmctl backup target add --password-file - disk "$0"
+  swarmctl volume create --backup disk --backup-keep daily=7 --snapshot-max-pause 1m saved
+  swarmctl backup run saved
+  ${SERVICE} --name protected --replicas 0 \\
+    --mount source=later,target=/www,volume-label=swarm.volume.standby=1h ${HTTPD}`;
+
 /** API paths of the objects that `deployWorkload` creates. */
 export const WORKLOAD_PATHS = [
   '/swarm',
@@ -83,6 +91,12 @@ export async function deployLaterFeatures(lab: Lab): Promise<string[]> {
 export async function deployRoutes(lab: Lab): Promise<string[]> {
   await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_ROUTES);
   return ['/services/routed', '/routes/config', '/certificates/root'];
+}
+
+/** Requires feature level 3. Returns the API paths of the objects that it creates. */
+export async function deployBackups(lab: Lab): Promise<string[]> {
+  await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_BACKUPS, lab.file(lab.manager, 'backups'));
+  return ['/services/protected', '/volumes/saved'];
 }
 
 /** Fills a swarm of a manager and a worker with objects of every kind, and waits until they run. */

@@ -7,6 +7,7 @@ import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
 import { deployLevel2Features, LEVEL_2_PATHS } from './level-2-workload.ts';
 import {
+  deployBackups,
   deployLaterFeatures,
   deployRoutes,
   deployWorkload,
@@ -25,6 +26,7 @@ async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<R
     const set = 'stack limits set limited --replicas 4 --cpus 2 --memory 1g --ports 9000-9009';
     await lab.swarmctl(lab.manager, ...set.split(' '));
     laterPaths.push('/stacks/limited/limits', ...(await deployRoutes(lab)));
+    laterPaths.push(...(await deployBackups(lab)));
   }
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');

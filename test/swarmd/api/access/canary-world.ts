@@ -41,7 +41,7 @@ export async function canaryWorld(t: TestContext, error: string) {
 
 async function requestCanaries({ manager, root, workload }: World): Promise<void> {
   const LogDriver = { Name: 'json-file', Options: { tag: CANARY } };
-  await workload(serviceSpec('a', 'db', { Mounts: [...Mounts, HOOKED] }, { LogDriver }));
+  await workload(serviceSpec('a', 'db', { Mounts }, { LogDriver }));
   const db = {
     Key: 'db',
     Spec: serviceSpec('a', 'db', { Env: [`NEW=${CANARY}`] }),
@@ -58,6 +58,7 @@ async function requestCanaries({ manager, root, workload }: World): Promise<void
   const Secret = CANARY.repeat(3);
   await root('/webhooks/create', { Name: 'chat', URL: `http://127.0.0.1/${CANARY}`, Secret });
   await addRoutes(manager, 'a', 'shop.test:80');
+  await workload(serviceSpec('a', 'hooked', { Mounts: [HOOKED] }));
   await root('/routes/config', {
     ACMEEmail: `${CANARY}@shop.test`,
     ACMEEABKeyID: CANARY,
