@@ -40,7 +40,8 @@ export async function startS3(options: ServerOptions = {}): Promise<BackupServer
     // The key is not an argument, so that tests can search all command lines for it.
     ...['env', `RCLONE_AUTH_KEY="${keys.accessKeyId},${keys.secretAccessKey}"`],
     ...[programPath('rclone', PINNED), 'serve', 's3', dir, '--addr', endpoint],
-    ...['--config', '/dev/null', '--cache-dir', home, '--dir-cache-time', '0s'],
+    // With 0s, rclone spins on a timer for each directory. SIGHUP flushes the cache.
+    ...['--config', '/dev/null', '--cache-dir', home, '--dir-cache-time', '1s'],
   ];
   return {
     address: `s3:http://${endpoint}/bucket/backups`,
