@@ -14,7 +14,7 @@ import { isJob } from '../../model/modes.ts';
 import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
 import { isRunnable } from '../../model/tasks.ts';
 import { isUpdatePaused } from '../../model/update-config.ts';
-import { withoutPolicies } from '../../model/volumes/declared-policies.ts';
+import { policyMounts, withoutPolicies } from '../../model/volumes/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { healthOf } from '../health.ts';
 import { findOwned } from '../ownership.ts';
@@ -98,13 +98,15 @@ export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
   return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
 }
 
-/** A stored plan omits the spec of a new service, for its size, except for the routes. */
+/** A stored plan omits the spec of a new service, for its size, except for routes and policies. */
 function creationOf(spec: ServiceSpec | undefined): StackChange {
   const change = changeOf('service', nameOf(spec), 'create');
-  if (!spec?.routing) return change;
+  const mounts = policyMounts(spec).map(({ mount }) => mount);
+  if (!spec || (!spec.routing && mounts.length === 0)) return change;
+  const task = { runtime: { $case: 'container', container: { mounts } } } as const;
   const labelled = (label: string) =>
-    ServiceSpec.fromPartial({ annotations: { labels: { [ROUTES_LABEL]: label } } });
-  return { ...change, before: labelled(''), after: labelled(routesLabelOf(spec)) };
+    ServiceSpec.fromPartial({ annotations: { labels: { [ROUTES_LABEL]: label } }, task });
+  return { ...change, before: withoutPolicies(labelled('')), after: labelled(routesLabelOf(spec)) };
 }
 
 /** Records the replicas and credentials that an update would keep, since `current` is gone by the write. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { POLICY_LABEL_PREFIX } from '../../../../common/backups/policy-labels.ts';
 import { CRON_LABEL_PREFIX } from '../../../../common/cron/labels.ts';
 import { PRE_START_LABEL } from '../../../../common/docker/api-stack.ts';
 import { LABEL_TABLE } from '../../../../common/docker/labels.ts';
@@ -13,7 +14,7 @@ import { inStack, serviceSpec, user, world } from './world.ts';
 
 const MODULES = ['common', 'dashboard', 'manager', 'netdriver', 'swarmctl', 'swarmd', 'worker'];
 const NOT_LABELS = [
-  ...['swarm.', CRON_LABEL_PREFIX, OPTION_LABEL_PREFIX],
+  ...['swarm.', CRON_LABEL_PREFIX, OPTION_LABEL_PREFIX, POLICY_LABEL_PREFIX],
   ...[VIP_OPTION, SCHEDULER_OPTION],
   ...Object.values(ROUTE_TABLE).map(([, action]) => action),
   // An OCI annotation, and a host name in a help text.
