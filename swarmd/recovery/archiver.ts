@@ -102,8 +102,9 @@ function withHeartbeat(
   };
   beat().catch(() => {});
   return (progress) => {
-    last = progress;
-    report(progress);
+    // The size of a stream is unknown until it ends.
+    last = { ...progress, totalBytes: 0 };
+    report(last);
   };
 }
 
