@@ -15,7 +15,6 @@ import {
   type UpdateVolumePoliciesRequest,
   VolumeProtection,
 } from '../../proto/gen/swarm/protection.ts';
-import { auditChange } from '../admission/audit.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { requirePinned, requirePlain, requireTarget } from '../admission/protection/volume.ts';
 import { type ControlContext, writeOnce } from '../admission/write.ts';
@@ -68,8 +67,6 @@ export async function updateVolumePolicies(
     if (nonEmptyPolicies(wanted)) requireProtectable(tx, volume, wanted);
     for (const kind of [...removed, ...changed]) assign(tx, volume, kind, wanted);
     for (const member of membersOf(tx, volume)) reconcileRecord(tx, member);
-    const detail = [...changed, ...removed.map((kind) => `no ${kind}`)].join(', ');
-    auditChange(context, tx, { detail });
     return volume;
   });
   return {};

@@ -1,5 +1,7 @@
 // The object of a request, and a few words on what it asks for. Fields are picked one by one: bodies and
 // query strings also hold secrets.
+
+import { POLICY_KINDS, policyKindOf } from '../../../common/backups/policy-labels.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { shortImage } from '../../../manager/index.ts';
@@ -131,6 +133,15 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
       return ['Target', 'Backup', 'As'].map((key) => labelled(key.toLowerCase(), at(body, key)));
     case 'backup-target.update':
       return [at(body, 'Credentials') && 'credentials', at(body, 'Cluster') && 'cluster policy'];
+    case 'volume.update': {
+      const labels = at(body, 'Labels');
+      const changed =
+        labels && typeof labels === 'object' ? Object.keys(labels).map(policyKindOf) : [];
+      const removed = [at(body, 'Remove')].flat();
+      return POLICY_KINDS.map((kind) =>
+        removed.includes(kind) ? `no ${kind}` : changed.includes(kind) && kind,
+      );
+    }
     case 'swarm.inspect':
       return [response.JoinTokens !== undefined && 'join tokens'];
     default:
