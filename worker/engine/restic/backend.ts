@@ -4,6 +4,8 @@ import type { RepositoryAccess } from './access.ts';
 export interface BackendSettings {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  /** ssh's messages. restic may exit before it has relayed those on stderr. */
+  readonly sshLog?: string;
 }
 
 /** Returns the path of a file in memory with this content. */
@@ -28,12 +30,12 @@ const SSH_OPTIONS = [
 export function backendSettings(access: RepositoryAccess, fileOf: FileOf): BackendSettings {
   const { address, password } = access;
   if (!password) throw invalid('a backup target requires a password');
-  const { args, env: own } = settingsByScheme(access, fileOf);
-  const env = { ...own, RESTIC_REPOSITORY: address, RESTIC_PASSWORD: password };
+  const settings = settingsByScheme(access, fileOf);
+  const env = { ...settings.env, RESTIC_REPOSITORY: address, RESTIC_PASSWORD: password };
   // Node's own error would quote the value.
   if (Object.values(env).some((value) => value.includes('\0')))
     throw invalid("a backup target's address, password and credentials cannot contain NUL");
-  return { args, env };
+  return { ...settings, env };
 }
 
 function settingsByScheme(access: RepositoryAccess, fileOf: FileOf): BackendSettings {
@@ -70,5 +72,7 @@ function sftpSettings({ credentials }: RepositoryAccess, fileOf: FileOf): Backen
   const linesOf = (text: string) => fileOf(`${text.replaceAll('\r', '').trim()}\n`);
   const files = [`IdentityFile=${linesOf(sshKey)}`, `UserKnownHostsFile=${linesOf(knownHosts)}`];
   const options = [...SSH_OPTIONS, ...files].map((option) => `-o${option}`);
-  return { args: [`--option=sftp.args=-F /dev/null ${options.join(' ')}`], env: {} };
+  const sshLog = fileOf('');
+  const args = [`--option=sftp.args=-F /dev/null -E ${sshLog} ${options.join(' ')}`];
+  return { args, env: {}, sshLog };
 }

@@ -1,5 +1,6 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
 import { type ErrorCode, SwarmError } from '../../../common/errors.ts';
+import { RESTIC_LIMITS } from '../../../common/limits/restic.ts';
 import type { RepositoryAccess } from './access.ts';
 
 interface Description {
@@ -29,6 +30,11 @@ const FAILURES = {
     code: 'SWM_RESOURCE_EXHAUSTED',
     summary: 'the target is full',
     hint: 'Free disk space there, or raise its quota.',
+  },
+  rejected: {
+    code: 'SWM_FAILED_PRECONDITION',
+    summary: 'the target rejects writes',
+    hint: "Check whether it is full, and see the server's log.",
   },
   diskFull: { code: 'SWM_RESOURCE_EXHAUSTED', summary: "the node's disk is full" },
   hostKey: {
@@ -87,12 +93,14 @@ const BY_MESSAGE: readonly (readonly [Failure, RegExp])[] = [
   ['hostKey', /Host key verification failed/],
   ['certificate', /x509: /],
   ['denied', /(access|permission) denied|signature we calculated|access key id|read-only file/i],
+  ['rejected', /Save\(<.*(internal error|SSH_FX_FAILURE)/i],
   ['noSsh', /"ssh": executable file not found/],
   ['noConfig', /repository already contains/],
   ['unreachable', /dial tcp|ssh: (connect|could not)|connection (lost|reset|timed)|ssh command/i],
-  ['damaged', /contains errors|ciphertext verification|invalid data|not found in (index|repo)/],
+  ['damaged', /contains errors|ciphertext|decrypting blob|invalid data|not found in (index|repo)/],
 ];
 const PERMANENT: readonly Failure[] = ['targetFull', 'diskFull', 'certificate', 'denied'];
+const LOST_SNAPSHOT = /^Ignoring.*(invalid data|ciphertext|not exist|no such file|no matching ID)/;
 const DETAIL_LENGTH = 600;
 
 export class ResticError extends SwarmError {
@@ -127,9 +135,22 @@ export function errorOf(
   return new ResticError('other', access, all || `exit code ${exitCode}`);
 }
 
-/** restic would retry even these for 15 minutes. */
-export function isPermanent({ failure }: ResticError): boolean {
-  return PERMANENT.includes(failure);
+/** The attempts that a request is worth. restic would retry any for 15 minutes. */
+export function attemptsFor({ failure }: ResticError, limit: number): number {
+  if (PERMANENT.includes(failure)) return 1;
+  return failure === 'rejected' ? RESTIC_LIMITS.queryAttempts.max : limit;
+}
+
+/** `restic snapshots` exits with 0 even if it could load none. A lost one must not hide the others. */
+export function omissionIn(
+  access: RepositoryAccess,
+  warnings: readonly string[],
+  isStrict: boolean,
+): ResticError | undefined {
+  const omissions = warnings
+    .filter((warning) => /^(Ignoring|could not load snapshots)/.test(warning))
+    .filter((warning) => isStrict || !LOST_SNAPSHOT.test(warning));
+  return omissions.length > 0 ? errorOf(access, omissions) : undefined;
 }
 
 /** The text of a line on restic's stderr, which is JSON for some commands, without stack traces. */

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import type { Readable, Writable } from 'node:stream';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
@@ -10,7 +11,7 @@ import { atNormalPriority } from '../../../common/process/priority.ts';
 import { ignoringErrors } from '../../../common/system-errors.ts';
 import type { RepositoryAccess } from './access.ts';
 import { activityOf, StallDetector } from './activity.ts';
-import { errorOf, isPermanent, messagesIn, ResticError } from './failure.ts';
+import { attemptsFor, errorOf, messagesIn, ResticError } from './failure.ts';
 
 const SAMPLE_SECONDS = 2;
 /** For restic to remove its lock. */
@@ -39,6 +40,7 @@ export interface ProcessSpec extends ProcessIo {
   readonly argv: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly cwd: string;
+  readonly sshLog: string | undefined;
   /** restic names the owner of a lock by it. */
   readonly hostname: string;
   /** Runs it in a PID namespace, where it can neither see nor signal other processes. */
@@ -76,7 +78,7 @@ export class ResticProcess {
 
   /** Resolves with the warnings of a successful run. */
   async wait(signal: AbortSignal): Promise<string[]> {
-    const { access, input } = this.#spec;
+    const { access, input, sshLog } = this.#spec;
     const exited = once(this.#child, 'exit');
     const ended = Promise.all([
       exited,
@@ -89,8 +91,9 @@ export class ResticProcess {
     try {
       const [[code, killer]] = await unlessAborted(unlessAborted(ended, signal), this.#stop.signal);
       if (killer) throw new ResticError('killed', access, killer);
-      if (code !== 0) throw errorOf(access, this.#messages, code);
-      return this.#messages;
+      if (code === 0) return this.#messages;
+      const fromSsh = sshLog ? messagesIn(await readFile(sshLog, 'utf8')) : [];
+      throw errorOf(access, [...fromSsh, ...this.#messages], code);
     } finally {
       this.#stop.abort();
       await this.#terminate(exited);
@@ -163,7 +166,7 @@ export class ResticProcess {
     const attempts = (this.#failedAttempts.get(request) ?? 0) + 1;
     this.#failedAttempts.set(request, attempts);
     const error = errorOf(this.#spec.access, messages);
-    if (attempts >= this.#spec.attempts || isPermanent(error)) this.#stop.abort(error);
+    if (attempts >= attemptsFor(error, this.#spec.attempts)) this.#stop.abort(error);
   }
 
   /** Counts samples, not time: a frozen daemon or machine is no stall. */

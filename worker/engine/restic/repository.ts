@@ -23,7 +23,7 @@ import {
   transfer,
 } from './commands.ts';
 import { countEntries } from './count-entries.ts';
-import { errorOf, isFailure, ResticError } from './failure.ts';
+import { errorOf, isFailure, omissionIn, ResticError } from './failure.ts';
 import { INPUT_COMMAND } from './process.ts';
 import { expiredBackups } from './retention.ts';
 import type { Command, ResticRunner } from './runner.ts';
@@ -38,6 +38,12 @@ export interface BackupSource {
   /** The same for the volumes of a group. */
   readonly attempt?: string;
   readonly diskBytes?: number;
+}
+
+interface CatalogOptions {
+  readonly ids?: readonly string[];
+  /** Fails for a damaged snapshot instead of omitting it. */
+  readonly isStrict?: boolean;
 }
 
 const WAIT_FOR_LOCK = `--retry-lock=${RESTIC_LIMITS.lockWait.max}s`;
@@ -55,15 +61,13 @@ export class Repository {
   /** Runs any command, and again after removing stale locks. Resolves with its warnings. */
   async run(command: Command, { waitsForLock = false } = {}): Promise<string[]> {
     try {
-      return await this.#runner.run(this.#access, command);
+      return await this.#runOnce(command);
     } catch (error) {
-      // No other node can tell that the lock of a killed process is stale.
-      if (isFailure(error, 'killed')) await this.unlock(command.signal).catch(() => {});
       if (!isFailure(error, 'locked')) throw error;
     }
     await this.unlock(command.signal);
     const args = waitsForLock ? [...command.args, WAIT_FOR_LOCK] : command.args;
-    return this.#runner.run(this.#access, { ...command, args });
+    return this.#runOnce({ ...command, args });
   }
 
   /** Removes stale locks. */
@@ -83,9 +87,17 @@ export class Repository {
   }
 
   /** Unlike `list`, includes what failed runs have left. */
-  async catalog(signal: AbortSignal, ids: readonly string[] = []): Promise<CatalogEntry[]> {
+  async catalog(
+    signal: AbortSignal,
+    { ids = [], isStrict }: CatalogOptions = {},
+  ): Promise<CatalogEntry[]> {
     const args = ['snapshots', '--cleanup-cache', ...ids.map(checkedId)];
-    const snapshots = await this.#query<ResticSnapshot[]>(args, signal);
+    const query = (...more: string[]) =>
+      this.#query<ResticSnapshot[]>([...args, ...more], signal, isStrict);
+    const snapshots = await query().catch((error: unknown) => {
+      if (!isFailure(error, 'diskFull')) throw error;
+      return query('--no-cache');
+    });
     return snapshots.flatMap((snapshot) => entryOf(snapshot) ?? []);
   }
 
@@ -128,7 +140,7 @@ export class Repository {
     });
     // In advance, because the input cannot be read twice.
     await this.unlock(options.signal);
-    await this.#runner.run(this.#access, { ...command, input });
+    await this.#runOnce({ ...command, input });
     return id;
   }
 
@@ -161,7 +173,7 @@ export class Repository {
     const args = ['restore', checkedId(id), '--json', '--sparse', '--verify', `--target=${dir}`];
     args.push(...(options.include ?? []).map((path) => `--include=${path}`));
     try {
-      await this.#runner.run(this.#access, transfer(args, options));
+      await this.#runOnce(transfer(args, options));
     } catch (error) {
       // A locked, full or read-only target is still readable. At worst, a prune fails the restore.
       if (!cannotLock(error)) throw error;
@@ -170,7 +182,8 @@ export class Repository {
   }
 
   async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<void> {
-    const expired = expiredBackups(await this.catalog(options.signal), expiry, nowMs);
+    const catalog = await this.catalog(options.signal, { isStrict: true });
+    const expired = expiredBackups(catalog, expiry, nowMs);
     const ids = expired.slice(0, RESTIC_LIMITS.expired.max).map(({ id }) => id);
     if (ids.length === 0) return;
     // Not `forget --prune`, which also deletes the data of a snapshot that it failed to remove.
@@ -191,13 +204,25 @@ export class Repository {
     }
   }
 
-  async #query<T>(args: readonly string[], signal: AbortSignal): Promise<T> {
+  async #runOnce(command: Command): Promise<string[]> {
+    try {
+      return await this.#runner.run(this.#access, command);
+    } catch (error) {
+      // No other node can tell that the lock of a killed process is stale.
+      if (isFailure(error, 'killed')) await this.unlock(command.signal).catch(() => {});
+      throw error;
+    }
+  }
+
+  async #query<T>(args: readonly string[], signal: AbortSignal, isStrict = false): Promise<T> {
     let text = '';
     const onLine = (line: string) => {
       text += line;
       checkLimit(RESTIC_LIMITS.output, "restic's output", text.length);
     };
-    await this.run({ args: [...args, '--json', '--no-lock'], signal, onLine });
+    const warnings = await this.run({ args: [...args, '--json', '--no-lock'], signal, onLine });
+    const omission = omissionIn(this.#access, warnings, isStrict);
+    if (omission) throw omission;
     return JSON.parse(text);
   }
 }

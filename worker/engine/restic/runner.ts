@@ -137,6 +137,7 @@ export class ResticRunner {
           PWD,
         },
         cwd,
+        sshLog: backend.sshLog,
         hostname: owner,
         // `unlock` probes a lock's PID with SIGHUP, which would kill a process that has reused it.
         isIsolated: args[0] === 'unlock',

@@ -116,10 +116,9 @@ export class StagedRestore {
   ): Promise<void> {
     // A partial download must not count against the free space.
     for (const { key } of members) await this.#staging.remove(key);
-    const catalog = await repository.catalog(
-      signal,
-      members.map(({ backupId }) => backupId),
-    );
+    const catalog = await repository.catalog(signal, {
+      ids: members.map(({ backupId }) => backupId),
+    });
     const backups = members.map((member) => backupOf(member, catalog));
     await this.#checkSpace({
       bytes: sumOf(backups, 'diskBytes'),
