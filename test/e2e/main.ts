@@ -40,6 +40,8 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'proxy-lifecycle': ['haproxy'],
   'recovery-drill': ['rclone'],
   'recovery-rehearsal': ['rclone'],
+  'restic-faults': ['restic', 'rclone', 'sshd'],
+  'restic-targets': ['restic', 'rclone', 'sshd'],
   'routes-clients': ['haproxy'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
   'routes-acme': ['pebble', 'pebble-challtestsrv'],

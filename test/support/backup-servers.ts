@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { TargetCredentials } from '../../proto/gen/swarm/backups.ts';
 import { freePort, LOOPBACK } from './loopback.ts';
+import { tlsFiles } from './tls-files.ts';
 import { PINNED, programPath } from './tools.ts';
 
 const run = promisify(execFile);
@@ -17,6 +18,8 @@ export interface ServerOptions {
   /** Holds the data, and outlives the server. Default: a temporary directory. */
   readonly dir?: string;
   readonly port?: number;
+  /** For S3: HTTPS with a private CA. */
+  readonly isTls?: boolean;
 }
 
 export interface BackupServer {
@@ -33,8 +36,9 @@ export interface BackupServer {
 
 /** Requires `install-pinned.sh rclone`. */
 export async function startS3(options: ServerOptions = {}): Promise<BackupServer> {
-  const { dir, endpoint, home, port } = await locate(options);
+  const { dir, endpoint, home, host, port } = await locate(options);
   const keys = { accessKeyId: 'canary-key-id', secretAccessKey: 'canary-secret-key' };
+  const tls = options.isTls ? await tlsFiles(home, host) : undefined;
   await mkdir(join(dir, 'bucket'), { recursive: true });
   const argv = [
     // The key is not an argument, so that tests can search all command lines for it.
@@ -42,10 +46,11 @@ export async function startS3(options: ServerOptions = {}): Promise<BackupServer
     ...[programPath('rclone', PINNED), 'serve', 's3', dir, '--addr', endpoint],
     // With 0s, rclone spins on a timer for each directory. SIGHUP flushes the cache.
     ...['--config', '/dev/null', '--cache-dir', home, '--dir-cache-time', '1s'],
+    ...(tls ? ['--cert', join(home, 'cert.pem'), '--key', join(home, 'key.pem')] : []),
   ];
   return {
-    address: `s3:http://${endpoint}/bucket/backups`,
-    credentials: TargetCredentials.fromPartial(keys),
+    address: `s3:${tls ? 'https' : 'http'}://${endpoint}/bucket/backups`,
+    credentials: TargetCredentials.fromPartial({ ...keys, caCertificate: tls?.ca }),
     repositoryDir: join(dir, 'bucket/backups'),
     port,
     ...(await serve(argv, /Starting s3 server/, home, options)),
