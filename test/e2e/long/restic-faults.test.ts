@@ -82,6 +82,8 @@ test('faults on a node', AS_ROOT, async (t) => {
     onEnd(t, () => daemon.kill('SIGKILL'));
     daemon.stdin.write('half of the state');
     const pid = await lockedRestic(daemon.pid);
+    // Otherwise restic may notice its closed input first, and exit by itself.
+    process.kill(pid, 'SIGSTOP');
     daemon.kill('SIGKILL');
     await eventually(() => assert.equal(fs.existsSync(`/proc/${pid}/exe`), false));
     await elsewhere.verify(false, OPTIONS);
