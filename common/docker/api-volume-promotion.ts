@@ -4,7 +4,7 @@ import type { VolumeMoveObject } from './api-volume-move.ts';
 export interface VolumePromotion {
   readonly Phase: 'planned' | 'checking' | 'promoting' | 'completed' | 'failed';
   readonly Volumes: readonly string[];
-  readonly Services: readonly string[];
+  readonly Slots: readonly string[];
   /** Absent if no node is known to have had the volume. */
   readonly From?: VolumeMoveObject['From'];
   readonly To: VolumeMoveObject['To'];

@@ -7,7 +7,7 @@ const plan: VolumePromotion = {
   ...{
     Phase: 'planned',
     Volumes: ['data', 'wal'],
-    Services: [],
+    Slots: [],
     Warnings: [],
     Kept: [],
     Error: '',
@@ -52,7 +52,7 @@ testCases('volume promote', [
   },
   {
     args: [...PROMOTE, '-y'],
-    routes: routes({ Services: ['db'] }, { Warnings: ['node b is drained'] }),
+    routes: routes({ Slots: ['db.1'] }, { Warnings: ['node b is drained'] }),
     code: 1,
     stdout: /Promoted/,
     stderr: /b is drained.*cannot start yet/s,

@@ -5,6 +5,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { StandbyPromotion_Phase as Phase } from '../../../proto/gen/swarm/protection.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { isDown } from '../../model/nodes.ts';
+import { ownerName } from '../../model/volumes/claims.ts';
 import { runningPromotion, standbyOf } from '../../model/volumes/standby.ts';
 import { homeOf } from '../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -54,11 +55,11 @@ function subject(
   volumes: readonly string[],
   fromNodeId: string,
   toNodeId: string,
-): Pick<VolumePromotion, 'Volumes' | 'Services' | 'From' | 'To'> {
+): Pick<VolumePromotion, 'Volumes' | 'Slots' | 'From' | 'To'> {
   const node = (ID: string) => ({ ID, Name: nodeName(tx, ID) });
   return {
     Volumes: volumes,
-    Services: [...new Set(slotsOfVolumes(tx, volumes).map(({ service }) => service))],
+    Slots: slotsOfVolumes(tx, volumes).map(ownerName),
     ...(fromNodeId && { From: node(fromNodeId) }),
     To: node(toNodeId),
   };

@@ -6,8 +6,8 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { prompt } from '../../options/prompt.ts';
 import { Lines } from '../../output/lines.ts';
-import { waitUntilConverged } from '../../service/progress.ts';
 import { poll } from './poll.ts';
+import { waitForSlot } from './wait-for-slot.ts';
 
 interface PromoteFlags {
   readonly cancel?: boolean;
@@ -44,7 +44,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     Phase,
     Error: reason,
     Volumes,
-    Services,
+    Slots,
     From,
     To,
     Kept,
@@ -58,11 +58,11 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
       context,
       `Any copy on ${From.Name} is kept until you run there: swarmctl volume rm ${Volumes.join(' ')}`,
     );
-  if (plan.Warnings.length > 0 && Services.length > 0)
+  if (plan.Warnings.length > 0 && Slots.length > 0)
     throw new CliError(
-      `the data is promoted, but its tasks cannot start yet: see "swarmctl why ${Services[0]}"`,
+      `the data is promoted, but its tasks cannot start yet: see "swarmctl why ${Slots[0]}"`,
     );
-  for (const service of Services) await waitUntilConverged(context, service);
+  for (const slot of Slots) await waitForSlot(context, slot, To.ID);
 }
 
 function printPlan(context: Context, plan: VolumePromotion): void {

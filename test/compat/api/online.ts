@@ -12,6 +12,8 @@ import * as workload from './workload.ts';
 const { waitFor } = workload;
 const NGINX = `{${image('nginx')}}`;
 
+const PROMOTE = 'POST /volume-promotions/:name/start';
+
 /** The entries that the daemons of a built checkout show in a lab; by default, of this checkout. */
 export async function observeOnline(checkout?: string): Promise<string[]> {
   process.env['NODE_OPTIONS'] = `--import ${resolve('test/compat/api/observe-daemon.mjs')}`;
@@ -43,10 +45,12 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
       await readEngineObjects(cluster);
       await diagnoseHealthy(cluster);
       await fetchFromWorker(lab);
+      if (node.hasRoute(PROMOTE)) await protectWorkerVolume(lab, node);
       await blockHeartbeats(lab);
     }
     entries.push(...(await formatKeys(lab, node)), ...(await metrics(lab, node)));
     if (hasClusterApi) entries.push(...(await diagnoseFaults(lab, cluster)));
+    if (node.hasRoute(PROMOTE)) await promoteVolume(node);
     if (node.hasRoute('POST /networks/:id/enlarge')) {
       await node.must('POST /networks/{ingress}/enlarge', { Subnet: '10.200.0.0/24' });
     }
@@ -157,6 +161,23 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await node.must('GET /backup-targets/{nas}');
   await node.must('GET /stacks/{shop}/backup-volumes');
   await node.must('DELETE /backup-targets/{nas}');
+}
+
+async function protectWorkerVolume(lab: Lab, node: RecordingClient): Promise<void> {
+  await lab.swarmctl('worker-1', 'volume', 'create', 'promoted');
+  const update = { Volume: 'promoted', Labels: { 'swarm.volume.standby': '1h' } };
+  await converges(() => node.must('POST /volume-policies/update', update));
+  await converges(() =>
+    assert.rejects(node.api.call('GET', '/volume-promotions/promoted/plan'), /is intact/),
+  );
+}
+
+/** The worker is down by now. */
+async function promoteVolume(node: RecordingClient): Promise<void> {
+  const { TakenAt } = await node.must('GET /volume-promotions/{promoted}/plan');
+  await node.must('POST /volume-promotions/{promoted}/start', { NotBefore: TakenAt });
+  await waitFor(node.api, '/volume-promotions/promoted', /"Phase":"completed"/);
+  await node.must('GET /volume-promotions/{promoted}');
 }
 
 async function runCronJob(node: RecordingClient): Promise<void> {
