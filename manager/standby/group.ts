@@ -10,12 +10,12 @@ export function membersOf(tx: ReadTx, volume: string): readonly string[] {
   return snapshotGroup(tx, volume)?.volumes ?? [volume];
 }
 
-/** The members, and the owned volumes of the last snapshot: losing a volume can take it out of its group. */
+/** The members, and the owned volumes of their last snapshots: losing a volume can take it out of its group. */
 export function relativesOf(tx: ReadTx, volume: string): string[] {
   const relatives = new Set(membersOf(tx, volume));
-  const snapshotId = standbyOf(tx, volume)?.copy?.snapshotId;
-  for (const { id, standby } of snapshotId ? tx.all('protection') : []) {
-    if (standby?.copy?.snapshotId !== snapshotId || relatives.has(id)) continue;
+  const snapshots = [...relatives].flatMap((name) => standbyOf(tx, name)?.copy?.snapshotId ?? []);
+  for (const { id, standby } of snapshots.length > 0 ? tx.all('protection') : []) {
+    if (!snapshots.includes(standby?.copy?.snapshotId ?? '') || relatives.has(id)) continue;
     if (homeOf(tx, id).claim?.owners.length) relatives.add(id);
   }
   return [...relatives];
