@@ -5,9 +5,10 @@ import { currentCopyOf, isOnLostNode } from '../model/volumes/copy-state.ts';
 import { volumeNames } from '../model/volumes/holds.ts';
 import { firstTask, stableName, volumeMounts } from '../model/volumes/local-volumes.ts';
 import { isActive } from '../model/volumes/moves.ts';
+import { isUnfinishedRestore } from '../model/volumes/restores.ts';
 import type { ReadTx } from '../store/types.ts';
 
-/** A node's volumes that a service has used or is going to, that have a backup policy, or that are being moved. */
+/** A node's volumes that a service has used or is going to, that have a backup policy, or that are being moved or restored. */
 export function claimedVolumes(tx: ReadTx, nodeId: string): string[] {
   const wanted = wantedNames(tx, nodeId);
   const isSpared = (claim: VolumeClaim) => {
@@ -22,7 +23,11 @@ export function claimedVolumes(tx: ReadTx, nodeId: string): string[] {
   };
   const spared = tx.find('claim', { nodeId }).filter(isSpared);
   const moves = tx.find('move', { nodeId }).filter(isActive);
+  const restores = [...tx.all('backupRun')].filter(
+    (run) => isUnfinishedRestore(run) && run.nodeId === nodeId,
+  );
   return [
+    ...restores.flatMap(({ volumes }) => volumes.map(({ name }) => name)),
     ...spared.map(({ volume }) => volume).filter((name) => !isBindName(name)),
     ...moves.flatMap(({ volumes }) => volumes),
   ];

@@ -55,7 +55,12 @@ export class StandbyController implements Controller {
   }
 
   initialKeys(tx: ReadTx): Key[] {
-    return tx.count('protection') > 0 ? [CLUSTER, ...keysFor('node', tx.all('node'))] : [];
+    if (tx.count('protection') > 0) return [CLUSTER, ...keysFor('node', tx.all('node'))];
+    // A restore fences tasks too.
+    return keysFor(
+      'node',
+      [...tx.all('node')].filter(({ fencedTasks }) => fencedTasks),
+    );
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {

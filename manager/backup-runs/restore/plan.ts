@@ -14,6 +14,8 @@ import {
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { nodeName } from '../../model/node-name.ts';
+import { isDown } from '../../model/nodes.ts';
+import { unreportedNode } from '../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { isPlain, snapshotGroup } from '../../model/volumes/snapshot-group.ts';
@@ -114,6 +116,8 @@ function selectBackups(
 
 function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): void {
   requireNoRestore(tx, volume);
+  const unreported = [...tx.all('node')].find((node) => node.volumesUnreported && !isDown(node));
+  if (unreported) throw failedPrecondition(unreportedNode(tx, volume, unreported));
   for (const claim of tx.find('claim', { volume })) {
     if (mustBeNew)
       throw conflict(

@@ -16,6 +16,7 @@ import { claimId, restamp } from '../../model/volumes/claims.ts';
 import { narrow, pinnedUsers, stampOf } from '../../model/volumes/copy-state.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../model/volumes/restores.ts';
+import { fenceTasks } from '../../standby/promotion/fence.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { makeCurrent } from '../../volumes/adopt.ts';
 import { createHold, releaseHold } from '../../volumes/holds/holds.ts';
@@ -26,7 +27,9 @@ import type { RestoreJob } from '../executor.ts';
 import { copiesOfRun, endRun, namesOf } from '../records.ts';
 import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
 
-export function restoreJob({ id, epoch, nodeId, volumes }: BackupRun): RestoreJob {
+export function restoreJob(run: BackupRun): RestoreJob {
+  const { epoch, nodeId, volumes } = run;
+  const id = jobId(run);
   const restored = volumes.map((volume) => {
     const { name, backupId, stack } = volume;
     return { name, backupId, stack, keptAs: isInPlace(volume) ? keptName(name, id) : '' };
@@ -115,7 +118,7 @@ export function completeRestore(
   now: number,
 ): void {
   const volumes = run.volumes.map((volume) => {
-    const keptAs = keptName(volume.name, run.id);
+    const keptAs = keptName(volume.name, jobId(run));
     return { ...volume, keptAs: kept.includes(keptAs) ? keptAs : '' };
   });
   const warnings = [...run.warnings, ...volumes.flatMap((volume) => claimCopy(tx, run, volume))];
@@ -174,6 +177,7 @@ function claimCopy(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): strin
   const [former] = narrow(elsewhere, (home) => !isAvailable(tx, home));
   if (!former || volume.isAtHome || !isInPlace(volume)) return [];
   const superseded = makeCurrent(tx, claim, former);
+  fenceTasks(tx, former);
   // The lost node may have installed the next generation without reporting it.
   const { generation = 0 } = stampOf(requireObject(tx, 'claim', claim.id)) ?? {};
   restamp(tx, claim.id, { generation: generation + 1 });
@@ -187,8 +191,13 @@ function reportedVersion(tx: ReadTx, { nodeId }: BackupRun, { name }: RunVolume)
   return stamp && !isMissing ? `${stamp.id}/${stamp.generation}` : '';
 }
 
+/** A machine that joins again during the install must install anew, or no stamp would change. */
+function jobId({ id, nodeId }: BackupRun): string {
+  return `${id}-${nodeId}`;
+}
+
 /** Keeps the start of the name, which is its stack's prefix. */
-function keptName(volume: string, runId: string): string {
-  const suffix = `.replaced-${createHash('sha256').update(`${runId}/${volume}`).digest('hex').slice(0, 6)}`;
+function keptName(volume: string, job: string): string {
+  const suffix = `.replaced-${createHash('sha256').update(`${job}/${volume}`).digest('hex').slice(0, 6)}`;
   return volume.slice(0, ENGINE_LIMITS.pathComponent.max - suffix.length) + suffix;
 }

@@ -52,7 +52,8 @@ export function restoresOfTask(tx: ReadTx, task: Task): TaskRestore[] {
   return volumeNames(tx, task).flatMap((volume): TaskRestore[] => {
     const run = restoreOf(tx, volume);
     if (!run) return [];
-    if (run.isRecovery || mayBeHalfInstalled(run)) return [{ run, volume, copies: [] }];
+    if (run.isRecovery || run.phase >= Phase.STOPPING || mayBeHalfInstalled(run))
+      return [{ run, volume, copies: [] }];
     const own = ownedCopy(tx, volume, slotOf(task));
     const copies = own ? [own] : tx.find('claim', { volume });
     return [{ run, volume, copies: copies.filter((claim) => isAvailable(tx, claim)) }];

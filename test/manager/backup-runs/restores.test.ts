@@ -101,6 +101,7 @@ test('without its home, a volume goes where its service can run, and outranks th
   await bench.down('a');
   await bench.changeNode('b', { spec: { availability: Availability.PAUSE } });
   await bench.restore();
+  assert.equal(bench.store.view((tx) => tx.get('node', 'a'))?.fencedTasks?.ids.length, 1);
   await bench.up('a');
   await bench.run(10_000);
   assert.deepEqual(
