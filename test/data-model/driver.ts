@@ -44,6 +44,8 @@ export interface Driver {
   /** Read from the disks, also from those of hosts without power. */
   copies(): Promise<Copy[]>;
   services(): Promise<ServiceState[]>;
+  /** A line for each backup or restore that has not ended. */
+  unfinishedRuns?(): Promise<string[]>;
   /** The volumes that lack their standby copy for no stated reason. */
   unprotected?(): Promise<string[]>;
 }

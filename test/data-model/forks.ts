@@ -1,5 +1,5 @@
 /**
- * A promotion forks a log: the old copy keeps the later writes, and the promoted one gets others.
+ * A promotion or a restore forks a log: the old copy keeps the later writes, and the new one gets others.
  * The driver numbers each fork in the log's first line, so that the oracle sees two datasets.
  */
 
@@ -13,7 +13,7 @@ export function forkNumber(origin: string): number {
   return Number(/#(\d+)$/.exec(origin)?.[1] ?? 0);
 }
 
-/** Whether `name` is the volume, or keeps what a promotion replaced. */
+/** Whether `name` is the volume, or keeps what a promotion or a restore replaced. */
 export function isCopyOf(name: string, volume: string): boolean {
-  return name === volume || name.startsWith(`${volume}-replaced-`);
+  return name === volume || ['-', '.'].some((mark) => name.startsWith(`${volume}${mark}replaced-`));
 }

@@ -64,6 +64,7 @@ class Generator {
     () => this.#standalone(),
     () => this.#standby(),
     () => this.#promote(),
+    () => this.#restore(),
   ];
 
   constructor(seed: number) {
@@ -183,6 +184,24 @@ class Generator {
     if (this.#chance(0.3)) this.#add({ kind: 'failover' });
     this.#meanwhile();
     this.#add({ kind: leaves ? 'join' : 'power-on', host: PREVIOUS });
+  }
+
+  /** The home fails before the restore, during it, or not at all. */
+  #restore(volume = this.#volume()): void {
+    const host = { homeOf: volume };
+    const failure = this.#pick(['before', 'during', 'never']);
+    const leaves = this.#chance(0.4);
+    const fault: Drawn = leaves
+      ? { kind: 'leave', host, removesNode: this.#chance(0.5) }
+      : { kind: 'power-off', host };
+    this.#add({ kind: 'back-up-volume', volume }, 1_000);
+    this.#meanwhile();
+    if (failure === 'before') this.#add(fault, 6_000);
+    this.#add({ kind: 'restore-volume', volume }, this.#pick([200, 400, 600, 800, 4_000]));
+    if (failure === 'during') this.#add(fault);
+    if (this.#chance(0.3)) this.#add({ kind: 'failover' });
+    this.#meanwhile();
+    if (failure !== 'never') this.#add({ kind: leaves ? 'join' : 'power-on', host: PREVIOUS });
   }
 
   #standalone(): void {

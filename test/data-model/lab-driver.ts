@@ -134,6 +134,10 @@ export class LabDriver implements Driver {
       case 'promote':
         // Refused for lack of --yes: only the simulator can mark the fork for the oracle.
         return this.#manage('volume', 'promote', operation.volume);
+      case 'back-up-volume':
+      case 'restore-volume':
+        // Refused for lack of a target, for the same reason.
+        return this.#manage('backup', 'run', operation.volume);
       case 'failover':
         return this.#failOver();
       case 'backup':

@@ -57,6 +57,7 @@ export class ScenarioRun {
     }
     this.#components.log('-- repair');
     await this.#repair();
+    await this.#requireRunsEnded();
     await this.#requireServices();
     await this.#redeploy();
     await this.#until(async () => {
@@ -151,6 +152,15 @@ export class ScenarioRun {
     await this.#perform({ kind: 'remove-containers' });
     // A recovered manager cannot tell that a node which never reports is a host that has joined again.
     if (this.#hasRecovered) await this.#perform({ kind: 'remove-old-nodes' });
+  }
+
+  /** A restore that may have begun its install waits for its node, until that is removed. */
+  #requireRunsEnded(): Promise<void> {
+    return this.#until(async () => {
+      const runs = (await this.#components.driver.unfinishedRuns?.())?.join('; ') ?? '';
+      if (runs.includes('node rm')) await this.#perform({ kind: 'remove-old-nodes' });
+      return runs;
+    });
   }
 
   /** Deploys the last file with new tasks, so that a cluster cannot pass by refusing everything. */

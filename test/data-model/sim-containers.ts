@@ -18,6 +18,7 @@ export class SimContainers {
   constructor(cluster: SimCluster, begin: BeginAccess) {
     this.#cluster = cluster;
     cluster.standbys.onPromote = (log) => forked(log, ++this.#forks);
+    cluster.restic.onInstall = cluster.standbys.onPromote;
     for (const { name, engine } of cluster.workers) {
       engine.volumes.writesOnStop = true;
       engine.volumes.onAccess((access) => this.#report(name, access, begin));

@@ -1,5 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
+import { isUnfinished } from '../../manager/model/volumes/restores.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import {
@@ -19,6 +20,7 @@ import type { SimWorker } from '../sim/cluster/sim-worker.ts';
 import { Violation } from '../sim/world/world.ts';
 import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
 import { SimContainers } from './sim-containers.ts';
+import { checkRestores, hasUnsettledRestore, requestRun } from './sim-restores.ts';
 import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
 import { hasUnsettledPromotion, unprotectedVolumes } from './sim-standby-checks.ts';
 import { type Operation, STACK } from './steps.ts';
@@ -35,6 +37,7 @@ export class SimDriver implements Driver {
   constructor(cluster: SimCluster, begin: BeginAccess) {
     this.#cluster = cluster;
     this.#containers = new SimContainers(cluster, begin);
+    checkRestores(cluster);
   }
 
   async perform(operation: Operation): Promise<string | undefined> {
@@ -79,6 +82,12 @@ export class SimDriver implements Driver {
     return this.#view((tx) => unprotectedVolumes(this.#cluster, tx));
   }
 
+  async unfinishedRuns(): Promise<string[]> {
+    await this.#untilLeader();
+    const runs = this.#view((tx) => [...tx.all('backupRun')]).filter(isUnfinished);
+    return runs.map(({ id, error }) => `run ${id} has not ended: ${error}`);
+  }
+
   async #request(operation: Operation): Promise<unknown> {
     if ('host' in operation) return this.#requestFor(this.#worker(operation.host), operation);
     const control = this.#control;
@@ -117,14 +126,17 @@ export class SimDriver implements Driver {
         return control.updateVolumePolicies({ ...operation, labels: {}, remove: ['standby'] });
       case 'promote':
         return control.promoteVolume(operation);
+      case 'back-up-volume':
+      case 'restore-volume':
+        return requestRun(control, operation);
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':
-        this.#requireSettledPromotions();
+        this.#requireSettledForks();
         this.#backup = await takeBackup(this.#leader);
         return undefined;
       case 'recover':
-        this.#requireSettledPromotions();
+        this.#requireSettledForks();
         return restore(this.#cluster, this.#backup as SimBackup);
       default:
         return this.#containers.applyToAll(operation.kind);
@@ -176,9 +188,11 @@ export class SimDriver implements Driver {
   }
 
   /** A store that forgets a promotion cannot keep tasks off the old copy while the new one's host is down. */
-  #requireSettledPromotions(): void {
+  #requireSettledForks(): void {
     if (this.#view((tx) => hasUnsettledPromotion(this.#cluster, tx)))
       throw new SwarmError('SWM_CONFLICT', 'skipped: a promotion has not reached both disks');
+    if (this.#view(hasUnsettledRestore))
+      throw new SwarmError('SWM_CONFLICT', 'skipped: a restore has not reached the disks');
   }
 
   #failOver(leader: SimManager): void {

@@ -40,6 +40,7 @@ export type Operation<Host = string> =
   | { readonly kind: 'remove-old-nodes' }
   | { readonly kind: 'release'; readonly copy: string }
   | { readonly kind: 'standby' | 'no-standby' | 'promote'; readonly volume: string }
+  | { readonly kind: 'back-up-volume' | 'restore-volume'; readonly volume: string }
   | { readonly kind: 'create'; readonly workload: Workload }
   | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
   | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }

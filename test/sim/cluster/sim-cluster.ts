@@ -17,6 +17,7 @@ import { SimNetwork } from '../world/network.ts';
 import { Violation, type World } from '../world/world.ts';
 import type { ManagerLife } from './manager-life.ts';
 import { CLUSTER_ID, SimManager } from './sim-manager.ts';
+import { SimRestic } from './sim-restic.ts';
 import { SimStandbys } from './sim-standbys.ts';
 import { SimTransfers } from './sim-transfers.ts';
 import { SimWorker } from './sim-worker.ts';
@@ -62,6 +63,7 @@ export class SimCluster {
   raftOracle: RaftOracle;
   readonly storeOracle: StoreOracle;
   readonly transfers: SimTransfers;
+  readonly restic: SimRestic;
   readonly standbys: SimStandbys;
   readonly receiver: WebhookReceiver;
   readonly acme = new FakeAcme();
@@ -84,6 +86,7 @@ export class SimCluster {
     this.grpc = new SimGrpc(this.network);
     this.receiver = new WebhookReceiver(world);
     this.transfers = new SimTransfers(this.network, this.workers);
+    this.restic = new SimRestic(this.network, this.workers);
     this.standbys = new SimStandbys(this.network, this.workers);
     this.raftOracle = new RaftOracle(world);
     this.storeOracle = new StoreOracle(world);
@@ -228,6 +231,7 @@ export class SimCluster {
         world,
         grpc,
         transfers: this.transfers,
+        restic: this.restic,
         standbys: this.standbys,
         receiver: this.receiver,
         acme: this.acme,

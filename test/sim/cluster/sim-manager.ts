@@ -25,6 +25,7 @@ import { SimProcess } from '../world/sim-process.ts';
 import { SimRpcServer } from '../world/sim-rpc-server.ts';
 import type { World } from '../world/world.ts';
 import { ManagerLife, type OpenedLog } from './manager-life.ts';
+import type { SimRestic } from './sim-restic.ts';
 import { SimSecurity } from './sim-security.ts';
 import type { SimStandbys } from './sim-standbys.ts';
 import type { SimTransfers } from './sim-transfers.ts';
@@ -50,6 +51,7 @@ export interface SimManagerComponents {
   readonly grpc: SimGrpc;
   readonly observer: ManagerObserver;
   readonly transfers: SimTransfers;
+  readonly restic: SimRestic;
   readonly standbys: SimStandbys;
   readonly receiver: WebhookReceiver;
   readonly acme: FakeAcme;
@@ -198,10 +200,20 @@ export class SimManager {
       openLog,
     };
     const volumeCopier = this.#components.transfers.copierFor(process);
+    const backupExecutor = this.#components.restic.executorFor(process);
     const standbyCopier = this.#components.standbys.copierFor(process);
     const alerts = { postWebhook: this.#components.receiver.postFrom(clock), alertTimeScale: 0.02 };
     return new Manager(
-      { ...components, ...edge, ...alerts, securityConfig, keys, volumeCopier, standbyCopier },
+      {
+        ...components,
+        ...edge,
+        ...alerts,
+        securityConfig,
+        keys,
+        volumeCopier,
+        standbyCopier,
+        backupExecutor,
+      },
       {
         stateDir: this.name,
         listenAddr: this.addr,

@@ -1,0 +1,191 @@
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { conflict, failedPrecondition, SwarmError } from '../../../common/errors.ts';
+import { type Random, randomInt } from '../../../common/random.ts';
+import type { BackupExecutor, BackupJob, RestoreJob, RunRef } from '../../../manager/index.ts';
+import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
+import type { SimNetwork } from '../world/network.ts';
+import type { SimProcess } from '../world/sim-process.ts';
+import type { SimWorker } from './sim-worker.ts';
+
+const REPOSITORY_ID = 'repository';
+const CALL_MS = 400;
+/** Some calls arrive late enough for another leader to have taken the run over. */
+const LATE_MS = 4_000;
+const LATE = 0.05;
+const LOST_RESPONSE = 0.05;
+const IO_ERROR = 0.08;
+
+interface Backup extends StoredBackup {
+  readonly data: readonly string[];
+}
+
+/** What one host has of one job. */
+interface JobState {
+  epoch: number;
+  isStaged: boolean;
+  readonly installed: Set<string>;
+}
+
+/** One repository, and the nodes' side of `BackupExecutor`. A call takes effect even if its caller has died. */
+export class SimRestic {
+  /** Lets a test mark the data of a restored volume. */
+  onInstall = (data: readonly string[]): readonly string[] => data;
+  readonly #network: SimNetwork;
+  readonly #workers: readonly SimWorker[];
+  readonly #backups: Backup[] = [];
+  /** By `HOST/JOB`. */
+  readonly #jobs = new Map<string, JobState>();
+  #random: Random | undefined;
+
+  constructor(network: SimNetwork, workers: readonly SimWorker[]) {
+    this.#network = network;
+    this.#workers = workers;
+  }
+
+  /** The volumes that any host has installed for a job. */
+  installedBy({ id }: RunRef): string[] {
+    return this.#workers.flatMap(({ name }) => [
+      ...(this.#jobs.get(`${name}/${id}`)?.installed ?? []),
+    ]);
+  }
+
+  executorFor(caller: SimProcess): BackupExecutor {
+    return {
+      prepare: async () => ({ repositoryId: REPOSITORY_ID, wasInitialized: true }),
+      probe: async () => REPOSITORY_ID,
+      list: async () => this.#backups.toReversed(),
+      expire: async () => undefined,
+      verify: async () => undefined,
+      backUp: (_target, job) =>
+        this.#call(caller, 'back up', job, (worker) => this.#backUp(worker, job)),
+      stage: (_target, job) =>
+        this.#call(caller, 'stage', job, (_, state) => {
+          this.#mayFail();
+          state.isStaged = true;
+        }),
+      install: (job) =>
+        this.#call(caller, 'install', job, (worker, state) => this.#install(worker, job, state)),
+      hasBegunInstall: (job) =>
+        this.#call(caller, 'inspect', job, (_, { installed }) => installed.size > 0),
+      abandon: (job) =>
+        this.#call(caller, 'abandon', job, (_, state) => {
+          state.isStaged = false;
+        }),
+    };
+  }
+
+  #backUp({ engine }: SimWorker, { snapshot, stacks, clusterId, takenAtMs }: BackupJob): Backup[] {
+    const { stamps, contents } = engine.volumes.disk;
+    const group = snapshot.volumes.map(({ name, dataId, generation }) => {
+      const stamp = stamps.get(name);
+      checkActive(name, stamp);
+      if (stamp?.id === dataId && stamp.generation === generation) return name;
+      throw conflict(`volume ${name} has changed`);
+    });
+    return group.map((volume) => {
+      this.#mayFail();
+      const tags = {
+        clusterId,
+        snapshotId: snapshot.id,
+        volume,
+        stack: stacks[volume] ?? '',
+        group,
+      };
+      const data = contents.get(volume) ?? [];
+      const backup = {
+        ...tags,
+        id: `${snapshot.id}-${volume}`,
+        takenAtMs,
+        bytes: data.length,
+        data,
+      };
+      this.#backups.push(backup);
+      return backup;
+    });
+  }
+
+  async #install(
+    { engine }: SimWorker,
+    job: RestoreJob,
+    state: JobState,
+  ): Promise<{ kept: string[] }> {
+    const { disk } = engine.volumes;
+    const pending = job.volumes.filter(({ name }) => !state.installed.has(name));
+    for (const { name } of pending) {
+      if (!state.isStaged) throw failedPrecondition('nothing is staged');
+      if (engine.volumes.isMounted(name)) throw conflict(`volume ${name} is in use`);
+    }
+    for (const { name, backupId, keptAs, stack } of pending) {
+      this.#mayFail();
+      const own = disk.contents.get(name) ?? [];
+      if (own.length > 0) disk.contents.set(keptAs, own);
+      const { data } = this.#backups.find(({ id }) => id === backupId) as Backup;
+      state.installed.add(name);
+      await disk.stamps.restore(
+        name,
+        disk.swap(name, this.onInstall(data), stack ? { [STACK_LABEL]: stack } : {}),
+      );
+    }
+    return {
+      kept: job.volumes.map(({ keptAs }) => keptAs).filter((name) => disk.contents.has(name)),
+    };
+  }
+
+  #call<T>(
+    caller: SimProcess,
+    step: string,
+    job: RunRef,
+    work: (worker: SimWorker, state: JobState) => T | Promise<T>,
+  ): Promise<T> {
+    const { world } = this.#network;
+    const log = (outcome: string) =>
+      world.log(caller.name, 'restic', `${step} ${job.id}@${job.epoch}: ${outcome}`);
+    return new Promise((resolve, reject) => {
+      if (caller.ended) return;
+      world.schedule(
+        randomInt(this.#dice, 1, this.#dice.float() < LATE ? LATE_MS : CALL_MS),
+        async () => {
+          try {
+            const worker = this.#workers.find(
+              ({ isMember, nodeId }) => isMember && nodeId === job.nodeId,
+            );
+            if (!worker?.running)
+              throw new SwarmError('SWM_UNAVAILABLE', `${job.nodeId} is unreachable`);
+            const result = await work(worker, this.#fenced(worker, job));
+            if (this.#dice.float() < LOST_RESPONSE)
+              throw new SwarmError('SWM_UNAVAILABLE', 'no response');
+            log('ok');
+            caller.deliver(() => resolve(result));
+          } catch (error) {
+            if (!(error instanceof SwarmError)) return world.fail(error);
+            log(error.message);
+            caller.deliver(() => reject(error));
+          }
+        },
+      );
+    });
+  }
+
+  #fenced({ name }: SimWorker, { id, epoch }: RunRef): JobState {
+    const state = this.#jobs.get(`${name}/${id}`) ?? {
+      epoch,
+      isStaged: false,
+      installed: new Set<string>(),
+    };
+    this.#jobs.set(`${name}/${id}`, state);
+    if (epoch < state.epoch) throw conflict('a stale epoch');
+    state.epoch = epoch;
+    return state;
+  }
+
+  #mayFail(): void {
+    if (this.#dice.float() < IO_ERROR) throw failedPrecondition('input/output error');
+  }
+
+  /** Lazy, so that runs without backups draw the same numbers. */
+  get #dice(): Random {
+    this.#random ??= this.#network.world.random();
+    return this.#random;
+  }
+}
