@@ -98,7 +98,7 @@ export function* protectionWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<str
     for (const kind of POLICY_KINDS.filter((one) => policies[one])) {
       const members = (kind !== 'snapshot' && snapshotGroup(tx, volume)?.volumes) || [volume];
       if (members.some((name) => tx.get('protection', name)?.assigned?.[kind]))
-        yield `The ${kind} policy of volume ${volume} is overridden: to apply it, run "swarmctl volume update --no-${kind} ${volume}"`;
+        yield `The ${kind} policy of volume ${volume} is overridden: to apply it, run "swarmctl volume update ${volume}" with --no-${kind}`;
     }
   }
   for (const mount of dataMounts(spec.task)) {

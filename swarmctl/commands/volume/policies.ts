@@ -12,6 +12,7 @@ import {
 } from '../../../common/docker/api-volume-policies.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
+import { refuseFlag } from '../../options/docker-flags.ts';
 
 /** `false` is the value of a `--no-` option. */
 export type PolicyFlags = Readonly<Record<string, unknown>>;
@@ -52,6 +53,7 @@ export function register(volume: Command, context: Context): void {
     .command('update')
     .description('Change the standby and backup policies of volumes')
     .argument('<volume...>', 'name of a volume on any node');
+  refuseFlag(command, '--availability <value>', 'it is for CSI plugins');
   addPolicyOptions(command, [...OPTIONS, ...HOOK_OPTIONS])
     .option('--no-standby', 'end the standby policy, and remove the standby copy')
     .option('--no-backup', 'end the backup policy; existing backups stay')
