@@ -44,8 +44,8 @@ export async function startS3(options: ServerOptions = {}): Promise<BackupServer
     // The key is not an argument, so that tests can search all command lines for it.
     ...['env', `RCLONE_AUTH_KEY="${keys.accessKeyId},${keys.secretAccessKey}"`],
     ...[programPath('rclone', PINNED), 'serve', 's3', dir, '--addr', endpoint],
-    // With 0s, rclone spins on a timer for each directory. SIGHUP flushes the cache.
-    ...['--config', '/dev/null', '--cache-dir', home, '--dir-cache-time', '1s'],
+    // rclone can deadlock when its cache expires. After editing repositoryDir, flush it with SIGHUP.
+    ...['--config', '/dev/null', '--cache-dir', home, '--dir-cache-time', '1h'],
     ...(tls ? ['--cert', join(home, 'cert.pem'), '--key', join(home, 'key.pem')] : []),
   ];
   return {
