@@ -45,7 +45,11 @@ export async function planFork(
   const { description, addr } = options;
   const node = Node.fromPartial({ role: NodeRole.MANAGER, description, status: { addr } });
   const found = await findVolumes(components, backup, options);
-  return planRecovery(new CommittedView(backup.state.tables), { ...found, node });
+  const plan = planRecovery(new CommittedView(backup.state.tables), { ...found, node });
+  const kept = leftovers(found.volumes, options.localVolumes).map(
+    (name) => `volume ${name} is on this machine, and takes precedence if its service has used it`,
+  );
+  return { ...plan, Warnings: [...plan.Warnings, ...kept] };
 }
 
 /** Turns the state of `backup` into that of a new cluster with one node. */
@@ -86,17 +90,20 @@ async function findVolumes(
     }
   }
   const volumes = chooseBackups(tx, listings, Date.parse(manifest.createdAt));
-  if (!keepsVolumes) refuseLeftovers(volumes, localVolumes);
+  if (!keepsVolumes) refuseLeftovers(leftovers(volumes, localVolumes));
   return { listings, volumes };
 }
 
 /** A disk outranks the backups, but what a rehearsal has left on it is older. */
-function refuseLeftovers({ claims, groups }: VolumeChoice, localVolumes: readonly string[]): void {
-  const wanted = new Set([...claims, ...groups.flat()].map(({ volume }) => volume));
-  const found = localVolumes.filter((name) => wanted.has(name));
+function refuseLeftovers(found: readonly string[]): void {
   if (found.length === 0) return;
   throw conflict(
     `this machine already has volumes of that cluster: ${truncatedList(found, NAMES_SHOWN)}`,
     'If they are newer than the backups, add --keep-volumes. Otherwise remove them with "swarmctl volume rm".',
   );
+}
+
+function leftovers({ claims, groups }: VolumeChoice, localVolumes: readonly string[]): string[] {
+  const wanted = new Set([...claims, ...groups.flat()].map(({ volume }) => volume));
+  return localVolumes.filter((name) => wanted.has(name));
 }

@@ -33,6 +33,14 @@ async function createWriter(name: string, image: string, ...flags: string[]): Pr
   await original('service', 'create', ...options, ...flags, image, 'sh', '-c', WRITER);
 }
 
+async function runUploadedImage(): Promise<void> {
+  const curl = 'curl -sSf --unix-socket /run/swarm/swarmd.sock -H Content-Type:application/x-tar';
+  const upload = `swarmctl save busybox:musl | ${curl} --data-binary @- localhost/stacks/shop/uploads`;
+  const { Repository, Digest } = JSON.parse(await lab.exec(lab.manager, 'sh', '-c', upload));
+  const options = ['--name', 'shop_app', '--mode', 'global', '--stop-signal', 'KILL'];
+  await original('service', 'create', ...options, `${Repository}@${Digest}`, 'sleep', '9999');
+}
+
 async function crash(): Promise<void> {
   await lab.verb('kill', copy);
   await lab.verb('restart', copy);
@@ -69,6 +77,7 @@ test('the plan names labels, constraints and the volume without a backup', { ski
     '--constraint',
     'node.hostname==worker-1',
   );
+  await runUploadedImage();
   await inTask('worker-1', 'db', 'echo kept >/data/mark');
   await original('backup', 'run', 'db', '--cluster');
   const declined = await lab.tryExecWith('n\n', copy, 'swarmctl', ...site.recoverArgs(copy));
@@ -76,7 +85,7 @@ test('the plan names labels, constraints and the volume without a backup', { ski
   assertFails(declined, /Nothing was changed/);
   assert.match(
     declined.stdout,
-    /2 images.*worker-1 \(worker\) disk=ssd.*lost-worker-1\/cache.*--label-add disk=ssd/s,
+    /3 images.*worker-1 \(worker\) disk=ssd.*lost-worker-1\/cache.*--label-add disk=ssd/s,
   );
   assert.doesNotMatch(declined.stdout, /SWMKEY/);
   assert.equal(await stateOf(copy), 'inactive');
@@ -120,7 +129,7 @@ test('services wait, and say for what', { skip }, async (t) => {
   );
   t.diagnostic((await lab.trySwarmctl(copy, 'why')).stdout);
   t.diagnostic(await swarmctl('volume', 'ls', '--cluster'));
-  assert.equal(await swarmctl('ps', '-aq'), '');
+  assert.equal(await swarmctl('ps', '-aq', '-f', 'name=db.1', '-f', 'name=cache.1'), '');
 });
 
 test('a restore onto a new worker survives a crash of the manager', { skip }, async (t) => {
@@ -147,7 +156,7 @@ test('the recovery completes once the lost volume is released', { skip }, async 
   assert.doesNotMatch(await swarmctl('volume', 'ls', '--cluster'), /lost-/);
 });
 
-test("the copy's backups neither expire nor outrank those of the original", { skip }, async (t) => {
+test("the copy's backups neither expire nor outrank those of the original", { skip }, async () => {
   await swarmctl('volume', 'update', 'db', '--backup', 'offsite', '--backup-keep', 'last=1');
   await swarmctl('backup', 'run', 'db', '--cluster');
   await inTask('worker-1', 'db', 'echo later >/data/mark');
@@ -159,8 +168,30 @@ test("the copy's backups neither expire nor outrank those of the original", { sk
   ]);
   for (const host of lab.hosts)
     assert.equal(await lab.exec(copy, 'ip', 'neigh', 'show', site.address(host)), '');
+});
+
+test('the copy is recovered in turn, from a directory, with a volume on its disk', {
+  skip,
+}, async (t) => {
+  const clusterId = await swarmctl('info', '--format', '{{.Swarm.Cluster.ID}}');
+  await inTask(copy, 'cache', 'echo local >/data/mark');
   await swarmctl('leave', '--force');
   const ambiguous = await site.recover(copy, '--yes');
   t.diagnostic(ambiguous.stderr);
   assertFails(ambiguous, /2 clusters.*--from-cluster.*recovered from/s);
+  const flags = [
+    '--from-cluster',
+    clusterId,
+    '--keep-volumes',
+    '--advertise-addr',
+    site.address(copy),
+  ];
+  const password = site.access.slice(-2);
+  t.diagnostic(
+    await swarmctl('backup', 'recover', site.s3.repositoryDir, '-dy', ...password, ...flags),
+  );
+  await swarmctl('node', 'update', '--label-add', 'disk=ssd', copy);
+  await swarmctl('backup', 'recover', '--resume');
+  assert.equal(await inTask(copy, 'db', 'cat /data/mark'), 'copy');
+  assert.equal(await inTask(copy, 'cache', 'cat /data/mark'), 'local');
 });
