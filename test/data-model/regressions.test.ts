@@ -157,11 +157,10 @@ test('a promotion survives a failover, and the old home returns', async () => {
   assert.ok(history.includes('promote volume=app_vol; 80 ms'), history.join('\n'));
 });
 
-for (const delayMs of [400, 600]) {
-  scenario(`a restore survives its node joining again after ${delayMs} ms`, [
-    deploy([DB]),
-    { kind: 'back-up-volume', volume: 'app_vol' },
-    { kind: 'restore-volume', volume: 'app_vol', delayMs },
-    { kind: 'leave', host: HOME, removesNode: true },
-  ]);
-}
+scenario('a restore ends although its node joins again during the install', [
+  deploy([DB]),
+  { kind: 'back-up-volume', volume: 'app_vol' },
+  { kind: 'restore-volume', volume: 'app_vol', delayMs: 1_200 },
+  { kind: 'leave', host: HOME, removesNode: false },
+  { kind: 'join', host: PREVIOUS },
+]);

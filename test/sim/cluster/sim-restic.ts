@@ -12,6 +12,8 @@ const REPOSITORY_ID = 'repository';
 const CALL_MS = 400;
 /** Some calls arrive late enough for another leader to have taken the run over. */
 const LATE_MS = 4_000;
+/** Lets faults fall between an install and its commit. */
+const INSTALLED_MS = 1_000;
 const LATE = 0.05;
 const LOST_RESPONSE = 0.05;
 const IO_ERROR = 0.08;
@@ -156,7 +158,9 @@ export class SimRestic {
             if (this.#dice.float() < LOST_RESPONSE)
               throw new SwarmError('SWM_UNAVAILABLE', 'no response');
             log('ok');
-            caller.deliver(() => resolve(result));
+            world.schedule(step === 'install' ? INSTALLED_MS : 0, () =>
+              caller.deliver(() => resolve(result)),
+            );
           } catch (error) {
             if (!(error instanceof SwarmError)) return world.fail(error);
             log(error.message);
