@@ -76,7 +76,9 @@ async function runHook(
 ): Promise<void> {
   if (command.length === 0) return;
   const failure = (problem: string, detail: string, hint: string) => {
-    const message = `the "${name}" snapshot hook of service ${service} ${problem}${detail && `: ${detail}`}`;
+    // One line: findings take further lines for the remedy, which is not redacted.
+    const cause = detail.replace(/\s*\n\s*/g, '; ');
+    const message = `the "${name}" snapshot hook of service ${service} ${problem}${cause && `: ${cause}`}`;
     return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
   };
   const tryIt = 'Check that the command works in the task.';
