@@ -75,3 +75,12 @@ test('a sync that does not fit names the cause, and keeps the last copy', WITH_L
   await promote('fits');
   assert.deepEqual(trees(b), last);
 });
+
+test("a standby copy leaves the headroom of its node's own snapshots", WITH_LOOP, async (t) => {
+  const { dir } = loopDisk(t, 64);
+  const { a, sync } = await standbyPair(t, ['data'], { dir });
+  const { bavail, blocks, bsize } = fs.statfsSync(dir);
+  const bytes = Math.floor(bavail - 0.08 * blocks) * bsize;
+  fs.writeFileSync(pathOn(a, 'data', 'table'), randomBytes(bytes));
+  await assert.rejects(sync('large'), /not enough disk space for the standby copy/);
+});

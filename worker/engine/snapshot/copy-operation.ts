@@ -7,7 +7,7 @@ import { ignoringErrors } from '../../../common/system-errors.ts';
 import { cloneRange } from '../../runtime/file-syscalls.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import { asyncWrittenInodes } from './async-io.ts';
-import { checkSpace } from './disk-space.ts';
+import { checkSnapshotSpace } from './disk-space.ts';
 import { type CopyContext, type CopyPaths, LocalCopy, measure } from './local-copy.ts';
 
 const PROGRESS_MS = 250;
@@ -58,7 +58,7 @@ export async function copyVolumes(
   try {
     const staged = sum(await Promise.all(copies.map((copy) => copy.open())));
     const bytes = context.hasReflinks ? 0 : total.bytes - staged.bytes;
-    checkSpace(statfsSync(dir), { bytes, files: total.files - staged.files });
+    checkSnapshotSpace(statfsSync(dir), { bytes, files: total.files - staged.files });
     const normal = getPriority();
     for await (const { cgroupDirs, isFinal } of readJsonLines<PassRequest>(input)) {
       if (isFinal) ignoringErrors(['ERR_SYSTEM_ERROR'], () => setPriority(FINAL_PRIORITY));
@@ -80,7 +80,7 @@ function spaceGuard(dir: string): CopyContext['beforeWrite'] {
     unchecked += bytes;
     if (unchecked < CHECK_BYTES) return;
     unchecked = 0;
-    checkSpace(statfsSync(dir), { bytes: 0, files: 0 });
+    checkSnapshotSpace(statfsSync(dir), { bytes: 0, files: 0 });
   };
 }
 

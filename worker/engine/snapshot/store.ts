@@ -16,7 +16,7 @@ import { dataPath, indexPath } from '../transfer/staged-index.ts';
 import type { Staging } from '../transfer/staging.ts';
 import { removeTree } from '../tree/remove-tree.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import { checkSpace, diskPressure } from './disk-space.ts';
+import { checkSnapshotSpace, diskPressure } from './disk-space.ts';
 
 /** The interval of the check for disk pressure, while any snapshot exists. */
 const CHECK_MS = 1_000;
@@ -105,7 +105,7 @@ export class SnapshotStore implements Startable {
 
   /** Within `use`. */
   async create(key: string): Promise<void> {
-    checkSpace(await statfs(dirname(this.dir)), { bytes: 0, files: 0 });
+    checkSnapshotSpace(await statfs(dirname(this.dir)), { bytes: 0, files: 0 });
     this.#usedAt.set(key, this.#parts.clock.now());
     this.#collector.fire();
     await mkdir(dataPath(this.pathOf(key)), { recursive: true, mode: 0o700 });

@@ -7,7 +7,7 @@ import { errorCode } from '../../../common/system-errors.ts';
 import { checkVolumeName } from '../names.ts';
 import { interrupted } from '../transfer/frames.ts';
 import { sendIndex } from '../transfer/send-index.ts';
-import { checkSpace } from '../transfer/space.ts';
+import { BACKGROUND_HEADROOM, checkSpace } from '../transfer/space.ts';
 import { dataPath } from '../transfer/staged-index.ts';
 import type { Streaming } from '../transfer/transfers.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
@@ -184,7 +184,12 @@ export class StandbyTarget {
     const growth = { bytes: sum('bytes'), files: sum('files') };
     if (growth.bytes + growth.files === 0) return;
     const disk = await statfs(dirname(this.#components.staging.dir));
-    checkSpace(disk, `the standby copy of ${namesOf(sync).join(', ')}`, growth);
+    checkSpace(
+      disk,
+      `the standby copy of ${namesOf(sync).join(', ')}`,
+      growth,
+      BACKGROUND_HEADROOM,
+    );
   }
 
   #pathsOf(ref: PassRef): { dir: string; journal: string | undefined } {

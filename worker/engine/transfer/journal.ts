@@ -1,4 +1,5 @@
 // A redo journal: the frames of one pass, which change the copy only after they are committed.
+
 import { createHash } from 'node:crypto';
 import { constants, createReadStream, fsyncSync, mkdirSync, openSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -20,7 +21,7 @@ import {
 } from './frames.ts';
 import { answerProbe } from './pages.ts';
 import { receiveChanges } from './receiver.ts';
-import { checkingSpace, checkSpace } from './space.ts';
+import { BACKGROUND_HEADROOM, checkingSpace, checkSpace } from './space.ts';
 import { dataPath, indexPath, type StagedIndex } from './staged-index.ts';
 import type { TreeSize } from './tree-summary.ts';
 import { TreeWriter } from './tree-writer.ts';
@@ -40,7 +41,9 @@ export async function* receiveStandby(
 ): AsyncGenerator<PassReport, TreeSize> {
   const nothing = { bytes: 0, files: 0 };
   const subject = `the standby copy of ${volume}`;
-  const input = checkingSpace(frames, () => checkSpace(statfsSync(dir), subject, nothing));
+  const input = checkingSpace(frames, () =>
+    checkSpace(statfsSync(dir), subject, nothing, BACKGROUND_HEADROOM),
+  );
   if (journal) return yield* spoolJournal(dir, journal, input);
   yield* receiveChanges(dir, input);
   return nothing;

@@ -11,7 +11,7 @@ import {
   type HealthChecksComponents,
 } from '../../../../worker/engine/container/health.ts';
 import { type GatedMount, WriteGate } from '../../../../worker/engine/container/write-gate.ts';
-import { checkSpace, diskPressure } from '../../../../worker/engine/snapshot/disk-space.ts';
+import { checkSnapshotSpace, diskPressure } from '../../../../worker/engine/snapshot/disk-space.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 const { signal } = new AbortController();
@@ -93,11 +93,14 @@ for (const [frozenMs, health] of [
 test('snapshots leave a headroom, and are evicted at half of it', () => {
   const MIB = 1024 ** 2;
   const disk = { bsize: MIB, blocks: 1_000, bavail: 300, files: 1_000, ffree: 300 };
-  checkSpace(disk, { bytes: 200 * MIB, files: 200 });
-  assert.throws(() => checkSpace(disk, { bytes: 201 * MIB, files: 0 }), /disk space.*201MiB more/);
-  assert.throws(() => checkSpace(disk, { bytes: 0, files: 201 }), /inodes/);
-  checkSpace({ ...disk, files: 0, ffree: 0 }, { bytes: 0, files: 201 });
-  checkSpace({ ...disk, blocks: 1e7, bavail: 4_096 }, { bytes: 0, files: 0 });
+  checkSnapshotSpace(disk, { bytes: 200 * MIB, files: 200 });
+  assert.throws(
+    () => checkSnapshotSpace(disk, { bytes: 201 * MIB, files: 0 }),
+    /disk space.*201MiB more/,
+  );
+  assert.throws(() => checkSnapshotSpace(disk, { bytes: 0, files: 201 }), /inodes/);
+  checkSnapshotSpace({ ...disk, files: 0, ffree: 0 }, { bytes: 0, files: 201 });
+  checkSnapshotSpace({ ...disk, blocks: 1e7, bavail: 4_096 }, { bytes: 0, files: 0 });
   assert.equal(diskPressure({ ...disk, bavail: 50 }), undefined);
   assert.match(diskPressure({ ...disk, bavail: 49 })?.message ?? '', /low on disk space/);
 });
