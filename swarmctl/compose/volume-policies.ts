@@ -1,5 +1,4 @@
 /** The model of `x-standby`, `x-backup` and `x-snapshot`. */
-import type { Retention } from '../../proto/gen/swarm/protection.ts';
 import type { Nanoseconds } from './values.ts';
 
 export const POLICY_KEYS = ['x-standby', 'x-backup', 'x-snapshot'] as const;
@@ -7,7 +6,12 @@ export const POLICY_KEYS = ['x-standby', 'x-backup', 'x-snapshot'] as const;
 /** On a top-level volume, or on a mount whose volume has no name in the file. */
 export interface VolumePolicies {
   'x-standby'?: { every: Nanoseconds };
-  'x-backup'?: { target: string; schedule?: string; timezone?: string; keep?: Partial<Retention> };
+  'x-backup'?: {
+    target: string;
+    schedule?: string;
+    timezone?: string;
+    keep?: Record<string, number>;
+  };
   'x-snapshot'?: {
     max_pause?: Nanoseconds;
     before?: string[];
