@@ -47,7 +47,7 @@ export async function planFork(
   const found = await findVolumes(components, backup, options);
   const plan = planRecovery(new CommittedView(backup.state.tables), { ...found, node });
   const kept = leftovers(found.volumes, options.localVolumes).map(
-    (name) => `volume ${name} is on this machine, and takes precedence if its service has used it`,
+    (name) => `volume ${name} is on this machine, and takes precedence if it is the original`,
   );
   return { ...plan, Warnings: [...plan.Warnings, ...kept] };
 }
@@ -94,7 +94,7 @@ async function findVolumes(
   return { listings, volumes };
 }
 
-/** A disk outranks the backups, but what a rehearsal has left on it is older. */
+/** Only a person knows whether this machine's data is newer than the backups. */
 function refuseLeftovers(found: readonly string[]): void {
   if (found.length === 0) return;
   throw conflict(

@@ -23,6 +23,7 @@ import {
 } from '../model/volumes/copy-state.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { isLostData } from '../model/volumes/lost-data.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { requireIdle } from './moves/plan.ts';
@@ -66,12 +67,14 @@ export function makeCurrent(
 ): VolumeClaim[] {
   updateClaim(tx, chosen.id, { isRestored: true, isReleased: false, isReplaced: false });
   coverAllCopies(tx, chosen.volume);
-  const all = generationsOf(tx, replaced?.stamp ? replaced : chosen);
+  // A former cluster may live on, and a disk that joins it must not supersede its data.
+  const origin = replaced?.stamp && !isLostData(replaced) ? replaced : chosen;
+  const all = generationsOf(tx, origin);
   const older = all.filter(({ id }) => id !== chosen.id);
   const superseded = older.filter((one) => ['current', 'moving'].includes(copyState(one)));
   for (const { owners } of [...older, ...(replaced ? [replaced] : [])])
     claimVolume(tx, chosen, owners);
-  const id = stampOf(replaced?.stamp ? replaced : chosen)?.id;
+  const id = stampOf(origin)?.id;
   if (!chosen.stamp || !id) return [];
   if (!replaced && superseded.length === 0 && stampOf(chosen)?.state === State.ACTIVE) return [];
   const generation = 1 + Math.max(...all.map((one) => stampOf(one)?.generation ?? 0));
