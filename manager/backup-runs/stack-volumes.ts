@@ -9,7 +9,7 @@ import { stackOfCopy } from './access.ts';
 /** Includes the volumes of nodes that are down, so that backing up the stack fails instead of omitting them. */
 export function backupVolumesOf(tx: ReadTx, stack: string): StackVolumes {
   const volumes = new Set<string>();
-  const skipped = new Set<string>();
+  const skipped = new Map<string, string>();
   for (const claim of tx.all('claim')) {
     const { volume, nodeId, owners, isReleased } = claim;
     if (isReleased || copyState(claim) === 'stale') continue;
@@ -17,9 +17,15 @@ export function backupVolumesOf(tx: ReadTx, stack: string): StackVolumes {
     const isMounted = owners.some(({ service }) =>
       tx.find('service', { name: service }).some((one) => owningStack('service', one) === stack),
     );
-    if (isOwned && isPlain(claim)) volumes.add(volume);
-    else if (isOwned) skipped.add(`${volume} is skipped: it has driver options`);
-    else if (isMounted) skipped.add(`${volume} is skipped: it is not a volume of stack ${stack}`);
+    if (!isOwned) {
+      if (isMounted) skipped.set(volume, `it is not a volume of stack ${stack}`);
+    } else if (!isPlain(claim)) skipped.set(volume, 'it has driver options');
+    else if (owners.length > 0 || tx.get('protection', volume)) volumes.add(volume);
+    // Such as the data that a restore replaced, whose backups no retention would remove.
+    else skipped.set(volume, 'no service is pinned to it; name it to back it up');
   }
-  return { Volumes: [...volumes].sort(), Warnings: [...skipped].sort() };
+  const warnings = [...skipped]
+    .filter(([volume]) => !volumes.has(volume))
+    .map(([volume, reason]) => `${volume} is skipped: ${reason}`);
+  return { Volumes: [...volumes].sort(), Warnings: warnings.sort() };
 }

@@ -15,6 +15,7 @@ import {
 } from '../../../manager/index.ts';
 import type { BackupTargetSpec, StartRestoreRequest } from '../../../proto/gen/swarm/backups.ts';
 import { restrictedAccess } from '../access/access.ts';
+import { annotate } from '../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { backupConverter, slotsUsing } from '../convert/backups.ts';
@@ -44,6 +45,7 @@ export const backupRoutes: RouteGroup = (app, components) => {
     const [volume, target] = [json.string('Volume'), json.string('Target')];
     if ((volume !== '') === json.boolean('Cluster'))
       throw invalid('a backup requires either a Volume or Cluster');
+    if (!volume) annotate(request, { Object: '(cluster state)' });
     const run = await controlFor(manager, request).startBackup({ volume, target });
     return reply.code(201).send(await runResponse(manager, request, run));
   });

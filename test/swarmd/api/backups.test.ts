@@ -47,13 +47,14 @@ async function benchAs(caller?: Caller) {
   await store.update((tx) => {
     const spec = { annotations: { name: 'nas' }, address: '/nas', password: PASSWORD };
     tx.create('backupTarget', BackupTarget.fromPartial({ id: 't1', spec }));
-    for (const volume of ['a_db', 'a_nfs', 'b_db']) {
+    for (const volume of ['a_db', 'a_nfs', 'a_old', 'b_db']) {
       const origin = { stack: volume.charAt(0), hasOptions: volume === 'a_nfs' };
       const claim = {
         id: `${NODE_ID}/${volume}`,
         nodeId: NODE_ID,
         volume,
         stamp: { id: volume, origin },
+        owners: volume === 'a_old' ? [] : [{ service: volume, slot: 1 }],
       };
       tx.create('claim', VolumeClaim.fromPartial(claim));
     }
@@ -89,7 +90,10 @@ test("a deployer sees and cancels only its stack's backups and runs", async () =
   assert.deepEqual(await ids('/backup-runs'), ['runa']);
   assert.deepEqual((await call('GET', '/stacks/a/backup-volumes')).json, {
     Volumes: ['a_db'],
-    Warnings: ['a_nfs is skipped: it has driver options'],
+    Warnings: [
+      'a_nfs is skipped: it has driver options',
+      'a_old is skipped: no service is pinned to it; name it to back it up',
+    ],
   });
   assert.equal(
     (await call('POST', '/backups/restore', { Volume: 'b_db', DryRun: true })).status,
