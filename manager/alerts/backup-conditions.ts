@@ -1,5 +1,7 @@
 // The alerts of backups. Their subject is a volume, or a target.
 
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
+import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import { type BackupProblem, holdsAt, targetBackupProblems } from '../backup-runs/problems.ts';
 import { namesOf } from '../backup-runs/records.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
@@ -17,7 +19,7 @@ export function backupConditions(problems: readonly BackupProblem[], now: number
   const byKind = new Map(current.map((problem) => [problem.kind, problem]));
   return Array.from(byKind.values(), ({ kind, summary, advice }) => ({
     kind,
-    summary,
+    summary: withoutTail(summary),
     advice,
     causes: after(HOLD_DOWN_MS[kind] ?? 0),
   }));
@@ -47,4 +49,11 @@ export function backupVolumesOf({ type, kind, object }: StoreChange, tx: ReadTx)
   return kind === 'backupTarget' && type !== 'update'
     ? Array.from(tx.all('protection'), ({ id }) => id)
     : [];
+}
+
+/** An alert omits the middle of a long summary, which here is the cause: restic's output follows it. */
+function withoutTail(summary: string): string {
+  const { max } = ALERT_LIMITS.summary;
+  const text = withoutHiddenValues(summary);
+  return text.length > max ? `${text.slice(0, max - 1).replace(/\p{Surrogate}$/u, '')}…` : text;
 }
