@@ -37,6 +37,9 @@ const SLOWEST = [
 /** The programs of install-pinned.sh that each file needs. */
 const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'api-sockets': ['traefik'],
+  'backup-commands': ['rclone', 'sshd'],
+  'backup-node-faults': ['rclone'],
+  'backup-target-faults': ['rclone'],
   'proxy-lifecycle': ['haproxy'],
   'recovery-drill': ['rclone'],
   'recovery-rehearsal': ['rclone'],

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import { onEnd, tempDir } from '../support/cleanup.ts';
 import { launch, Tab } from './dashboard/browser.ts';
@@ -153,6 +154,23 @@ test('a webhook is notified when a job fails, and when it succeeds again', { ski
   await receives('firing job-failed');
   await swarmctl('service update -d --args true job');
   await receives('firing job-failed', 'resolved job-failed');
+});
+
+test('a backup to a directory restores a running service in place', { skip }, async (t) => {
+  const flags = '--mount src=notes,dst=/data --constraint node.role==worker --stop-signal KILL';
+  await swarmctl(`service create --name notes --update-monitor 1ms ${flags} ${BUSYBOX} sleep 1d`);
+  t.after(() => swarmctl('service rm notes'));
+  const fileOf = (volume: string) => lab.stateFile(WORKER, `volumes/${volume}/_data/file`);
+  const add = `swarmctl backup target add nas ${lab.file(lab.manager, 'backups')}`;
+  await lab.exec(lab.manager, 'env', 'RESTIC_PASSWORD=canary', ...add.split(' '));
+  await writeFile(fileOf('notes'), 'before');
+  await swarmctl('backup run notes');
+  await writeFile(fileOf('notes'), 'after');
+  const output = await swarmctl('backup restore notes --yes');
+  assert.match(output, /^Running: notes\.1\.$/m);
+  const [, kept = ''] = /as volume (\S+)\./.exec(output) ?? [];
+  assert.equal(await readFile(fileOf('notes'), 'utf8'), 'before');
+  assert.equal(await readFile(fileOf(kept), 'utf8'), 'after');
 });
 
 test('the dashboard logs in with a link, and scales a service', { skip }, async (t) => {
