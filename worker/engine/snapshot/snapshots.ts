@@ -92,6 +92,7 @@ export class VolumeSnapshots implements Startable {
       let result: SnapshotResult | undefined;
       let isKept = purpose === 'standby';
       try {
+        for (const name of names) await this.#requirePresent(name);
         for (const key of keys) await store.create(key);
         result = await this.#take(request, dirOf, { onProgress, signal });
         stop();
@@ -131,6 +132,14 @@ export class VolumeSnapshots implements Startable {
       return { name, labels, stamp, ...(sizes[at] as TreeSize) };
     });
     return { id: request.id, pausedMs, volumes };
+  }
+
+  /** Under a running task, only this check reports a lost volume, which a promotion requires. */
+  async #requirePresent(name: string): Promise<void> {
+    if (await this.#parts.volumes.stamps.verify(name)) return;
+    throw new SwarmError('SWM_FAILED_PRECONDITION', `volume ${name} is missing`, {
+      hint: 'Mount its disk, promote its standby copy, or restore a backup.',
+    });
   }
 
   #inspect({ dataId, generation, name }: SnapshotSource) {

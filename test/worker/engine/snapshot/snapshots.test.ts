@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { DEADLINE_MS, eventually } from '../../../support/eventually.ts';
@@ -38,4 +38,14 @@ test('a snapshot freezes the writers between its hooks', { skip }, async (t) => 
   await Promise.all(names.map((name) => engine.remove(name, { force: true, volumes: false })));
   await engine.volumes.remove('data', false);
   await eventually(() => assert.deepEqual(storedSnapshots(lab), []));
+});
+
+test('a snapshot marks a volume that has vanished as missing', { skip }, async (t) => {
+  const lab = await Lab.open();
+  t.after(() => lab.close());
+  const { engine } = lab;
+  await runTask(engine, 'db', ['data:/data']);
+  rmSync(engine.volumes.inspect('data').mountpoint, { recursive: true });
+  await assert.rejects(take(engine, ['data']), /volume data is missing/);
+  assert.deepEqual([...engine.volumes.stamps.missing], ['data']);
 });
