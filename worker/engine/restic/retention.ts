@@ -33,7 +33,7 @@ export function expiredBackups(
   const own = entries.filter((entry) => entry.clusterId === clusterId && entry.takenAtMs <= nowMs);
   const complete = usableGroups(own).filter(isComplete);
   const series = groupBy(complete.flat(), seriesOf);
-  const chosen = new Set([...series.values()].flatMap((backups) => retained(backups, keep)));
+  const chosen = new Set([...series.values()].flatMap((backups) => retained(backups, keep, nowMs)));
   const kept = new Set(complete.filter((group) => group.some((each) => chosen.has(each))).flat());
   const isInScope = ({ group, volume }: CatalogEntry) =>
     [volume, ...group].every((name) => names.has(name));
@@ -44,10 +44,15 @@ export function expiredBackups(
 }
 
 /** The newest backup of each of the last periods that have one. */
-function retained(newestFirst: readonly CatalogEntry[], keep: Retention): CatalogEntry[] {
-  return RULES.flatMap((rule) =>
-    [...groupBy(newestFirst, PERIODS[rule]).values()]
-      .slice(0, keep[rule])
-      .flatMap((period) => period.slice(0, 1)),
-  );
+function retained(
+  newestFirst: readonly CatalogEntry[],
+  keep: Retention,
+  nowMs: number,
+): CatalogEntry[] {
+  return RULES.flatMap((rule) => {
+    const periods = [...groupBy(newestFirst, PERIODS[rule]).values()].slice(0, keep[rule]);
+    // The latest period's first backup stays for a day, or one taken after an accident would expire it.
+    const first = periods[0]?.slice(-1).filter(({ takenAtMs }) => nowMs - takenAtMs < DAY_MS) ?? [];
+    return [...periods.flatMap((period) => period.slice(0, 1)), ...first];
+  });
 }

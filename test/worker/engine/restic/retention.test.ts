@@ -65,6 +65,13 @@ test('each rule keeps the newest backup of its periods', () => {
   assert.deepEqual(kept({ last: 2, yearly: 9 }), [0, 1, 5]);
 });
 
+test("a backup after an accident does not expire that night's backup", () => {
+  const times = ['2029-12-31T03:00Z', '2029-12-31T10:00Z', '2029-12-31T10:05Z'];
+  const entries = times.map((time) => backup(time));
+  assert.deepEqual(expired(entries, { daily: 7 }), [times[1]]);
+  assert.equal(expired(entries, { last: 1 }).length, 2);
+});
+
 test('incomplete, partial and future backups displace nothing', () => {
   const entries = [
     ...pair('2020').slice(1),
