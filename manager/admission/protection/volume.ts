@@ -42,7 +42,7 @@ export function requirePinned(
   if (isGlobal(service) || volume?.isPerNode) {
     throw unprotectable(
       name,
-      `${user} has a copy of it on each of its nodes`,
+      `${user} would use a separate copy of it on each of its nodes`,
       'Run one replica, or give each replica a volume with {{.Task.Slot}} in its name.',
     );
   }
