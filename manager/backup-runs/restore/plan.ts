@@ -8,6 +8,7 @@ import { conflict, failedPrecondition, invalid, SwarmError } from '../../../comm
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { belongsTo } from '../../../common/volume-origin.ts';
 import {
   BackupRun,
   type StartRestoreRequest,
@@ -19,6 +20,8 @@ import { unreportedNode } from '../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { isPlain, snapshotGroup } from '../../model/volumes/snapshot-group.ts';
+import { standbyOf } from '../../model/volumes/standby.ts';
+import { homeOf } from '../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { requireIdle } from '../../volumes/moves/plan.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../access.ts';
@@ -67,7 +70,10 @@ export function planRestore(
     totalBytes: byteCount(group.reduce((sum, { bytes }) => sum + bytes, 0)),
   });
   chooseNode(tx, run);
-  return { ...run, warnings: leftOut(tx, namesOf(run)) };
+  const warnings = group.flatMap((backup) => [
+    ...sideEffects(tx, backup, newName || backup.volume),
+  ]);
+  return { ...run, warnings: [...warnings, ...leftOut(tx, namesOf(run))] };
 }
 
 /** Empty for the admins, and undefined for a name that is free. */
@@ -131,6 +137,15 @@ function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): voi
       );
     requireIdle(tx, claim);
   }
+}
+
+function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<string> {
+  const standbyAt = standbyOf(tx, name)?.copy?.takenAt?.getTime() ?? 0;
+  if (standbyAt > backup.takenAtMs && homeOf(tx, name).state === 'lost')
+    yield `the standby copy of ${name} is newer than this backup, and will be overwritten: to keep it, first run "swarmctl volume promote ${name}"`;
+  const owner = currentOwner(tx, name) ?? backup.stack;
+  if (owner !== backup.stack)
+    yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;
 }
 
 function leftOut(tx: ReadTx, names: readonly string[]): string[] {

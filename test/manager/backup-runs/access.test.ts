@@ -66,4 +66,8 @@ test('a handover during the listing or the download stops the restore', async (t
   await handOver('shop');
   bench.executor.steps = { stage: () => handOver('blog') };
   assert.match((await bench.restore({ volume: 'shop_db' }, ci))().error, /another owner/);
+  assert.match(
+    (await bench.restore({ volume: 'shop_db' }))().warnings.join(),
+    /shop.*, but volume shop_db .*blog/,
+  );
 });

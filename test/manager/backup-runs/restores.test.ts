@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { sleep } from '../../../common/async/clock.ts';
+import { updateStandby } from '../../../manager/model/volumes/standby.ts';
 import {
   BackupRun,
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { backupBench, HOUR, MINUTE } from './backup-bench.ts';
 
@@ -229,4 +231,15 @@ test('a cancelled restore installs nothing, and its cleanup fences it', async (t
     [run().phase, bench.executor.installed.size, bench.executor.callsOf('abandon')[0]?.epoch],
     [Phase.CANCELLED, 0, 2],
   );
+});
+
+test('a restore warns before it overwrites the newer standby copy of a lost volume', async (t) => {
+  const bench = await backedUp(t);
+  await bench.run(HOUR);
+  const takenAt = new Date(bench.clock.now());
+  const copy = StandbyCopy.fromPartial({ nodeId: 'b', dataId: 'data', generation: 1, takenAt });
+  await bench.store.update((tx) => updateStandby(tx, 'data', { copy }));
+  assert.deepEqual((await bench.restore())().warnings, []);
+  await bench.down('a');
+  assert.match((await bench.restore())().warnings.join(), /newer.*swarmctl volume promote data/);
 });
