@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import {
   CLUSTER_VOLUMES_PATH,
@@ -115,7 +115,13 @@ test('the first copy waits for an eligible node, and cannot be promoted beside i
 });
 
 test('a move without a target starts from the standby copy', { skip }, async () => {
+  writeFileSync(fileOn(home, 'static'), 'unchanged');
+  await freshCopy();
+  const copies = lab.stateFile(spare, 'volumes/.standby');
+  const copied = readdirSync(copies).map((dir) => `${copies}/${dir}/_data/static`);
+  const { ino } = statSync(copied.find(existsSync) ?? assert.fail());
   assert.match(await swarmctl('volume move data'), new RegExp(`Moved data, wal to ${spare}`));
+  assert.equal(statSync(fileOn(spare, 'static')).ino, ino, 'the file was sent again');
   [home, spare] = [spare, home];
   await converges(async () => assert.ok(logOn(home).startsWith(`${logOn(spare)}${home}`)));
   await freshCopy();
