@@ -74,3 +74,14 @@ test('a cluster that runs nothing fails', async () => {
   const run = new ScenarioRun({ driver, oracle: new Oracle(), log: () => undefined });
   await assert.rejects(run.run([]), /stuck: app_db does not run/);
 });
+
+test('a pinned task may change to a promoted copy, but not back, nor after going on without it', async () => {
+  const promoted = ['app_db.1.b', copy('n2', 1, 'a#1')] as const;
+  assert.equal(after(promoted).violation, undefined);
+  assert.equal(after(promoted, ['app_db.1.c', copy('n1', 2)]).violation?.check, 'lost write');
+  const oracle = after();
+  await oracle.checkDisks(async () => [copy('n1', 1), promoted[1]]);
+  const by = { id: 'app_db.1.a', service: 'app_db', slot: 1 };
+  for (const found of [copy('n1', 2), promoted[1]]) oracle.begin()({ ...found, by, isWrite: true });
+  assert.equal(oracle.violation?.check, 'lost write');
+});
