@@ -58,7 +58,7 @@ test('bad requests are refused, and a volume on its target is left alone', async
   const { create } = await benchWith(t, { check });
   const cases = [
     ['data', 'other', 400, /no disk space/],
-    ['data', '', 400, /requires a Volume and a target/],
+    ['data', '', 400, /requires a target node/],
     ['host1/', 'other', 400, /invalid volume name/],
     ['host1/..', 'other', 400, /invalid volume name/],
     [`host1/${'x'.repeat(300)}`, 'other', 400, /over the limit/],
