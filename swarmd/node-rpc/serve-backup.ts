@@ -5,7 +5,7 @@ import type { JobOptions } from '../../common/backups/snapshot.ts';
 import { invalid } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
 import type { BackupJobs, RepositoryAccess } from '../../worker/index.ts';
-import { serveJob } from './node-job.ts';
+import { serveJob } from './serve-job.ts';
 
 export type BackupRequest =
   | { readonly step: 'probe'; readonly access: RepositoryAccess }

@@ -5,7 +5,7 @@ import { invalid } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
 import type { Promotion, StoredStandby } from '../../manager/index.ts';
 import type { SnapshotOffer, SyncRef, VolumeStandbys } from '../../worker/index.ts';
-import { serveJob } from './node-job.ts';
+import { serveJob } from './serve-job.ts';
 
 export type StandbyRequest =
   /** Its first result is the `SnapshotOffer`. The snapshot is held until the request's body ends. */
