@@ -20,8 +20,11 @@ const MESSAGES_KEPT = 40;
 const RETRY = /^(.*) returned error, retrying after [^:]*(: .*)/;
 const RETRY_SUCCEEDED = /^(.*) operation successful after/;
 /** The daemon's OOM protection would be inherited, so that the kernel kills a workload instead. */
-const SETUP =
-  'echo 500 >/proc/self/oom_score_adj; echo "$0" >/proc/sys/kernel/hostname && exec "$@"';
+const SETUP = [
+  'sh',
+  '-c',
+  'echo 500 >/proc/self/oom_score_adj; echo "$0" >/proc/sys/kernel/hostname && exec "$@"',
+];
 const LOW_PRIORITY = ['nice', '-n10', 'ionice', '--ignore', '-c2', '-n7'];
 
 /** For `--stdin-from-command`. A dying daemon also closes a pipe, so a second one confirms the end. */
@@ -68,7 +71,7 @@ export class ResticProcess {
     this.#spec = spec;
     const { argv, cwd, env, hostname, isIsolated } = spec;
     const unshare = ['unshare', '--uts', ...(isIsolated ? ['--pid', '--kill-child'] : [])];
-    const setup = ['sh', '-c', SETUP, hostname];
+    const setup = [...SETUP, hostname];
     const args = ['--pdeathsig', 'KILL', ...unshare, ...setup, ...LOW_PRIORITY, ...argv];
     const pipes = Array<'pipe'>(spec.input ? 4 : 2).fill('pipe');
     this.#child = atNormalPriority(() =>
