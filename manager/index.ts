@@ -41,7 +41,7 @@ export type {
 export { chooseTarget } from './backup-runs/operations.ts';
 export { planRestore, validateRestore } from './backup-runs/restore/plan.ts';
 export { backupVolumesOf } from './backup-runs/stack-volumes.ts';
-export { callTarget, requireTarget, withoutCredentials } from './backup-runs/target-calls.ts';
+export { callTarget, requireTarget } from './backup-runs/target-calls.ts';
 export { validateTargetAccess } from './backup-runs/target-spec.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {

@@ -21,6 +21,16 @@ export class Semaphore {
     }
   }
 
+  /** Like `run`, but `signal` cancels the wait. */
+  async runAbortable<T>(signal: AbortSignal, action: () => Promise<T>): Promise<T> {
+    const release = await this.acquire(signal);
+    try {
+      return await action();
+    } finally {
+      release();
+    }
+  }
+
   /** Takes a slot and resolves with the function that frees it. `signal` cancels the wait. */
   async acquire(signal: AbortSignal): Promise<() => void> {
     const turn = new Promise<() => void>((resolve) => {

@@ -6,9 +6,9 @@ import {
 } from '../../proto/gen/swarm/backups.ts';
 import { beingRestored, restoreOf } from '../model/volumes/restores.ts';
 import {
+  membersOf,
   type SnapshotObstacle,
   type SnapshotPlan,
-  snapshotGroup,
   snapshotPlan,
 } from '../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -16,8 +16,8 @@ import { stackOfCopy } from './access.ts';
 import { commonStack, namesOf } from './records.ts';
 
 /** `snapshotPlan`, unless a restore is about to replace one of the volumes. */
-export function backupSnapshot(tx: ReadTx, volume: string): SnapshotPlan {
-  for (const name of snapshotGroup(tx, volume)?.volumes ?? [volume]) {
+function backupSnapshot(tx: ReadTx, volume: string): SnapshotPlan {
+  for (const name of membersOf(tx, volume)) {
     const restore = restoreOf(tx, name);
     if (restore) return { obstacle: beingRestored(restore, name), hasData: true };
   }

@@ -1,5 +1,6 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { safeCount } from '../../common/safe-count.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,
@@ -12,7 +13,7 @@ import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
 import { endRun, isBackup, namesOf } from './records.ts';
 import { dueExpiries, type GroupExpiry, recordExpiry } from './retention.ts';
-import { byteCount, type RunSession } from './run-session.ts';
+import type { RunSession } from './run-session.ts';
 import { seriesOfGroup, updateStatus } from './series.ts';
 import { requirePort } from './target-calls.ts';
 
@@ -75,7 +76,7 @@ async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
     if (backupId) return { ...volume, backupId };
     throw new SwarmError('SWM_INTERNAL', `the node stored no backup of volume ${volume.name}`);
   };
-  const bytes = byteCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
+  const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
   return { volumes: volumes.map(withId), bytes, totalBytes: bytes };
 }
 

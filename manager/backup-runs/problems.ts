@@ -14,7 +14,7 @@ import {
   mayBeHalfInstalled,
   restoreOf,
 } from '../model/volumes/restores.ts';
-import { snapshotGroup } from '../model/volumes/snapshot-group.ts';
+import { membersOf } from '../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../store/types.ts';
 import { byVersion, isBackup, namesOf } from './records.ts';
 import { nextInstant, QUEUE_FULL } from './schedule.ts';
@@ -48,7 +48,7 @@ export function volumeBackupProblems(tx: ReadTx, volume: string): BackupProblem[
     run?.volumes[0]?.name === volume ? failedRun(run) : [],
   );
   if (!series) return ofRuns;
-  const group = snapshotGroup(tx, volume)?.volumes ?? [volume];
+  const group = membersOf(tx, volume);
   // The restore explains why nothing is backed up.
   if (group.some((name) => restoreOf(tx, name))) return ofRuns;
   const subject = `volume ${group.join(', ')}`;

@@ -35,13 +35,13 @@ export class BackupRunner implements Controller {
   }
 
   initialKeys(tx: ReadTx): Key[] {
-    return keysInTurn(pendingRuns(tx));
+    return keysByPriority(pendingRuns(tx));
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {
     if (change.kind === 'backupTarget') return change.type === 'remove' ? this.initialKeys(tx) : [];
     if (change.kind === 'node')
-      return keysInTurn(pendingRuns(tx).filter(({ type }) => type === Type.RESTORE));
+      return keysByPriority(pendingRuns(tx).filter(({ type }) => type === Type.RESTORE));
     if (change.kind !== 'backupRun' || change.type === 'remove') return [];
     const run = change.object;
     if (change.type === 'update' && change.old.phase === run.phase) return [];
@@ -51,7 +51,7 @@ export class BackupRunner implements Controller {
     const queued = mayUnblock
       ? unfinishedRuns(tx).filter(({ phase }) => phase === Phase.QUEUED)
       : [];
-    return keysInTurn([run, ...queued]);
+    return keysByPriority([run, ...queued]);
   }
 
   isSuperseded({ id }: Key): boolean {
@@ -102,7 +102,7 @@ export class BackupRunner implements Controller {
 }
 
 /** Restores first, since services wait for them. */
-function keysInTurn(runs: BackupRun[]): Key[] {
+function keysByPriority(runs: BackupRun[]): Key[] {
   const rank = ({ type }: BackupRun) => Number(type !== Type.RESTORE);
   return keysFor(
     'backupRun',

@@ -10,6 +10,7 @@ import {
 } from '../../common/errors.ts';
 import { BACKUP_RUN_LIMITS } from '../../common/limits/backup-runs.ts';
 import type { Random } from '../../common/random.ts';
+import { safeCount } from '../../common/safe-count.ts';
 import {
   type BackupRun,
   type BackupTarget,
@@ -165,12 +166,7 @@ function recordProgress(tx: WriteTx, run: BackupRun, progress: JobProgress): voi
   if (run.phase !== Phase.SNAPSHOTTING && run.phase !== Phase.TRANSFERRING) return;
   const phase =
     isBackup(run) && progress.step === 'snapshot' ? Phase.SNAPSHOTTING : Phase.TRANSFERRING;
-  const [bytes, totalBytes] = [byteCount(progress.bytes), byteCount(progress.totalBytes)];
+  const [bytes, totalBytes] = [safeCount(progress.bytes), safeCount(progress.totalBytes)];
   if (phase !== run.phase || bytes !== run.bytes || totalBytes !== run.totalBytes)
     tx.update('backupRun', { ...run, phase, bytes, totalBytes });
-}
-
-/** Nodes report these, and a Raft entry with an unsafe integer could not be decoded. */
-export function byteCount(reported: number): number {
-  return Number.isSafeInteger(reported) && reported > 0 ? reported : 0;
 }

@@ -32,7 +32,7 @@ export function seriesKeys(tx: ReadTx): Key[] {
   ];
 }
 
-export function storedStatus(tx: ReadTx, { kind, id }: Key): ScheduleStatus | undefined {
+function storedStatus(tx: ReadTx, { kind, id }: Key): ScheduleStatus | undefined {
   return kind === 'protection'
     ? tx.get(kind, id)?.backups
     : tx.get('backupTarget', id)?.clusterBackups;

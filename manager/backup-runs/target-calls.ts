@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../common/async/abort.ts';
 import { within } from '../../common/async/deadline.ts';
+import { redactSecrets } from '../../common/backups/redact.ts';
 import { errorMessage, failedPrecondition, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { BACKUP_RUN_LIMITS } from '../../common/limits/backup-runs.ts';
 import type { BackupTarget, BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
@@ -12,9 +13,6 @@ import type { BackupExecutor } from './executor.ts';
 export interface BackupContext extends ControlContext {
   readonly backupExecutor?: BackupExecutor | undefined;
 }
-
-/** Replacing anything shorter would garble the message, and so give the secret away. */
-const REDACTED_LENGTH_MIN = 6;
 
 export function requirePort<T>(port: T | undefined): T {
   if (port) return port;
@@ -37,14 +35,8 @@ export function isDirectory({ address }: BackupTargetSpec): boolean {
   return address.startsWith('/');
 }
 
-/** A server's answer may quote what it was sent. */
 export function withoutCredentials(spec: BackupTargetSpec | undefined, error: unknown): SwarmError {
-  const { accessKeyId = '', secretAccessKey = '', sshKey = '' } = spec?.credentials ?? {};
-  const secrets = [spec?.password ?? '', secretAccessKey, accessKeyId, ...sshKey.split(/\r?\n/)]
-    .filter(({ length }) => length >= REDACTED_LENGTH_MIN)
-    .sort((a, b) => b.length - a.length);
-  const redact = (text: string) =>
-    secrets.reduce((rest, secret) => rest.replaceAll(secret, '[redacted]'), text);
+  const redact = (text: string) => redactSecrets(text, spec);
   if (!isSwarmError(error)) return new SwarmError('SWM_INTERNAL', redact(errorMessage(error)));
   return new SwarmError(error.code, redact(error.message), {
     hint: error.hint && redact(error.hint),

@@ -10,7 +10,7 @@ import { usesOf } from '../model/volumes/claims.ts';
 import { copyState, isOnLostNode } from '../model/volumes/copy-state.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
-import { snapshotGroup } from '../model/volumes/snapshot-group.ts';
+import { membersOf } from '../model/volumes/snapshot-group.ts';
 import {
   runningPromotion,
   standbyAgeMs,
@@ -64,7 +64,7 @@ function findings(
 
 /** The volumes whose problems are reported together, under the name of the first. */
 export function reportedGroup(tx: ReadTx, volume: string): string[] {
-  return (snapshotGroup(tx, volume)?.volumes ?? [volume]).filter((name) => standbyOf(tx, name));
+  return membersOf(tx, volume).filter((name) => standbyOf(tx, name));
 }
 
 /** Empty for all but the first volume of a group. */

@@ -1,11 +1,12 @@
 // Decides the `declared` policies of a volume's record.
+
 import { hasHooks } from '../../common/backups/policy.ts';
 import { type ProtectionSpec, VolumeProtection } from '../../proto/gen/swarm/protection.ts';
 import { Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
 import { type SlotUse, usesOf } from '../model/volumes/claims.ts';
 import { type Declaration, slotDeclarations } from '../model/volumes/declared-policies.ts';
 import { nonEmptyPolicies } from '../model/volumes/protection.ts';
-import { homeCopies, snapshotGroup } from '../model/volumes/snapshot-group.ts';
+import { homeCopies, membersOf } from '../model/volumes/snapshot-group.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -13,10 +14,6 @@ import type { ReadTx } from '../store/types.ts';
 export type DeclarationIndex = ReadonlyMap<string, readonly Declaration[]>;
 
 const UNDER_WAY = [StackState.DEPLOYING, StackState.ROLLING_BACK, StackState.REMOVING];
-
-export function membersOf(tx: ReadTx, volume: string): string[] {
-  return snapshotGroup(tx, volume)?.volumes ?? [volume];
-}
 
 export function volumeUses(tx: ReadTx, volume: string): SlotUse[] {
   return tx.find('claim', { volume }).flatMap((claim) => usesOf(tx, claim));

@@ -18,8 +18,9 @@ import {
 } from '../model/volumes/declared-policies.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { PROTECTION_FEATURE_LEVEL, putProtection } from '../model/volumes/protection.ts';
+import { membersOf } from '../model/volumes/snapshot-group.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
-import { type DeclarationIndex, membersOf, wantedRecord } from './declared.ts';
+import { type DeclarationIndex, wantedRecord } from './declared.ts';
 
 /** Keeps a protection record for each member of a group that has a policy. */
 export class ProtectionKeeper implements Controller {

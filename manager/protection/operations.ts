@@ -34,9 +34,9 @@ import {
   policiesOf,
   putProtection,
 } from '../model/volumes/protection.ts';
-import { homeCopies, writersOf } from '../model/volumes/snapshot-group.ts';
+import { homeCopies, membersOf, writersOf } from '../model/volumes/snapshot-group.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { declarationsFor, membersOf, volumeUses } from './declared.ts';
+import { declarationsFor, volumeUses } from './declared.ts';
 import { reconcileRecord } from './keeper.ts';
 
 const POLICIES = {

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { StandbyStatus } from '../../proto/gen/swarm/protection.ts';
+import { membersOf } from '../model/volumes/snapshot-group.ts';
 import {
   runningPromotion,
   standbyOf,
@@ -10,7 +11,7 @@ import {
 } from '../model/volumes/standby.ts';
 import { homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { intervalOf, isGroupLost, membersOf } from './group.ts';
+import { intervalOf, isGroupLost } from './group.ts';
 import { NO_ERROR } from './status.ts';
 
 /** Lets a client that waits out an election read the outcome. */

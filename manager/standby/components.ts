@@ -1,4 +1,3 @@
-import type { Semaphore } from '../../common/async/semaphore.ts';
 import { failedPrecondition } from '../../common/errors.ts';
 import type { Random } from '../../common/random.ts';
 import type { ControllerComponents } from '../controller/controller.ts';
@@ -33,13 +32,4 @@ export async function listStandbys(
 ): Promise<Map<string, StoredStandby>> {
   const all = await callCopier(context, (copier, signal) => copier.list(nodeId, signal));
   return new Map(all.map((stored) => [stored.volume, stored]));
-}
-
-export async function inTurn<T>(
-  { signal }: JobContext,
-  semaphore: Semaphore,
-  work: () => Promise<T>,
-): Promise<T> {
-  const release = await semaphore.acquire(signal);
-  return work().finally(release);
 }

@@ -10,14 +10,14 @@ import {
   keysFor,
 } from '../controller/controller.ts';
 import { hasStamps } from '../model/volumes/copy-state.ts';
-import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
+import { membersOf, protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
 import { runningPromotion, standbyOf, updateStandby } from '../model/volumes/standby.ts';
 import { hasReported } from '../model/volumes/standby-home.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { isStatusCurrent, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping.ts';
 import { cleanUp, leftoversOf } from './cleanup.ts';
-import { inTurn, type JobContext, type StandbyComponents } from './components.ts';
-import { isGroupLost, membersOf } from './group.ts';
+import type { JobContext, StandbyComponents } from './components.ts';
+import { isGroupLost } from './group.ts';
 import { survey, surveyKey, takeInventory } from './inventory.ts';
 import type { VolumeMemory } from './memory.ts';
 import { isFenceObsolete, liftFence } from './promotion/fence.ts';
@@ -107,7 +107,7 @@ export class StandbyController implements Controller {
       hasStamps(tx, nodeId) &&
       [...tx.all('protection')].some(({ standby }) => standby);
     if (context.standbyCopier && context.store.view(isNeeded))
-      await inTurn(context, this.#calling, () => takeInventory(context, nodeId));
+      await this.#calling.runAbortable(context.signal, () => takeInventory(context, nodeId));
   }
 
   async #reconcileVolume(volume: string, attempt: Attempt): Promise<void> {
@@ -158,7 +158,7 @@ export class StandbyController implements Controller {
     // The status may be newer than the nodes' inventories.
     if (!standbyOf(tx, volume)?.copy) enqueue(keysFor('node', tx.all('node')));
     const run = async (context: JobContext) => {
-      await inTurn(context, this.#calling, () => survey(context, volume));
+      await this.#calling.runAbortable(context.signal, () => survey(context, volume));
       memory.surveyed = key;
     };
     return { volumes: [volume], run, isWanted: (later) => surveyKey(later, volume) === key };
@@ -171,7 +171,9 @@ export class StandbyController implements Controller {
     const waitMs = (memory.cleanupAt ?? -Infinity) - clock.monotonic();
     if (waitMs > 0) return void wakeIn(waitMs);
     return single(volume, async (context) => {
-      const isClean = await inTurn(context, this.#calling, () => cleanUp(context, volume));
+      const isClean = await this.#calling.runAbortable(context.signal, () =>
+        cleanUp(context, volume),
+      );
       memory.cleanupAt = isClean ? undefined : clock.monotonic() + CLEANUP_RETRY_MS;
     });
   }
@@ -179,7 +181,9 @@ export class StandbyController implements Controller {
   #syncJob(volume: string, sync: Sync): Job {
     const { volumes } = sync.group;
     const run = async (context: JobContext) => {
-      const outcome = await inTurn(context, this.#syncing, () => runSync(context, sync));
+      const outcome = await this.#syncing.runAbortable(context.signal, () =>
+        runSync(context, sync),
+      );
       for (const { failedAt } of volumes.map((name) => this.#memoryOf(name))) {
         if (outcome === 'target-unusable') failedAt.set(sync.toNodeId, context.clock.monotonic());
         if (outcome === 'updated') failedAt.delete(sync.toNodeId);

@@ -1,14 +1,10 @@
 // The volumes whose standby copies belong together.
 
 import { policiesOf } from '../model/volumes/protection.ts';
-import { snapshotGroup } from '../model/volumes/snapshot-group.ts';
+import { membersOf } from '../model/volumes/snapshot-group.ts';
 import { standbyOf } from '../model/volumes/standby.ts';
 import { homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx } from '../store/types.ts';
-
-export function membersOf(tx: ReadTx, volume: string): readonly string[] {
-  return snapshotGroup(tx, volume)?.volumes ?? [volume];
-}
 
 /** The members, and the owned volumes of their last snapshots: losing a volume can take it out of its group. */
 export function relativesOf(tx: ReadTx, volume: string): string[] {

@@ -3,10 +3,11 @@ import type { BackupJob, Expiry, RepositoryKind, RestoreJob } from '../../common
 import type { JobOptions } from '../../common/backups/snapshot.ts';
 import type { StoredBackup } from '../../common/backups/stored-backup.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { safeCount } from '../../common/safe-count.ts';
 import type { BackupExecutor } from '../../manager/index.ts';
 import type { BackupTargetSpec as Target } from '../../proto/gen/swarm/backups.ts';
 import { nodeAccess, type Restic } from '../../worker/index.ts';
-import { readJob, safeCount } from './node-job.ts';
+import { readJob } from './node-job.ts';
 import { type NodeAccess, withNodeSession } from './node-session.ts';
 import { BACKUP_PATH } from './protocol.ts';
 import type { BackupRequest } from './serve-backup.ts';

@@ -4,6 +4,7 @@ import { readJsonLines } from '../../common/async/json-lines.ts';
 import type { JobOptions, JobProgress } from '../../common/backups/snapshot.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
+import { safeCount } from '../../common/safe-count.ts';
 import { transferError } from './node-session.ts';
 import type { JobLine } from './serve-job.ts';
 
@@ -25,11 +26,6 @@ export async function readJob<T>(
   }
   if (result !== undefined) return result;
   throw new SwarmError('SWM_UNAVAILABLE', `node ${nodeName} sent an incomplete response`);
-}
-
-/** Managers cannot decode a Raft entry with an unsafe integer. */
-export function safeCount(value: unknown, fallback = 0): number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : fallback;
 }
 
 function safeProgress({ bytes, step, totalBytes }: JobProgress): JobProgress {

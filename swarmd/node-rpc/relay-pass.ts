@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { PassThrough, type Readable } from 'node:stream';
+import { safeCount } from '../../common/safe-count.ts';
 import type { CopyProgress } from '../../manager/index.ts';
 import type { ProbeAnswer } from '../../worker/index.ts';
 import type { ErrorBody } from '../api/http/errors.ts';
-import { safeCount } from './node-job.ts';
 import { transferError } from './node-session.ts';
 import { jsonLines } from './response.ts';
 

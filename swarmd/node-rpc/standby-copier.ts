@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import type { JobOptions, JobProgress, SnapshotResult } from '../../common/backups/snapshot.ts';
+import { safeCount } from '../../common/safe-count.ts';
 import type {
   Promotion,
   StandbyCopier,
@@ -9,7 +10,7 @@ import type {
   StoredStandby,
 } from '../../manager/index.ts';
 import type { SnapshotOffer } from '../../worker/index.ts';
-import { readJob, safeCount } from './node-job.ts';
+import { readJob } from './node-job.ts';
 import { type NodeAccess, type NodeCall, withNodeSession } from './node-session.ts';
 import { STANDBY_PATH, TRANSFER_PATH, type TransferStep } from './protocol.ts';
 import { relayPass } from './relay-pass.ts';

@@ -15,5 +15,5 @@ export function forkNumber(origin: string): number {
 
 /** Whether `name` is the volume, or keeps what a promotion or a restore replaced. */
 export function isCopyOf(name: string, volume: string): boolean {
-  return name === volume || ['-', '.'].some((mark) => name.startsWith(`${volume}${mark}replaced-`));
+  return name === volume || name.startsWith(`${volume}.replaced-`);
 }

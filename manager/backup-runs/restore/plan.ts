@@ -8,6 +8,7 @@ import { conflict, failedPrecondition, invalid, SwarmError } from '../../../comm
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { safeCount } from '../../../common/safe-count.ts';
 import { belongsTo } from '../../../common/volume-origin.ts';
 import {
   BackupRun,
@@ -26,7 +27,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { requireIdle } from '../../volumes/moves/plan.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../access.ts';
 import { commonStack, namesOf } from '../records.ts';
-import { byteCount } from '../run-session.ts';
 import { chooseNode } from './placement.ts';
 
 const LIST_HINT = '"swarmctl backup ls" lists the backups.';
@@ -67,7 +67,7 @@ export function planRestore(
     volumes,
     stack: commonStack(volumes),
     requestedNodeId: nodeId,
-    totalBytes: byteCount(group.reduce((sum, { bytes }) => sum + bytes, 0)),
+    totalBytes: safeCount(group.reduce((sum, { bytes }) => sum + bytes, 0)),
   });
   chooseNode(tx, run);
   const warnings = group.flatMap((backup) => [
@@ -77,7 +77,7 @@ export function planRestore(
 }
 
 /** Empty for the admins, and undefined for a name that is free. */
-export function currentOwner(tx: ReadTx, name: string): string | undefined {
+function currentOwner(tx: ReadTx, name: string): string | undefined {
   const ownership = volumeOwnership(tx, name);
   return ownership && (ownership.stack ?? '');
 }

@@ -1,8 +1,7 @@
 // The transactions of a restore.
 
-import { createHash } from 'node:crypto';
+import { keptName } from '../../../common/backups/kept-name.ts';
 import { conflict } from '../../../common/errors.ts';
-import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,
@@ -194,10 +193,4 @@ function reportedVersion(tx: ReadTx, { nodeId }: BackupRun, { name }: RunVolume)
 /** A machine that joins again during the install must install anew, or no stamp would change. */
 function jobId({ id, nodeId }: BackupRun): string {
   return `${id}-${nodeId}`;
-}
-
-/** Keeps the start of the name, which is its stack's prefix. */
-function keptName(volume: string, job: string): string {
-  const suffix = `.replaced-${createHash('sha256').update(`${job}/${volume}`).digest('hex').slice(0, 6)}`;
-  return volume.slice(0, ENGINE_LIMITS.pathComponent.max - suffix.length) + suffix;
 }

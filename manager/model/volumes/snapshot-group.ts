@@ -61,6 +61,11 @@ export function snapshotGroup(tx: ReadTx, volume: string): SnapshotGroup | undef
   return { nodeId, volumes: volumes.sort(), slots };
 }
 
+/** A volume without a single home is its own group. */
+export function membersOf(tx: ReadTx, volume: string): string[] {
+  return snapshotGroup(tx, volume)?.volumes ?? [volume];
+}
+
 export function snapshotPlan(
   tx: ReadTx,
   volume: string,

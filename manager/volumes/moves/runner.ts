@@ -70,10 +70,11 @@ export class MoveRunner {
     const { checking, copying } = this.#components;
     if (this.#move.phase === Phase.CHECKING) {
       await this.#awaitCleanup();
-      await this.#inTurn(checking, () => this.#check());
+      await checking.runAbortable(this.#signal, () => this.#check());
     }
     // A move whose tasks are stopped never waits for others.
-    if (this.#move.phase <= Phase.COPYING) await this.#inTurn(copying, () => this.#precopy());
+    if (this.#move.phase <= Phase.COPYING)
+      await copying.runAbortable(this.#signal, () => this.#precopy());
     if (this.#move.phase === Phase.STOPPING) {
       const sources = copiesOn(this.#move.fromNodeId, this.#move);
       await waitUntilStopped(this.#components, sources, this.#signal);
@@ -170,11 +171,6 @@ export class MoveRunner {
         call(volumeCopier, transfer, signal, progressed),
       );
     }
-  }
-
-  async #inTurn(semaphore: Semaphore, work: () => Promise<void>): Promise<void> {
-    const release = await semaphore.acquire(this.#signal);
-    await work().finally(release);
   }
 
   #change(change: Partial<VolumeMove>): Promise<void> {

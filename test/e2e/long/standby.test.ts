@@ -162,7 +162,7 @@ test('a writer that is cut off from the managers alone gets no traffic after a p
     'table inet cut { chain out { type filter hook output priority 0; tcp dport 2377 drop; }; }';
   await lab.exec(home, 'nft', rule);
   await promote(log);
-  assert.match(await lab.swarmctl(home, 'volume', 'ls', '-q'), /^data-replaced-/m);
+  assert.match(await lab.swarmctl(home, 'volume', 'ls', '-q'), /^data\.replaced-/m);
   await converges(async () => assert.deepEqual(await responders(), [home, home, home, home]));
   await swarmctl('service scale db=0');
   await converges(async () => assert.equal(await lab.swarmctl(home, 'ps', '-q'), ''));

@@ -1,3 +1,4 @@
+import { keptName } from '../../../common/backups/kept-name.ts';
 import type { SnapshotVolume } from '../../../common/backups/snapshot.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
@@ -95,7 +96,7 @@ export class SimStandbys {
     for (const { name, stamp, data, labels } of standbys) {
       const own = disk.contents.get(name) ?? [];
       if (own.length > 0 && !isRedundant(disk.stamps.get(name), stamp)) {
-        const keptAs = `${name}-replaced-${snapshotId}`;
+        const keptAs = keptName(name, snapshotId);
         disk.contents.set(keptAs, own);
         kept.push(keptAs);
       }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { BackupTags, StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { groupBy } from '../../../common/group-by.ts';
+import { safeCount } from '../../../common/safe-count.ts';
 
 /** The version of the tags and of the layout of the files. Other versions are left alone. */
 const FORMAT_TAG = 'swarm-ts=1';
@@ -59,7 +60,7 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
   if (!tags?.includes(FORMAT_TAG) || !summary) return undefined;
   const values = new URLSearchParams(tags.join('&'));
   const text = (key: string) => values.get(key) ?? '';
-  const entries = countOf(Number(text('entries')));
+  const entries = safeCount(Number(text('entries')));
   return {
     id,
     clusterId: text('cluster'),
@@ -69,17 +70,12 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
     group: values.getAll('group'),
     attempt: text('attempt'),
     entries,
-    diskBytes: countOf(Number(text('disk-bytes'))),
-    takenAtMs: countOf(Date.parse(time)),
-    storedAtMs: countOf(Date.parse(summary.backup_end ?? time)),
-    bytes: countOf(summary.total_bytes_processed),
+    diskBytes: safeCount(Number(text('disk-bytes'))),
+    takenAtMs: safeCount(Date.parse(time)),
+    storedAtMs: safeCount(Date.parse(summary.backup_end ?? time)),
+    bytes: safeCount(summary.total_bytes_processed),
     isWhole: summary.files_new + summary.dirs_new >= entries,
   };
-}
-
-/** Counts reach the store, and managers cannot decode an unsafe integer. */
-export function countOf(value: unknown): number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? value : 0;
 }
 
 export function isComplete(members: readonly CatalogEntry[]): boolean {

@@ -1,6 +1,7 @@
 import type { JobOptions } from '../../../common/backups/snapshot.ts';
 import { invalid } from '../../../common/errors.ts';
-import { countOf, formatTags, type ResticSummary, type SnapshotTags } from './catalog.ts';
+import { safeCount } from '../../../common/safe-count.ts';
+import { formatTags, type ResticSummary, type SnapshotTags } from './catalog.ts';
 import type { Command } from './runner.ts';
 
 /** `onProgress` is called only while restic reports some. */
@@ -31,8 +32,8 @@ export function transfer(
     const message = JSON.parse(line);
     if (message.message_type === 'summary') onSummary?.(message);
     const { bytes_done, bytes_restored, total_bytes, total_bytes_processed } = message;
-    const bytes = countOf(bytes_done ?? bytes_restored ?? total_bytes_processed);
-    onProgress?.({ step: 'transfer', bytes, totalBytes: Math.max(bytes, countOf(total_bytes)) });
+    const bytes = safeCount(bytes_done ?? bytes_restored ?? total_bytes_processed);
+    onProgress?.({ step: 'transfer', bytes, totalBytes: Math.max(bytes, safeCount(total_bytes)) });
   };
   return { args, signal, onLine, isTransfer: true };
 }

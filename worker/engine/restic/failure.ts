@@ -1,4 +1,5 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
+import { redactSecrets } from '../../../common/backups/redact.ts';
 import { type ErrorCode, SwarmError } from '../../../common/errors.ts';
 import { RESTIC_LIMITS } from '../../../common/limits/restic.ts';
 import type { RepositoryAccess } from './access.ts';
@@ -108,7 +109,7 @@ export class ResticError extends SwarmError {
 
   constructor(failure: Failure, access: RepositoryAccess, detail = '') {
     const { code, hint, summary }: Description = FAILURES[failure];
-    const cause = abbreviate(redact(detail, access), DETAIL_LENGTH);
+    const cause = abbreviate(redactSecrets(detail, access), DETAIL_LENGTH);
     super(code, [access.address, summary, cause].filter(Boolean).join(': '), { hint });
     this.failure = failure;
   }
@@ -169,12 +170,4 @@ function textOf(line: string): string {
   } catch {
     return line;
   }
-}
-
-/** A server's error may quote what it was sent. */
-function redact(text: string, { credentials, password }: RepositoryAccess): string {
-  return [password, credentials?.secretAccessKey, credentials?.accessKeyId].reduce<string>(
-    (rest, secret) => (secret ? rest.replaceAll(secret, '***') : rest),
-    text,
-  );
 }

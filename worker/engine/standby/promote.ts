@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
+import { keptName } from '../../../common/backups/kept-name.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import { readLineage, writeLineage } from '../transfer/lineage.ts';
@@ -8,9 +8,6 @@ import { hasFiles, keepData } from '../volume/keep-data.ts';
 import type { StandbyRecord } from './catalog.ts';
 import { isRedundant } from './rules.ts';
 import type { StandbyStore, StandbyStoreComponents } from './store.ts';
-
-/** Leaves room for the suffix within a path component. */
-const KEPT_PREFIX_MAX = 200;
 
 export interface PromoteRequest {
   readonly volumes: readonly string[];
@@ -120,10 +117,4 @@ const transferOf = (snapshotId: string): string => `promote-${snapshotId}`;
 
 async function isPromoted(dir: string, snapshotId: string): Promise<boolean> {
   return (await readLineage(dir)).transfers.at(-1) === transferOf(snapshotId);
-}
-
-/** The same for each attempt. */
-function keptName(name: string, snapshotId: string): string {
-  const suffix = createHash('sha256').update(`${name}/${snapshotId}`).digest('hex').slice(0, 8);
-  return `${name.slice(0, KEPT_PREFIX_MAX)}-replaced-${suffix}`;
 }

@@ -71,7 +71,7 @@ test('an error hides the password, and ignores requests that recovered', AS_ROOT
     echo 'Load(<index/1>) returned error, retrying after 1s: connection reset'
     echo 'Load(<index/1>) operation successful after 1 retries'
     echo "Fatal: got $RESTIC_PASSWORD"; exit 1`;
-  await assert.rejects(outputOf(t, script), { message: '/backups: restic failed: got ***' });
+  await assert.rejects(outputOf(t, script), { message: '/backups: restic failed: got [redacted]' });
 });
 
 test('slow work is no stall, but timers and a ticking status are', () => {
