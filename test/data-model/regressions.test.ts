@@ -164,3 +164,12 @@ scenario('a restore ends although its node joins again during the install', [
   { kind: 'leave', host: HOME, removesNode: false },
   { kind: 'join', host: PREVIOUS },
 ]);
+
+scenario('a task that a restored store revives does not write beside its successor', [
+  deploy([DB]),
+  { kind: 'update', service: DB.name, order: 'start-first', delayMs: 50 },
+  { kind: 'power-off', host: HOME, delayMs: 6_000 },
+  { kind: 'backup', delayMs: 2_500 },
+  { kind: 'power-on', host: PREVIOUS, delayMs: 2_500 },
+  { kind: 'recover' },
+]);

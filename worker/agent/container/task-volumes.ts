@@ -188,7 +188,7 @@ export class TaskVolumes {
       other.taskId !== '' &&
       other.id !== container.id &&
       (hasProcess(other) || this.#starting.has(other.id)) &&
-      !isWanted(assignedTask(other.taskId)) &&
+      !mayRun(assignedTask(other.taskId)) &&
       writtenBy(other).some((name) => names.includes(name));
     for (let hasWaited = false; ; hasWaited = true) {
       const rival = engine.list().find(isRival);
@@ -230,6 +230,11 @@ export class TaskVolumes {
 
 function isWanted(task: Task | undefined): boolean {
   return task !== undefined && task.desiredState <= TaskState.COMPLETE;
+}
+
+/** A restored store may hold a task at READY that has since replaced its predecessor. */
+function mayRun(task: Task | undefined): boolean {
+  return isWanted(task) && task?.desiredState !== TaskState.READY;
 }
 
 function hasProcess({ state }: Container): boolean {
