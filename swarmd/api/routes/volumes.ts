@@ -1,5 +1,6 @@
 import { refusePolicyLabels } from '../../../common/backups/policy-labels.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { isStale } from '../../../common/volume-stamp.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
@@ -78,6 +79,7 @@ export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
   });
 
   app.delete<ByName>('/volumes/:name', async (request, reply) => {
+    await removeTaskHistory(node.engine, request.params.name);
     await volumes.remove(request.params.name, new Query(request).flag('force'));
     await node.flushVolumes();
     return reply.code(204).send();
@@ -128,4 +130,20 @@ function matches(filters: Filters, volume: VolumeInfo, dangling: boolean): boole
     filters.labels('label', volume.labels) &&
     (filters.boolean('dangling') ?? dangling) === dangling
   );
+}
+
+/** The exited tasks of a service that runs elsewhere now would keep its stale copy in use indefinitely. */
+async function removeTaskHistory(engine: SwarmNodeApi['engine'], volume: string): Promise<void> {
+  const stamp = engine.volumes.stampOf(volume);
+  if (!stamp || !isStale(stamp)) return;
+  const users = engine.volumes.users(volume);
+  const exited = engine
+    .list()
+    .filter(({ id, state, taskId }) => taskId && state.status === 'exited' && users.includes(id));
+  if (exited.length < users.length) return;
+  for (const { id } of exited) {
+    await engine.remove(id, { force: false, volumes: false }).catch((error: unknown) => {
+      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
+    });
+  }
 }

@@ -124,6 +124,8 @@ test('a move without a target starts from the standby copy', { skip }, async () 
   assert.equal(statSync(fileOn(spare, 'static')).ino, ino, 'the file was sent again');
   [home, spare] = [spare, home];
   await converges(async () => assert.ok(logOn(home).startsWith(`${logOn(spare)}${home}`)));
+  // The old task's exited container must not block this.
+  await converges(() => lab.swarmctl(spare, 'volume', 'rm', 'wal'));
   await freshCopy();
 });
 
