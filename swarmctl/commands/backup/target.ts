@@ -44,7 +44,7 @@ const COLUMNS: readonly Column<BackupTargetObject>[] = [
     cell: ({ Cluster }) => `${Cluster.Schedule} ${Cluster.TimeZone}`.trim() || 'not scheduled',
   },
   { key: 'TimeZone', header: 'TIME ZONE', value: ({ Cluster }) => Cluster.TimeZone, hidden: true },
-  { key: 'Keep', header: 'KEEP', value: ({ Cluster }) => Cluster.Keep || 'all' },
+  { key: 'Keep', header: 'CLUSTER KEEP', value: ({ Cluster }) => Cluster.Keep || 'all' },
   {
     key: 'LastClusterBackupAt',
     header: 'LAST CLUSTER BACKUP',
