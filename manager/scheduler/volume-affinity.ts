@@ -5,6 +5,7 @@ import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { recoveryRemedy } from '../model/volumes/obstacles.ts';
 import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
 import { awaitingRestore, restoresOfTask } from '../model/volumes/restores.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -16,6 +17,8 @@ export interface Pin {
   readonly nodeName: string;
   /** Undefined once it is removed. */
   readonly node: Node | undefined;
+  /** The remedy if the node is lost. */
+  readonly recovery?: string | undefined;
 }
 
 /** A volume that restricts a task to some nodes. */
@@ -129,7 +132,13 @@ function unmountableCopies(tx: ReadTx, task: Task): VolumeClaim[] {
 }
 
 function pinOf(tx: ReadTx, { volume, nodeId }: VolumeClaim): Pin {
-  return { volume, nodeId, node: tx.get('node', nodeId), nodeName: nodeName(tx, nodeId) };
+  return {
+    volume,
+    nodeId,
+    node: tx.get('node', nodeId),
+    nodeName: nodeName(tx, nodeId),
+    recovery: recoveryRemedy(tx, volume),
+  };
 }
 
 function nodeOf({ nodeId }: VolumeClaim): string {

@@ -30,6 +30,13 @@ export function unreportedNode(tx: ReadTx, name: string, { id, status }: Node): 
   return `${problem} and is down: start the node, or run "swarmctl node rm ${id}"${create}`;
 }
 
+/** The remedy for a lost volume that has a standby copy or a backup. */
+export function recoveryRemedy(tx: ReadTx, volume: string): string | undefined {
+  const { standby, backups } = tx.get('protection', volume) ?? {};
+  if (standby?.copy) return `use its standby copy with "swarmctl volume promote ${volume}"`;
+  return backups?.lastSuccessAt && `restore it with "swarmctl backup restore ${volume}"`;
+}
+
 export function unusableCopy(
   tx: ReadTx,
   claim: VolumeClaim,
@@ -41,7 +48,7 @@ export function unusableCopy(
   const release = `or give up the data with "swarmctl volume release ${copy}"`;
   const restore = isBindName(claim.volume)
     ? 'restore its files'
-    : `restore it with "swarmctl volume restore ${copy}"`;
+    : (recoveryRemedy(tx, claim.volume) ?? `restore it with "swarmctl volume restore ${copy}"`);
   if (claim.isMissing) {
     const other = rival ? `use another copy with ${adopt}, or ` : '';
     return `${data} is missing on ${node}: ${other}${restore}, ${release}`;

@@ -76,10 +76,10 @@ function unavailableData(
 
 /** The node's problem and its remedy. Undefined if it can run the task. */
 function problemOf(pin: Pin, reason: string | undefined): string | undefined {
-  const { node, nodeName } = pin;
+  const { node, nodeName, recovery } = pin;
   if (!node)
-    return 'was removed from the swarm: join that machine again, or restore the volume from a backup';
-  if (isDown(node)) return 'is down: start the node';
+    return `was removed from the swarm: join that machine again, or ${recovery ?? 'restore the volume from a backup'}`;
+  if (isDown(node)) return `is down: start the node${recovery ? `, or ${recovery}` : ''}`;
   if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
   const move = isBindName(pin.volume)
     ? ''
