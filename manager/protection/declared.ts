@@ -6,7 +6,9 @@ import { Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
 import { type SlotUse, usesOf } from '../model/volumes/claims.ts';
 import { type Declaration, slotDeclarations } from '../model/volumes/declared-policies.ts';
 import { nonEmptyPolicies } from '../model/volumes/protection.ts';
+import { restoreOf } from '../model/volumes/restores.ts';
 import { homeCopies, membersOf } from '../model/volumes/snapshot-group.ts';
+import { runningPromotion } from '../model/volumes/standby.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -94,9 +96,12 @@ function groupPolicies(
  */
 function keepsPolicies(
   tx: ReadTx,
-  { id, standby, backups }: VolumeProtection,
+  protection: VolumeProtection,
   index: DeclarationIndex | undefined,
 ): boolean {
+  const { id, standby, backups } = protection;
+  // The new node reports the volumes one by one, which splits their group meanwhile.
+  if (runningPromotion(protection) || restoreOf(tx, id)) return true;
   const copies = homeCopies(tx, id);
   const owners = copies.flatMap((claim) => claim.owners);
   const services = owners.flatMap(({ service }) => tx.find('service', { name: service }));

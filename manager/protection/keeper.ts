@@ -18,7 +18,9 @@ import {
 } from '../model/volumes/declared-policies.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { PROTECTION_FEATURE_LEVEL, putProtection } from '../model/volumes/protection.ts';
+import { isUnfinished, isUnfinishedRestore } from '../model/volumes/restores.ts';
 import { membersOf } from '../model/volumes/snapshot-group.ts';
+import { runningPromotion } from '../model/volumes/standby.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
 import { type DeclarationIndex, wantedRecord } from './declared.ts';
 
@@ -106,6 +108,10 @@ function isRelevant(change: StoreChange, tx: ReadTx): boolean {
         (change.object.owners.length > 0 ||
           tx.get('protection', change.object.volume) !== undefined)
       );
+    case 'backupRun':
+      return (
+        change.type === 'update' && isUnfinishedRestore(change.old) && !isUnfinished(change.object)
+      );
     case 'stack':
       return isInUse && (change.type !== 'update' || change.old.state !== change.object.state);
     case 'protection': {
@@ -115,6 +121,7 @@ function isRelevant(change: StoreChange, tx: ReadTx): boolean {
       return (
         !isSame(old, object) ||
         !isSameMessage(ProtectionSpec, old.assigned, object.assigned) ||
+        Boolean(runningPromotion(old) && !runningPromotion(object)) ||
         Boolean((old.standby && !object.standby) || (old.backups && !object.backups))
       );
     }
