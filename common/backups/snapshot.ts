@@ -1,5 +1,8 @@
 import type { VolumeStamp } from '../../proto/gen/swarm/volumes.ts';
 
+/** Identifies that failure in a stored error message. */
+export const PAUSE_EXCEEDED = 'the pause exceeded its limit';
+
 /** Commands that run in a service's task around a snapshot. */
 export interface SnapshotHook {
   readonly service: string;

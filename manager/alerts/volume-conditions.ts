@@ -1,5 +1,6 @@
 // The alerts of volumes.
 
+import { PAUSE_EXCEEDED } from '../../common/backups/snapshot.ts';
 import type { FindingKind } from '../../common/findings.ts';
 import { volumeBackupProblems } from '../backup-runs/problems.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
@@ -41,7 +42,10 @@ export function volumeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
 export function volumeConditions(tx: ReadTx, volume: string, now: number): Found[] {
   const ofStandby = standbyProblems({ tx, now }, volume).flatMap(({ kind, summary, advice }) => {
     const alert = STANDBY_ALERTS[kind];
-    return alert ? { ...alert, summary, ...(advice && { advice }) } : [];
+    if (!alert) return [];
+    // An exceeded pause limit has stalled the writers, even if a retry succeeds.
+    const causes = summary.includes(PAUSE_EXCEEDED) ? after(0) : alert.causes;
+    return { ...alert, causes, summary, ...(advice && { advice }) };
   });
   return [...ofStandby, ...backupConditions(volumeBackupProblems(tx, volume), now)];
 }

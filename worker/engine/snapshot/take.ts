@@ -1,6 +1,10 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { allOf } from '../../../common/async/undo.ts';
-import type { JobOptions, SnapshotRequest } from '../../../common/backups/snapshot.ts';
+import {
+  type JobOptions,
+  PAUSE_EXCEEDED,
+  type SnapshotRequest,
+} from '../../../common/backups/snapshot.ts';
 import { formatDuration } from '../../../common/docker/duration.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
@@ -91,7 +95,7 @@ function pauseExpired({ maxPauseMs }: SnapshotRequest, passMs: number | undefine
     passMs === undefined
       ? 'a writer did not freeze in time'
       : `the final pass took ${formatDuration(passMs)}`;
-  const message = `the pause exceeded its limit of ${formatDuration(maxPauseMs)}, so the writers resumed and the snapshot was discarded: ${cause}`;
+  const message = `${PAUSE_EXCEEDED} of ${formatDuration(maxPauseMs)}, so the writers resumed and the snapshot was discarded: ${cause}`;
   return new SwarmError('SWM_FAILED_PRECONDITION', message, {
     hint: "Raise max_pause in the volume's x-snapshot (or --snapshot-max-pause), or keep the node's volumes on a filesystem with reflinks, such as XFS or btrfs.",
   });
