@@ -154,6 +154,7 @@ export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revis
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { withStackLabel } from './stacks/validate.ts';
 export type {
+  KeepRequest,
   Promotion,
   StandbyCopier,
   StandbyRef,

@@ -23,6 +23,7 @@ import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
 import { claimId, includesOwner } from '../model/volumes/claims.ts';
 import { stampOf } from '../model/volumes/copy-state.ts';
 import { reconcileData } from '../model/volumes/reconcile-copy.ts';
+import { noteRestoredHome } from '../model/volumes/replaced-home.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import type { Session } from './session.ts';
@@ -103,6 +104,7 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
   if (stamp) {
     if (stored && !stored.isMissing && isDeepStrictEqual(stored.stamp, stamp)) return;
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
+    if (stored) noteRestoredHome(tx, stored, stamp);
     if (stored) tx.update('claim', withReported(stored, stamp));
     else tx.create('claim', VolumeClaim.fromPartial({ id, volume: name, nodeId, stamp }));
   } else if (stored?.owners.length === 0) tx.remove('claim', id);

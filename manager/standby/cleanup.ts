@@ -5,9 +5,10 @@ import { isActive } from '../model/volumes/moves.ts';
 import { standbyOf, updateStandby } from '../model/volumes/standby.ts';
 import { hasReported, homeOf, succeeds } from '../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { callCopier, type JobContext, listStandbys } from './components.ts';
+import { callCopier, type JobContext } from './components.ts';
 import type { StoredStandby } from './copier.ts';
 import { isGroupLost } from './group.ts';
+import { listAfterKeeping, mustKeep } from './keep.ts';
 import { removePlacement, takenAtMs } from './status.ts';
 
 export interface Leftover {
@@ -23,7 +24,8 @@ export function leftoversOf(tx: ReadTx, volume: string): Leftover[] {
   const needed = [status.copy?.nodeId, status.targetNodeId].filter((id) => id !== claim?.nodeId);
   const copies = status.placements
     .filter(
-      ({ nodeId, isReleased }) => isReleased || (state === 'healthy' && !needed.includes(nodeId)),
+      (one) =>
+        one.mustKeep || one.isReleased || (state === 'healthy' && !needed.includes(one.nodeId)),
     )
     .map(({ nodeId }): Leftover => ({ nodeId, what: 'standby' }));
   const snapshots = status.snapshotNodeIds
@@ -51,7 +53,8 @@ export async function cleanUp(context: JobContext, volume: string): Promise<bool
 
 async function remove(context: JobContext, volume: string, leftover: Leftover): Promise<boolean> {
   const { nodeId, what } = leftover;
-  const stored = what === 'standby' && (await listStandbys(context, nodeId)).get(volume);
+  const stored =
+    what === 'standby' && (await listAfterKeeping(context, nodeId, [volume])).get(volume);
   // Unlike a view, an update fails on a former leader.
   if (stored && !(await context.store.update((tx) => isObsolete(tx, nodeId, stored)))) return false;
   await callCopier(context, (copier, signal) =>
@@ -63,6 +66,7 @@ async function remove(context: JobContext, volume: string, leftover: Leftover): 
 
 /** A complete copy goes only if a user gave it up, or the home is healthy and a newer copy exists. */
 function isObsolete(tx: ReadTx, nodeId: string, stored: StoredStandby): boolean {
+  if (mustKeep(tx, nodeId, stored)) return false;
   const { placements = [], copy } = standbyOf(tx, stored.volume) ?? {};
   if (placements.some((one) => one.nodeId === nodeId && one.isReleased)) return true;
   const { state, claim } = homeOf(tx, stored.volume);

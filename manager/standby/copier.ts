@@ -29,6 +29,12 @@ export interface Promotion extends StandbyRef {
   readonly generations: Readonly<Record<string, number>>;
 }
 
+export interface KeepRequest {
+  readonly nodeId: string;
+  readonly volume: string;
+  readonly snapshotId: string;
+}
+
 /** Keeps standby copies for the leader. Calls repeat and fail as those of `VolumeCopier` do. */
 export interface StandbyCopier {
   /**
@@ -43,6 +49,8 @@ export interface StandbyCopier {
    * A volume in the way that may have unique writes is kept under another name, which is returned.
    */
   promote(promotion: Promotion, signal: AbortSignal): Promise<{ kept: string[] }>;
+  /** Turns the copy into the volume `NAME.replaced-ID`. Does nothing if it is gone, or of another snapshot. */
+  keep(request: KeepRequest, signal: AbortSignal): Promise<void>;
   /** Removes standby copies, or the source's snapshots from which they are updated. */
   discard(ref: StandbyRef, what: 'standby' | 'snapshot', signal: AbortSignal): Promise<void>;
 }

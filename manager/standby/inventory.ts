@@ -59,6 +59,8 @@ function recordNewest(
 
 function reachablePlacements(tx: ReadTx, volume: string): string[] {
   return (standbyOf(tx, volume)?.placements ?? [])
-    .filter(({ nodeId, isReleased }) => !isReleased && hasReported(tx, nodeId))
+    .filter(
+      ({ nodeId, isReleased, mustKeep }) => !isReleased && !mustKeep && hasReported(tx, nodeId),
+    )
     .map(({ nodeId }) => nodeId);
 }

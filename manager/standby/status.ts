@@ -3,9 +3,9 @@
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
 import { STANDBY_LIMITS } from '../../common/limits/standby.ts';
 import { elide } from '../../common/text.ts';
-import { StandbyCopy } from '../../proto/gen/swarm/protection.ts';
+import { StandbyCopy, type StandbyPlacement } from '../../proto/gen/swarm/protection.ts';
 import { standbyOf, updateStandby } from '../model/volumes/standby.ts';
-import type { WriteTx } from '../store/types.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
 import type { StoredStandby } from './copier.ts';
 
 export const NO_ERROR = { error: '', hasNoNode: false, failures: 0, failedAt: undefined } as const;
@@ -29,7 +29,17 @@ export function addPlacement(tx: WriteTx, volume: string, nodeId: string, dataId
   const others = placements.filter((one) => one.nodeId !== nodeId);
   if (others.length >= STANDBY_LIMITS.placements.max)
     others.splice(others[0]?.nodeId === copy?.nodeId ? 1 : 0, 1);
-  updateStandby(tx, volume, { placements: [...others, { nodeId, dataId, isReleased: false }] });
+  updateStandby(tx, volume, {
+    placements: [...others, { nodeId, dataId, isReleased: false, mustKeep: false }],
+  });
+}
+
+export function placementOf(
+  tx: ReadTx,
+  volume: string,
+  nodeId: string,
+): StandbyPlacement | undefined {
+  return standbyOf(tx, volume)?.placements.find((one) => one.nodeId === nodeId);
 }
 
 export function removePlacement(tx: WriteTx, volume: string, nodeId: string): void {

@@ -1,18 +1,18 @@
 // One update of a group's standby copies.
 
-import type { JobProgress, SnapshotSource } from '../../common/backups/snapshot.ts';
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import type { JobProgress } from '../../common/backups/snapshot.ts';
+import { isSwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { STANDBY_LIMITS } from '../../common/limits/standby.ts';
 import { StandbyCopy } from '../../proto/gen/swarm/protection.ts';
-import { nodeName } from '../model/node-name.ts';
 import { standbyOf, updateStandby } from '../model/volumes/standby.ts';
 import { homeOf, succeeds } from '../model/volumes/standby-home.ts';
 import type { WriteTx } from '../store/types.ts';
-import { callCopier, type JobContext, listStandbys } from './components.ts';
+import { callCopier, type JobContext } from './components.ts';
 import type { StandbyCopier, StandbyRef, StoredStandby } from './copier.ts';
+import { listAfterKeeping, mustKeep } from './keep.ts';
 import { isStillWanted, type Sync } from './schedule.ts';
-import { addPlacement, copyFrom, errorText, NO_ERROR } from './status.ts';
+import { addPlacement, copyFrom, errorText, NO_ERROR, placementOf } from './status.ts';
 
 export type SyncOutcome = 'updated' | 'failed' | 'target-unusable';
 
@@ -26,7 +26,6 @@ export async function runSync(context: JobContext, sync: Sync): Promise<SyncOutc
   try {
     const stored = await listWithoutReleased(context, sync);
     if (!(await store.update((tx) => begin(tx, sync, stored)))) return 'failed';
-    await discardReplaced(context, sync, stored);
     isAtTarget = false;
     const snapshot = { ...request, id: newId(random) };
     const call = {
@@ -66,29 +65,13 @@ async function listWithoutReleased(
   { group, toNodeId }: Sync,
 ): Promise<Stored> {
   const volumes = context.store.view((tx) =>
-    group.volumes.filter((name) =>
-      standbyOf(tx, name)?.placements.some((one) => one.nodeId === toNodeId && one.isReleased),
-    ),
+    group.volumes.filter((name) => {
+      const placement = placementOf(tx, name, toNodeId);
+      return placement?.isReleased && !placement.mustKeep;
+    }),
   );
   await discard(context, { nodeId: toNodeId, volumes });
-  return listStandbys(context, toNodeId);
-}
-
-/** Nodes never overwrite other or newer data. `begin` has checked that a user replaced it. */
-function discardReplaced(
-  context: JobContext,
-  { request, toNodeId }: Sync,
-  stored: Stored,
-): Promise<void> {
-  const replaced = request.volumes.filter(
-    (source) => stored.has(source.name) && !isAncestor(stored, source),
-  );
-  return discard(context, { nodeId: toNodeId, volumes: replaced.map(({ name }) => name) });
-}
-
-function isAncestor(stored: Stored, { name, dataId, generation }: SnapshotSource): boolean {
-  const found = stored.get(name);
-  return found?.dataId === dataId && found.generation <= generation;
+  return listAfterKeeping(context, toNodeId, group.volumes);
 }
 
 async function discard(context: JobContext, ref: StandbyRef): Promise<void> {
@@ -100,30 +83,26 @@ async function discard(context: JobContext, ref: StandbyRef): Promise<void> {
 function begin(tx: WriteTx, sync: Sync, stored: Stored): boolean {
   const { group, request, toNodeId } = sync;
   if (!isStillWanted(tx, request.volumes[0]?.name ?? '', sync)) return false;
-  const foreign = request.volumes.flatMap(({ name }) => {
-    const [{ claim }, found] = [homeOf(tx, name), stored.get(name)];
-    return claim && found && !succeeds(claim, found) ? [found] : [];
+  const copies = request.volumes.flatMap(({ name }) => stored.get(name) ?? []);
+  if (copies.some((found) => mustKeep(tx, toNodeId, found))) return false;
+  const foreign = copies.filter((found) => {
+    const { claim } = homeOf(tx, found.volume);
+    return claim && !succeeds(claim, found);
   });
   for (const found of foreign) {
     const { volume, dataId } = found;
-    if ((standbyOf(tx, volume)?.copy?.nodeId ?? toNodeId) !== toNodeId) {
-      const message = `${nodeName(tx, toNodeId)} has a standby copy of other data named ${volume}`;
-      const hint = `To give that data up: swarmctl volume adopt ${nodeName(tx, group.nodeId)}/${volume}`;
-      throw new SwarmError('SWM_CONFLICT', message, { hint });
-    }
     // The home now counts as replaced, and a user chooses.
     addPlacement(tx, volume, toNodeId, dataId);
     updateStandby(tx, volume, { copy: copyFrom(toNodeId, found) });
   }
   if (foreign.length > 0) return false;
-  for (const source of request.volumes) {
-    const { name, dataId } = source;
+  for (const { name, dataId } of request.volumes) {
     addPlacement(tx, name, toNodeId, dataId);
     const { snapshotNodeIds = [], copy } = standbyOf(tx, name) ?? {};
     updateStandby(tx, name, {
       targetNodeId: toNodeId,
       snapshotNodeIds: [...new Set([...snapshotNodeIds, group.nodeId])],
-      copy: copy?.nodeId === toNodeId && !isAncestor(stored, source) ? undefined : copy,
+      copy: copy?.nodeId === toNodeId && !stored.has(name) ? undefined : copy,
     });
   }
   return true;
@@ -136,8 +115,8 @@ function complete(
   takenAtMs: number,
 ): void {
   for (const { name, dataId, generation } of request.volumes) {
-    const placement = standbyOf(tx, name)?.placements.find((one) => one.nodeId === nodeId);
-    if (!placement || placement.isReleased) continue;
+    const placement = placementOf(tx, name, nodeId);
+    if (!placement || placement.isReleased || placement.mustKeep) continue;
     const copy = StandbyCopy.fromPartial({
       nodeId,
       snapshotId: result.id,

@@ -24,6 +24,7 @@ import {
 import { firstTask } from '../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../model/volumes/locate-volume.ts';
 import { isLostData } from '../model/volumes/lost-data.ts';
+import { replacingHome } from '../model/volumes/replaced-home.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { requireIdle } from './moves/plan.ts';
@@ -31,6 +32,10 @@ import { requireIdle } from './moves/plan.ts';
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
   requireAdoptable(tx, chosen);
+  return replacingHome(tx, chosen, () => adopt(tx, chosen));
+}
+
+function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
   const others = () =>
     tx.find('claim', { volume: chosen.volume }).filter(({ id }) => id !== chosen.id);
   const replaced = replacedCopy(tx, chosen, others());

@@ -11,6 +11,7 @@ import { coverAllCopies } from '../model/volumes/access.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../model/volumes/claims.ts';
 import { copyState, isOnLostNode } from '../model/volumes/copy-state.ts';
+import { replacingHome } from '../model/volumes/replaced-home.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { WriteTx } from '../store/types.ts';
 import { makeCurrent } from './adopt.ts';
@@ -24,7 +25,7 @@ export async function claimRestoredVolume(
   let response: RestoredVolumeResponse = { owners: [], elsewhere: [] };
   await context.store.update((tx) => {
     auditChange(context, tx);
-    response = claimRestored(tx, request);
+    response = replacingHome(tx, request, () => claimRestored(tx, request));
   });
   return response;
 }

@@ -14,6 +14,7 @@ export type StandbyRequest =
   | { readonly step: 'admit'; readonly sync: SyncRef; readonly offer: SnapshotOffer }
   | { readonly step: 'list' }
   | { readonly step: 'promote'; readonly promotion: Promotion }
+  | { readonly step: 'keep'; readonly volume: string; readonly snapshotId: string }
   | { readonly step: 'discard-standby' | 'discard-snapshot'; readonly volumes: readonly string[] };
 
 export interface ServeStandbyComponents {
@@ -68,6 +69,8 @@ async function runStep(
       await flushVolumes();
       return result;
     }
+    case 'keep':
+      return standbys.keep(call.volume, call.snapshotId, signal);
     case 'discard-standby':
       return standbys.discard(call.volumes, signal);
     case 'discard-snapshot':

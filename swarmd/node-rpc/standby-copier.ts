@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream';
 import type { JobOptions, JobProgress, SnapshotResult } from '../../common/backups/snapshot.ts';
 import { safeCount } from '../../common/safe-count.ts';
 import type {
+  KeepRequest,
   Promotion,
   StandbyCopier,
   StandbyRef,
@@ -97,6 +98,12 @@ export class NodeStandbyCopier implements StandbyCopier {
       });
       return { kept: kept.slice(0, volumes.length).map(safeName) };
     });
+  }
+
+  async keep({ nodeId, volume, snapshotId }: KeepRequest, signal: AbortSignal): Promise<void> {
+    await withNodeSession(this.#nodes, signal, (call) =>
+      this.#job(call, nodeId, { step: 'keep', volume, snapshotId }),
+    );
   }
 
   async discard(

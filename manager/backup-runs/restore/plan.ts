@@ -142,7 +142,7 @@ function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): voi
 function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<string> {
   const standbyAt = standbyOf(tx, name)?.copy?.takenAt?.getTime() ?? 0;
   if (standbyAt > backup.takenAtMs && homeOf(tx, name).state === 'lost')
-    yield `the standby copy of ${name} is newer than this backup, and will be overwritten: to keep it, first run "swarmctl volume promote ${name}"`;
+    yield `the standby copy of ${name} is newer than this backup, and its node will keep it as volume ${name}.replaced-ID: to continue from it instead of restoring, run "swarmctl volume promote ${name}"`;
   const owner = currentOwner(tx, name) ?? backup.stack;
   if (owner !== backup.stack)
     yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;

@@ -11,9 +11,9 @@ import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { requireObject } from '../../admission/write.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { indexMounts } from '../../model/volumes/access.ts';
-import { claimId, restamp, updateClaim } from '../../model/volumes/claims.ts';
+import { claimId, restamp } from '../../model/volumes/claims.ts';
 import { narrow, pinnedUsers, stampOf } from '../../model/volumes/copy-state.ts';
-import { isLostData } from '../../model/volumes/lost-data.ts';
+import { keepStandbys, replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../model/volumes/restores.ts';
 import { fenceTasks } from '../../standby/promotion/fence.ts';
@@ -121,7 +121,14 @@ export function completeRestore(
     const keptAs = keptName(volume.name, jobId(run));
     return { ...volume, keptAs: kept.includes(keptAs) ? keptAs : '' };
   });
-  const warnings = [...run.warnings, ...volumes.flatMap((volume) => claimCopy(tx, run, volume))];
+  const warnings = [...run.warnings];
+  for (const volume of volumes) {
+    const copy = { volume: volume.name, nodeId: run.nodeId };
+    warnings.push(...replacingHome(tx, copy, () => claimCopy(tx, run, volume)));
+    // A home without files to keep may have lost them before its node noticed.
+    if (volume.isAtHome && !volume.keptAs)
+      keepStandbys(tx, volume.name, tx.get('claim', claimId(run.nodeId, volume.name))?.stamp);
+  }
   endRun(tx, { ...run, volumes, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
 }
 
@@ -177,8 +184,6 @@ function claimCopy(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): strin
   const [former] = narrow(elsewhere, (home) => !isAvailable(tx, home));
   if (!former || volume.isAtHome || !isInPlace(volume)) return [];
   const superseded = makeCurrent(tx, claim, former);
-  // Nobody has chosen the backup over a standby copy that outlived its cluster, and may be newer.
-  if (isLostData(former)) updateClaim(tx, claim.id, { isRestored: false });
   fenceTasks(tx, former);
   // The lost node may have installed the next generation without reporting it.
   const { generation = 0 } = stampOf(requireObject(tx, 'claim', claim.id)) ?? {};

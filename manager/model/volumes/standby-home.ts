@@ -43,13 +43,13 @@ export function homeOf(tx: ReadTx, volume: string): Home {
   return { state: 'healthy', claim };
 }
 
-/** Whether a snapshot of `home` may replace `copy`: it is the same data, or a user chose it instead. */
+/** Whether a snapshot of `home` may replace `copy`: it is the same data, and no older. */
 export function succeeds(
   home: VolumeClaim,
   copy: Pick<StandbyCopy, 'dataId' | 'generation'>,
 ): boolean {
   const stamp = stampOf(home);
-  return home.isRestored || (stamp?.id === copy.dataId && stamp.generation >= copy.generation);
+  return stamp?.id === copy.dataId && stamp.generation >= copy.generation;
 }
 
 /** The node is connected, and the store knows its volumes. */

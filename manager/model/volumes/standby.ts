@@ -57,6 +57,7 @@ export function withReleased(status: StandbyStatus, dataId?: string): StandbySta
   const isMeant = (one: { dataId: string }) => dataId === undefined || one.dataId === dataId;
   return {
     ...status,
+    replacementGeneration: 0,
     placements: status.placements.map((one) => (isMeant(one) ? { ...one, isReleased: true } : one)),
     copy: status.copy && isMeant(status.copy) ? undefined : status.copy,
   };

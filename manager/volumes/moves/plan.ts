@@ -18,7 +18,7 @@ import { localVolumesOf } from '../../model/volumes/local-volumes.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../model/volumes/slot-group.ts';
-import { runningPromotion } from '../../model/volumes/standby.ts';
+import { runningPromotion, standbyOf } from '../../model/volumes/standby.ts';
 import { notFound } from '../../store/errors.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
@@ -86,6 +86,11 @@ export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGrou
     throw failedPrecondition(`node ${name} is ${state} and accepts no tasks`, hint);
   }
   for (const volume of volumes) {
+    // A move would start from that copy's files, and consume it.
+    if (standbyOf(tx, volume)?.placements.some((one) => one.nodeId === target.id && one.mustKeep)) {
+      const message = `node ${name} has yet to keep its old standby copy of ${volume} as a volume`;
+      throw failedPrecondition(message, 'Try again in a minute, or choose another node.');
+    }
     const copy = { volume, nodeId: target.id };
     const [user] = [...slotsUsing(tx, copy), ...tasksMounting(tx, copy).map(slotOf)];
     if (!user) continue;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { sleep } from '../../../common/async/clock.ts';
-import { updateStandby } from '../../../manager/model/volumes/standby.ts';
+import { standbyOf, updateStandby } from '../../../manager/model/volumes/standby.ts';
 import {
   BackupRun,
   BackupRun_Phase as Phase,
@@ -233,13 +233,16 @@ test('a cancelled restore installs nothing, and its cleanup fences it', async (t
   );
 });
 
-test('a restore warns before it overwrites the newer standby copy of a lost volume', async (t) => {
+test('a restore warns about the newer standby copy of a lost volume, and keeps it', async (t) => {
   const bench = await backedUp(t);
   await bench.run(HOUR);
   const takenAt = new Date(bench.clock.now());
   const copy = StandbyCopy.fromPartial({ nodeId: 'b', dataId: 'data', generation: 1, takenAt });
-  await bench.store.update((tx) => updateStandby(tx, 'data', { copy }));
-  assert.deepEqual((await bench.restore())().warnings, []);
+  const placements = [{ nodeId: 'b', dataId: 'data', isReleased: false, mustKeep: false }];
+  const isKept = () => bench.store.view((tx) => standbyOf(tx, 'data')?.placements[0]?.mustKeep);
+  await bench.store.update((tx) => updateStandby(tx, 'data', { copy, placements }));
+  assert.deepEqual([(await bench.restore())().warnings, isKept()], [[], false]);
   await bench.down('a');
   assert.match((await bench.restore())().warnings.join(), /newer.*swarmctl volume promote data/);
+  assert.ok(isKept());
 });

@@ -20,7 +20,7 @@ test("a recovered volume keeps its own data ID, so it cannot supersede a living 
   assert.deepEqual([stampOf(claim)?.id, claim.owners], [restored.stamp?.id, owners]);
 });
 
-test("a recovered volume replaces the lost cluster's standby copy only once it is adopted", async () => {
+test("a recovered volume never overwrites the lost cluster's standby copy", async () => {
   const lost = volumeRecord('lost-alpha', 'data', { owners: [{ service: 'db', slot: 1 }] });
   const standby = { dataId: lost.stamp!.id, generation: 1 };
   const volumes = [{ name: 'data' }];
@@ -37,6 +37,6 @@ test("a recovered volume replaces the lost cluster's standby copy only once it i
     completeRestore(tx, tx.get('backupRun', 'r')!, [], 0);
     assert.deepEqual([home().owners, succeeds(home(), standby)], [lost.owners, false]);
     makeCurrent(tx, home());
-    assert.ok(succeeds(home(), standby));
+    assert.ok(!succeeds(home(), standby));
   });
 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { AlertEvaluator } from '../../../manager/alerts/alert-evaluator.ts';
@@ -94,14 +94,33 @@ test('a node that stays down is replaced, and cleaned up when it returns', async
   assert.equal(bench.copies(), ON_C);
 });
 
-test('failed snapshots keep the node, and raise one alert per group with the cause', async (t) => {
-  const bench = await standbyBench(t);
+async function watchAlerts(t: TestContext, bench: Bench) {
   const alerts = () =>
     bench.store.view((tx) => [...tx.all('alert')].filter(({ endedAt }) => !endedAt));
   const evaluator = runnerOf(AlertEvaluator, { ...bench, logger: silentLogger });
   await bench.store.update((tx) => tx.create('webhook', Webhook.fromPartial({ id: 'w' })));
   await evaluator.start();
   t.after(() => evaluator.stop());
+  return alerts;
+}
+
+test('one exceeded pause limit raises the alert, unlike another brief failure', async (t) => {
+  const bench = await standbyBench(t);
+  await watchAlerts(t, bench);
+  await bench.protect();
+  for (const [alerts, message] of ['timeout', 'the pause exceeded its limit of 1s'].entries()) {
+    bench.faults.snapshot = () => {
+      bench.faults.snapshot = undefined;
+      throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+    };
+    await bench.run(2 * EVERY_MS);
+    assert.deepEqual([bench.store.view((tx) => tx.count('alert')), bench.problems()], [alerts, '']);
+  }
+});
+
+test('failed snapshots keep the node, and raise one alert per group with the cause', async (t) => {
+  const bench = await standbyBench(t);
+  const alerts = await watchAlerts(t, bench);
   await bench.protect();
   bench.faults.snapshot = full;
   await bench.run(4 * EVERY_MS);
@@ -164,6 +183,7 @@ for (const [loss, lose] of Object.entries(LOSSES)) {
     await bench.run(10_000);
     assert.deepEqual(bench.owners(), ['b/data: db.1', 'b/wal: db.1']);
     assert.deepEqual([bench.places(), bench.holds(), bench.copies()], ['db.1@b', [], ON_C]);
+    assert.deepEqual(bench.kept, []);
   });
 }
 

@@ -15,7 +15,7 @@ import { recordBench, USED_BY_DB } from '../volumes/record-bench.ts';
 
 export const EVERY_MS = 60_000;
 
-type Step = 'snapshot' | 'transfer' | 'promote';
+type Step = 'snapshot' | 'transfer' | 'promote' | 'keep';
 
 /** Service `db` with the volumes `data` and `wal` on node `a`, and nodes that keep standby copies in memory. */
 export async function standbyBench(t: TestContext, task?: ServiceOptions['task']) {
@@ -25,6 +25,8 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
   const disks = new Map<string, StoredStandby>();
   /** What a step does before it succeeds. */
   const faults: Partial<Record<Step, ((nodeId: string) => unknown) | undefined>> = {};
+  /** `NODE/VOLUME@GENERATION` */
+  const kept: string[] = [];
   const calls: string[] = [];
   const step = (name: Step, nodeId: string) => {
     calls.push(`${name} ${nodeId}`);
@@ -60,6 +62,12 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
       );
       return { kept: [] };
     },
+    async keep({ nodeId, volume }) {
+      await step('keep', nodeId);
+      const key = `${nodeId}/${volume}`;
+      kept.push(`${key}@${disks.get(key)?.generation}`);
+      disks.delete(key);
+    },
     async discard({ nodeId, volumes }, what) {
       calls.push(`discard ${what} ${nodeId}`);
       if (what === 'standby') for (const name of volumes) disks.delete(`${nodeId}/${name}`);
@@ -76,6 +84,7 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
     settled(control.updateVolumePolicies({ volume: 'data', labels, remove }));
   return Object.assign(bench, {
     disks,
+    kept,
     faults,
     standbyCalls: calls,
     protect: () => update({ 'swarm.volume.standby': '1m' }),

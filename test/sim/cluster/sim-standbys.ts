@@ -63,6 +63,15 @@ export class SimStandbys {
         this.#call(caller, 'promote', promotion.nodeId, (worker) =>
           this.#promote(worker, promotion),
         ),
+      keep: ({ nodeId, volume, snapshotId }) =>
+        this.#call(caller, 'keep', nodeId, (worker) => {
+          const standby = this.on(worker).get(volume);
+          if (standby?.snapshotId !== snapshotId) return;
+          const { contents } = worker.engine.volumes.disk;
+          if (standby.data.length > 0)
+            contents.set(keptName(volume, snapshotId), [...standby.data]);
+          this.on(worker).delete(volume);
+        }),
       discard: ({ nodeId, volumes }, what) =>
         this.#call(caller, `discard ${what}`, nodeId, (worker) => {
           if (what === 'standby') for (const volume of volumes) this.on(worker).delete(volume);

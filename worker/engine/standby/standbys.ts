@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { rename, writeFile } from 'node:fs/promises';
+import { keptName } from '../../../common/backups/kept-name.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
+import { dataPath } from '../transfer/staged-index.ts';
 import type { Seeds } from '../transfer/transfers.ts';
+import { hasEntries, keepDirectory } from '../volume/keep-data.ts';
 import type { StandbyRecord } from './catalog.ts';
 import {
   completePromotions,
@@ -57,6 +60,26 @@ export class VolumeStandbys implements Seeds {
       await this.#parts.reserve.freeSpace();
       // A late sync waits for a promotion instead of cancelling it.
       return { kept: await promote(this.#parts, request, signal) };
+    });
+  }
+
+  /** Turns the copy into a volume. One rename fills that and voids the record, so a crash loses nothing. */
+  keep(name: string, snapshotId: string, signal: AbortSignal): Promise<void> {
+    const { logger, reserve, store, volumes } = this.#parts;
+    return store.exclusive([name], signal, async () => {
+      await completePromotions(this.#parts, [name]);
+      const record = store.catalog.get(name);
+      if (!record || record.snapshotId !== snapshotId) return;
+      await this.#abandonUpdates([name]);
+      await reserve.freeSpace();
+      await store.replay(record, signal);
+      const path = dataPath(store.pathOf(record.dir));
+      if (await hasEntries(path)) {
+        const keptAs = keptName(name, snapshotId);
+        await keepDirectory(volumes, { name, path, stack: record.stamp.origin?.stack }, keptAs);
+        logger.info({ volume: name, keptAs }, 'kept the standby copy of replaced data');
+      }
+      await store.drop(name);
     });
   }
 
