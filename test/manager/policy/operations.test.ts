@@ -24,10 +24,18 @@ import { deployOf, service } from '../stacks/models.ts';
 import { DENIED, fileSpec, inStack, originOf, takeOver } from './fixture.ts';
 
 const DEPLOYER = originOf('deployer');
-/** These require feature level 3, so test/manager/certificates checks their policies. */
-const CERTIFICATE_OPERATIONS = ['renewCertificate', 'internalRoot'];
+/** These require feature level 3, so their features' own tests check their policies. */
+const LEVEL_3_OPERATIONS = [
+  'renewCertificate',
+  'internalRoot',
+  'startBackup',
+  'startRestore',
+  'cancelBackupRun',
+  'promoteVolume',
+  'cancelPromotion',
+];
 const NAMES = Object.keys(ControlService).filter(
-  (name) => !CERTIFICATE_OPERATIONS.includes(name),
+  (name) => !LEVEL_3_OPERATIONS.includes(name),
 ) as OperationName[];
 
 function updateOf({ id, meta }: Service, spec: ServiceSpec | undefined) {
