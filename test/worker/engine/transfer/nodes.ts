@@ -75,9 +75,9 @@ export async function volumeNode(
 }
 
 function volumesIn(dir: string): object[] {
-  return readdirSync(dir)
-    .filter((name) => /^[\w-]+$/.test(name))
-    .map((name) => ({ name, mountpoint: join(dir, name, '_data'), labels: {}, options: {} }));
+  return readdirSync(dir, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'))
+    .map(({ name }) => ({ name, mountpoint: join(dir, name, '_data'), labels: {}, options: {} }));
 }
 
 export function copierOf(nodes: Readonly<Record<string, VolumeNode>>): NodeVolumeCopier {
