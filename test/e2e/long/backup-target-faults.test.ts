@@ -35,7 +35,8 @@ describe('a target fails during an upload', { skip: noLab, concurrency: 3 }, () 
 
   test('it loses power', async (t) => {
     const subject = await start(t, 'power');
-    await subject.assertBackupFails(/unreachable/, () => subject.server.stop());
+    // restic's random backoff decides whether the attempts or the stall timeout run out first.
+    await subject.assertBackupFails(/unreachable|does not respond/, () => subject.server.stop());
     await subject.startServer();
     await subject.assertRestores('good');
     await subject.assertBackupsResume();

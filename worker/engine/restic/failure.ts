@@ -98,6 +98,8 @@ const BY_MESSAGE: readonly (readonly [Failure, RegExp])[] = [
   ['noSsh', /"ssh": executable file not found/],
   ['noConfig', /repository already contains/],
   ['unreachable', /dial tcp|ssh: (connect|could not)|connection (lost|reset|timed)|ssh command/i],
+  // Go's HTTP client words every transport error this way.
+  ['unreachable', /\b(Get|Head|Put|Post|Delete) "https?:\S+": /],
   ['damaged', /contains errors|ciphertext|decrypting blob|invalid data|not found in (index|repo)/],
 ];
 const PERMANENT: readonly Failure[] = ['targetFull', 'diskFull', 'certificate', 'denied'];
