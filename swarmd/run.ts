@@ -15,6 +15,7 @@ import { Supervisor } from './supervision/supervisor.ts';
 import { refuseWaiting } from './supervision/unserved-sockets.ts';
 
 const STDOUT = 1;
+const KEEP_ALIVE_MS = 24 * 3_600_000;
 
 interface Running {
   readonly daemon: Daemon;
@@ -25,6 +26,8 @@ interface Running {
 
 /** Starts the daemon and resolves when it serves; from then on it does what signals tell it. */
 export async function run(argv: readonly string[]): Promise<void> {
+  // The clock's timers do not keep Node running, and nothing listens early in a start or late in a stop.
+  setInterval(() => {}, KEEP_ALIVE_MS);
   const reader = logReader(process.env);
   const logger = createLogger('info', reader);
   setGrpcLogger(logger);
