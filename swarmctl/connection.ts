@@ -31,7 +31,7 @@ export async function connectionTo(host: string, tls: Credentials): Promise<Conn
     return plain({ socketPath: host.slice('unix://'.length) });
   }
   if (host.startsWith('ssh://')) {
-    const { SshAgent } = await import('./ssh.ts');
+    const { SshAgent } = await import('./ssh/agent.ts');
     return { options: { agent: new SshAgent(host) }, request };
   }
   const [, scheme, v6, name = v6, port] = HOST.exec(host.toLowerCase()) ?? [];

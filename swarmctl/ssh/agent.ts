@@ -1,11 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { CliError } from './cli-error.ts';
+import { CliError } from '../cli-error.ts';
+import { parseDestination, type SshDestination } from './destination.ts';
+import { spawnSsh } from './spawn.ts';
 
-const HOST =
-  /^ssh:\/\/(?:(\w[\w.-]*)@)?(?:\[([\da-f:.]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?(\/[\w./-]+)?\/?$/i;
 const STDERR_MAX = 2_000;
 
 /**
@@ -14,24 +14,21 @@ const STDERR_MAX = 2_000;
  */
 export class SshAgent extends Agent {
   readonly #host: string;
-  readonly #arguments: readonly string[];
+  readonly #destination: SshDestination;
+  readonly #command: readonly string[];
 
-  constructor(host: string) {
+  /** `program` is the remote command that has `system dial-stdio`. */
+  constructor(host: string, program: readonly string[] = ['swarmctl']) {
     super({ keepAlive: true });
-    const [, user, v6, name = v6, port, socket] = HOST.exec(host) ?? [];
-    if (!name) throw new CliError(`invalid host ${host}: use ssh://[USER@]HOST[:PORT][/SOCKET]`);
     this.#host = host;
-    this.#arguments = [
-      ...(user ? ['-l', user] : []),
-      ...(port ? ['-p', port] : []),
-      ...['-T', '--', name, 'swarmctl'],
-      ...(socket ? ['-H', `unix://${socket}`] : []),
-      ...['system', 'dial-stdio'],
-    ];
+    this.#destination = parseDestination(host);
+    const { socket } = this.#destination;
+    const api = socket ? ['-H', `unix://${socket}`] : [];
+    this.#command = [...program, ...api, 'system', 'dial-stdio'];
   }
 
   override createConnection(): Duplex {
-    return new SshConnection(this.#host, spawn('ssh', this.#arguments));
+    return new SshConnection(this.#host, spawnSsh(this.#destination, this.#command));
   }
 
   override keepSocketAlive(connection: Duplex): boolean {

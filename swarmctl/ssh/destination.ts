@@ -1,0 +1,27 @@
+import { CliError } from '../cli-error.ts';
+
+const URL =
+  /^ssh:\/\/(?:(\w[\w.@-]*)@)?(?:\[([\da-f:.]+)\]|(\w[\w.-]*))(?::(\d{1,5}))?(\/[\w./-]+)?\/?$/i;
+
+/** What is missing here comes from the user's ssh configuration, where `host` may be an alias. */
+export interface SshDestination {
+  readonly host: string;
+  readonly user?: string | undefined;
+  readonly port?: string | undefined;
+  /** The path of an API socket on the host. */
+  readonly socket?: string | undefined;
+}
+
+/** Parses `[ssh://][USER@]HOST[:PORT][/SOCKET]`. Throws CliError. */
+export function parseDestination(text: string): SshDestination {
+  const isUrl = text.startsWith('ssh://');
+  const [, user, v6, host = v6, port, socket] = URL.exec(isUrl ? text : `ssh://${text}`) ?? [];
+  if (host) return { host, user, port, socket };
+  const form = isUrl ? 'ssh://[USER@]HOST[:PORT][/SOCKET]' : '[USER@]HOST[:PORT]';
+  throw new CliError(`invalid host ${text}: use ${form}`);
+}
+
+export function destinationUrl({ host, user, port, socket = '' }: SshDestination): string {
+  const name = host.includes(':') ? `[${host}]` : host;
+  return `ssh://${user ? `${user}@` : ''}${name}${port ? `:${port}` : ''}${socket}`;
+}
