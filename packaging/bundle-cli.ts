@@ -7,8 +7,21 @@ import { type BuildOptions, build, type Metafile, type OnResolveArgs, type Plugi
 import { INTERPRETER, nativeBeside, SHARED } from './bundle-options.ts';
 
 const ENTRY = 'swarmctl/run.ts';
-/** Without `--`, Node.js reads the command's --env-file and applies its NODE_OPTIONS. */
-const SHEBANG = `#!${INTERPRETER} --`;
+
+/** What differs between the server package's `swarmctl` and the client package's. */
+interface Variant {
+  readonly interpreter: string;
+  readonly target: string;
+  readonly nativeCode: Plugin;
+  readonly define: Readonly<Record<string, string>>;
+}
+
+const SERVER: Variant = {
+  interpreter: INTERPRETER,
+  target: SHARED.target,
+  nativeCode: nativeBeside,
+  define: {},
+};
 
 /** A chunk is a function expression, which cli-launcher.ts calls. */
 const CHUNK = {
@@ -23,8 +36,18 @@ const CHUNK = {
 } as const satisfies BuildOptions;
 
 /** Writes `swarmctl` to `directory`. Resolves with the paths of its sources. */
-export async function bundleCli(root: string, directory: string): Promise<string[]> {
-  const options = { ...CHUNK, absWorkingDir: root, outdir: join(directory, 'swarmctl') };
+export async function bundleCli(
+  root: string,
+  directory: string,
+  variant = SERVER,
+): Promise<string[]> {
+  const options = {
+    ...CHUNK,
+    target: variant.target,
+    define: { ...CHUNK.define, ...variant.define },
+    absWorkingDir: root,
+    outdir: join(directory, 'swarmctl'),
+  };
   const entryPoints: Record<string, string> = {};
   const corePlugins = [splitDynamicImports(root, entryPoints)];
   const trial = await build({
@@ -37,7 +60,7 @@ export async function bundleCli(root: string, directory: string): Promise<string
   const chunks = await build({
     ...options,
     entryPoints,
-    plugins: [nativeBeside, importFromCore(root, trial.metafile, shared)],
+    plugins: [variant.nativeCode, importFromCore(root, trial.metafile, shared)],
   });
   await build({
     ...options,
@@ -45,7 +68,7 @@ export async function bundleCli(root: string, directory: string): Promise<string
     entryNames: 'core',
     plugins: corePlugins,
   });
-  await writeLaunchers(root, directory);
+  await writeLaunchers(root, directory, variant);
   return [trial, chunks].flatMap(({ metafile }) => Object.keys(metafile.inputs));
 }
 
@@ -93,18 +116,22 @@ function coreEntry(shared: readonly string[]): string {
   return [...exports, `import './${ENTRY}';`].join('\n');
 }
 
-async function writeLaunchers(root: string, directory: string): Promise<void> {
+async function writeLaunchers(root: string, directory: string, variant: Variant): Promise<void> {
+  // Without `--`, Node.js reads the command's --env-file and applies its NODE_OPTIONS.
+  const shebang = `#!${variant.interpreter} --`;
   await build({
     ...SHARED,
+    target: variant.target,
     absWorkingDir: root,
     entryPoints: ['packaging/cli-launcher.ts'],
     outfile: join(directory, 'swarmctl.cjs'),
     format: 'cjs',
-    banner: { js: SHEBANG },
+    banner: { js: shebang },
   });
   chmodSync(join(directory, 'swarmctl.cjs'), 0o755);
+  if (variant !== SERVER) return;
   // Earlier packages installed the program at this path.
-  writeFileSync(join(directory, 'swarmctl.mjs'), `${SHEBANG}\nimport './swarmctl.cjs';\n`, {
+  writeFileSync(join(directory, 'swarmctl.mjs'), `${shebang}\nimport './swarmctl.cjs';\n`, {
     mode: 0o755,
   });
 }

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 /** One release of an npm package, and what its archive must hash to. */
@@ -10,14 +11,31 @@ export interface Pin {
   readonly integrity: string;
 }
 
-/** Fetches the archive of a package, once, with npm: its mirrors and proxies count. Resolves with its path. */
-export function fetchPackage(pin: Pin, folder: string): string {
-  const { name, version, integrity } = pin;
-  const path = join(folder, `${name.replace('@', '').replace('/', '-')}-${version}.tgz`);
+const CACHE = join(
+  process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
+  'swarm-ts/downloads',
+);
+
+/** Fetches the archive of a package with npm, once per machine. Returns its path. */
+export function fetchPackage({ name, version, integrity }: Pin): string {
+  const file = `${name.replace('@', '').replace('/', '-')}-${version}.tgz`;
+  const path = join(CACHE, file);
   if (!existsSync(path)) {
-    mkdirSync(folder, { recursive: true });
-    const options = ['--silent', '--pack-destination', folder];
-    execFileSync('npm', ['pack', `${name}@${version}`, ...options]);
+    mkdirSync(CACHE, { recursive: true });
+    // A concurrent build must not read a partial file.
+    const staging = mkdtempSync(`${path}.`);
+    try {
+      execFileSync('npm', [
+        'pack',
+        `${name}@${version}`,
+        '--silent',
+        '--pack-destination',
+        staging,
+      ]);
+      renameSync(join(staging, file), path);
+    } finally {
+      rmSync(staging, { recursive: true, force: true });
+    }
   }
   const found = `sha512-${createHash('sha512').update(readFileSync(path)).digest('base64')}`;
   if (found === integrity) return path;

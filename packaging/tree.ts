@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import type { Architecture } from '../swarmctl/release/manifest.ts';
 import { bundle } from './bundle.ts';
 import { extract, fetchPackage, type Pin } from './downloads.ts';
 import { licensesOf } from './licenses.ts';
 
 /** Node's name for each Debian architecture. */
 export const NODE_ARCHITECTURES = { amd64: 'x64', arm64: 'arm64' } as const;
-export type Architecture = keyof typeof NODE_ARCHITECTURES;
 
 /** The newest release with long support. */
 const NODE_VERSION = '24.24.0';
@@ -61,13 +61,13 @@ export async function writeCommon(root: string, target: string): Promise<void> {
 
 /** Adds the architecture-specific files: Node.js, restic, and the native code of two packages. */
 export function addNative(
-  init: { root: string; downloads: string; architecture: Architecture },
+  init: { root: string; architecture: Architecture },
   target: string,
 ): void {
-  const { root, downloads, architecture } = init;
+  const { root, architecture } = init;
   const arch = NODE_ARCHITECTURES[architecture];
   const library = join(target, LIBRARY);
-  const node = fetchPackage(NODE[architecture], downloads);
+  const node = fetchPackage(NODE[architecture]);
   put(join(library, 'node'), extract(node, 'bin/node'), 0o755);
   put(join(target, DOCUMENTS, 'licenses-node.gz'), compressed(extract(node, 'LICENSE')));
   const restic = execFileSync(join(root, 'packaging/build-restic.sh'), [architecture], {
@@ -77,7 +77,7 @@ export function addNative(
   put(join(library, 'restic'), readFileSync(join(restic, 'restic')), 0o755);
   const licenses = readFileSync(join(restic, 'licenses'));
   put(join(target, DOCUMENTS, 'licenses-restic.gz'), compressed(licenses));
-  const koffi = fetchPackage(locked(root, `@koromix/koffi-linux-${arch}`), downloads);
+  const koffi = fetchPackage(locked(root, `@koromix/koffi-linux-${arch}`));
   put(join(library, 'koffi.node'), extract(koffi, `linux_${arch}/koffi.node`));
   const prebuilds = join(root, 'node_modules/classic-level/prebuilds');
   put(join(library, 'classic-level.node'), readFileSync(join(prebuilds, LEVELDB[architecture])));

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { compileCacheDirectory } from '../../swarmctl/compile-cache.ts';
+import { compileCacheDirectory } from '../../swarmctl/cache-directory.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'compile-cache-'));
 after(() => rmSync(root, { recursive: true }));
