@@ -403,7 +403,8 @@ up() {
       *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --clocks, --checkout DIR, --no-registry and --bare" ;;
     esac
   done
-  [[ $managers =~ ^[1-9][0-9]*$ && $workers =~ ^[0-9]+$ ]] || die "--managers and --workers take a number, at least one manager"
+  [[ $managers =~ ^[0-9]+$ && $workers =~ ^[0-9]+$ && ($managers -gt 0 || -n $bare) ]] ||
+    die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "--no-registry requires --bare: the demo pulls from the registry"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). Stop it with: ./cluster.sh down"
   [ -z "${SWARM_RUNTIMES:-}" ] || [ -x "$SWARM_RUNTIMES/bin/containerd" ] ||

@@ -323,7 +323,7 @@ export function shell(command: string): Promise<CommandResult> {
   return run('bash', ['-c', `cd "$0" && ${command}`, dirname(SCRIPT)], '');
 }
 
-function run(
+export function run(
   file: string,
   args: readonly string[],
   stdin: string,
@@ -349,11 +349,11 @@ function labEnv(overrides?: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...process.env, SWARM_LAB: LAB_NAME, ...overrides };
 }
 
-function directoryOf(lab: string): string {
+export function directoryOf(lab: string): string {
   return `/var/tmp/${lab}-lab`;
 }
 
-function mustSucceed(result: CommandResult, args: readonly string[]): string {
+export function mustSucceed(result: CommandResult, args: readonly string[]): string {
   if (result.code === 0) return result.stdout;
   throw new Error(
     `${args.join(' ')}: exit code ${result.code}\n${result.stderr}\n${result.stdout}`,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { converges, image, LAB_NAME } from '../e2e/lab.ts';
+import { converges, image } from '../e2e/lab.ts';
 import { formSwarm, inMachine, install, processes, withMachines } from './installation.ts';
 import type { Machine } from './machine.ts';
 import { ask } from './requests.ts';
@@ -84,7 +84,7 @@ async function leavesNothing(machine: Machine): Promise<void> {
     ['nft', 'list', 'tables'],
     ['sh', '-c', 'ip -o link show type bridge; ip -o link show type veth | grep -v eth0 || true'],
     ['sh', '-c', 'grep swarm /proc/mounts || true'],
-    ['sh', '-c', `find /sys/fs/cgroup -path '*/${LAB_NAME}-lab/${machine.name}'`],
+    ['find', '/sys/fs/cgroup', '-name', 'swarm'],
     // What is in brackets does not find the command itself.
     ['sh', '-c', 'grep -ls "/run/[s]warm" /proc/[0-9]*/cmdline || true'],
   ];

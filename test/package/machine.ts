@@ -1,73 +1,98 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync, spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { atNormalPriority } from '../../common/process/priority.ts';
-import { converges, LAB_NAME } from '../e2e/lab.ts';
+import { converges, directoryOf, LAB_NAME, script } from '../e2e/lab.ts';
+import { systemImage } from './system-image.ts';
 
 const PREFIX_LENGTH = 24;
+const BOOT = join(import.meta.dirname, 'boot.sh');
+const ENV = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive' };
 
-/** Containers are started in it: it needs all that a machine has. */
-const WHOLE = {
-  SYSTEMD_NSPAWN_API_VFS_WRITABLE: '1',
-  SYSTEMD_SECCOMP: '0',
-};
-
-/** A machine with systemd as its first process, plugged into the switch of the lab. */
+/**
+ * A machine that boots systemd, on the lab's switch. Its files follow the layout of cluster.sh, whose
+ * `exec`, `partition`, `poweroff` and `down` therefore apply to it, also after a test was killed.
+ */
 export class Machine {
   readonly name: string;
   readonly address: string;
-  readonly #root: string;
+  readonly #image: string;
+  readonly #home: string;
   readonly #netns: string;
   #supervisor = 0;
 
-  constructor(init: { name: string; address: string; root: string }) {
+  constructor(init: { name: string; address: string; suite?: string }) {
     this.name = init.name;
     this.address = init.address;
-    this.#root = init.root;
+    this.#image = systemImage(init.suite);
+    this.#home = join(directoryOf(LAB_NAME), 'hosts', init.name);
     this.#netns = `${LAB_NAME}-lab-${init.name}`;
+    mkdirSync(this.#home, { recursive: true });
+    writeFileSync(join(this.#home, 'address'), this.address);
+    // A copy, because containerd's overlays cannot be stacked on an overlay.
+    execFileSync('cp', ['-a', join(this.#image, 'root'), this.#home]);
+    this.write('/etc/hostname', `${this.name}\n`);
+    this.write('/etc/hosts', `127.0.0.1 localhost\n127.0.1.1 ${this.name}\n`);
+    generateSshKey(this.file('/etc/ssh/ssh_host_ed25519_key'));
   }
 
-  /** Resolves when all that is to start has started, or failed. */
+  /** Where the real host has a file of this machine; not one below /run or /tmp. */
+  file(path: string): string {
+    return join(this.#home, 'root', path);
+  }
+
+  write(path: string, content: string | Buffer): void {
+    mkdirSync(dirname(this.file(path)), { recursive: true });
+    writeFileSync(this.file(path), content);
+  }
+
+  /** Resolves when every unit has started or failed. */
   async boot(): Promise<void> {
     this.#plug();
+    const logFile = join(this.#home, 'boot.log');
+    const log = openSync(logFile, 'w');
     const child = spawn(
-      'systemd-nspawn',
+      'unshare',
       [
-        ...['--quiet', '--boot', '--directory', this.#root, `--hostname=${this.name}`],
+        ...['--mount', BOOT, `/${LAB_NAME}-lab/${this.name}`],
+        ...['--quiet', '--boot', '--directory', this.file('/'), `--machine=${this.name}`],
         ...['--register=no', '--keep-unit', '--capability=all', '--resolv-conf=off'],
+        ...['--link-journal=no', `--bind-ro=${this.#image}/apt:/var/local/apt`],
         `--network-namespace-path=/run/netns/${this.#netns}`,
-        // systemd 256 and later boot on control groups of version 1 only when told to.
+        // systemd 256 and later boot on cgroup v1 only when told to.
         'SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1',
       ],
-      { stdio: 'ignore', env: { ...process.env, ...WHOLE } },
+      { stdio: ['ignore', log, log], detached: true },
     );
+    closeSync(log);
     this.#supervisor = child.pid ?? 0;
+    writeFileSync(join(this.#home, 'pid'), `${this.#supervisor}`);
     await converges(async () => {
+      if (child.exitCode !== null) return;
       const state = await this.run('sh', '-c', 'systemctl is-system-running --wait || true');
       assert.match(state, /^(running|degraded)$/);
     });
-    // Those of version 1 are for looking only, in systemd-nspawn.
-    const trees = ['/sys/fs/cgroup', '-mindepth', '1', '-maxdepth', '1', '-type', 'd'];
-    const open = ['mount', '-o', 'remount,rw,bind', '{}', ';'];
-    await this.run('find', ...trees, '-exec', ...open);
+    assert.equal(child.exitCode, null, readFileSync(logFile, 'utf8'));
+    writeFileSync(join(this.#home, 'init'), `${this.#first()}`);
   }
 
-  /** As a power cut does: what its kernel had is gone. */
+  /** A power cut: all kernel state is lost. */
   async powerOff(): Promise<void> {
-    process.kill(this.#first(), 'SIGKILL');
-    await converges(async () => {
-      if (existsSync(`/proc/${this.#supervisor}`)) throw new Error(`${this.name} does not end`);
-    });
-    // The kernel clears a namespace away when it has time, and the cable with it.
-    execFileSync('ip', ['-n', `${LAB_NAME}-lab-net`, 'link', 'delete', `h-${this.name}`]);
-    execFileSync('ip', ['netns', 'delete', this.#netns]);
+    const { code, stderr } = await script('poweroff', this.name);
+    assert.equal(code, 0, stderr);
   }
 
-  /** What a command printed; throws when it fails. */
+  async remove(): Promise<void> {
+    await this.powerOff();
+    rmSync(this.#home, { recursive: true });
+  }
+
+  /** The output of a command run as root; throws when it fails. */
   async run(...command: string[]): Promise<string> {
     const enter = ['--target', String(this.#first()), '--all', '--', ...command];
-    const options = { maxBuffer: 1 << 26 };
+    const options = { maxBuffer: 1 << 26, env: ENV };
     const { stdout } = await atNormalPriority(() => promisify(execFile)('nsenter', enter, options));
     return stdout.trim();
   }
@@ -76,6 +101,8 @@ export class Machine {
     const children = `/proc/${this.#supervisor}/task/${this.#supervisor}/children`;
     const [first] = readFileSync(children, 'utf8').split(' ');
     if (!first) throw new Error(`${this.name} is off`);
+    // Early in a boot, the child is a helper of systemd-nspawn that shares the real host's namespaces.
+    assert.equal(readFileSync(`/proc/${first}/comm`, 'utf8'), 'systemd\n');
     return Number(first);
   }
 
@@ -90,4 +117,8 @@ export class Machine {
     ip('-n', netns, 'link', 'set', 'eth0', 'up');
     ip('-n', netns, 'route', 'add', 'default', 'via', '192.168.77.1');
   }
+}
+
+export function generateSshKey(path: string): void {
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', path]);
 }
