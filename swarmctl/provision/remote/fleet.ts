@@ -1,0 +1,74 @@
+import { systemClock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
+import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
+import { CliError } from '../../cli-error.ts';
+import type { Context } from '../../context.ts';
+import { promptSecret } from '../../options/prompt.ts';
+import type { SshDestination } from '../../ssh/destination.ts';
+import { spawnSsh } from '../../ssh/spawn.ts';
+import { RemoteError } from './errors.ts';
+import { Machine } from './machine.ts';
+import { BOOTSTRAP, Session } from './session.ts';
+
+const LOGIN_TIMEOUT_MS = 45_000;
+
+/** The SSH sessions of one command. The caller must close it. */
+export class Fleet {
+  readonly #context: Context;
+  readonly #canPrompt: boolean;
+  readonly #logins: Semaphore;
+  readonly #sessions: Session[] = [];
+  /** The last sudo password typed for each user name. */
+  readonly #passwords = new Map<string, string>();
+  #isClosed = false;
+
+  constructor(context: Context) {
+    this.#context = context;
+    // ssh prompts on the controlling terminal, so concurrent logins would steal each other's input.
+    this.#canPrompt = Boolean(context.input.isTTY || context.isTerminal || context.err.raw.isTTY);
+    this.#logins = new Semaphore(this.#canPrompt ? 1 : PROVISION_LIMITS.logins.max);
+  }
+
+  machine(destination: SshDestination): Machine {
+    return new Machine(destination, (machine) => this.#logins.run(() => this.#connect(machine)));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const session of this.#sessions) session.close();
+  }
+
+  async #connect({ name, destination }: Machine) {
+    if (this.#isClosed) throw new CliError(`${name}: cancelled`);
+    const session = new Session(name, spawnSsh(destination, BOOTSTRAP));
+    this.#sessions.push(session);
+    const ms = this.#canPrompt ? Infinity : LOGIN_TIMEOUT_MS;
+    const remedy = 'Check the address, and that the firewall allows SSH.';
+    const late = () => new RemoteError(name, 'unreachable', 'the SSH login timed out', remedy);
+    try {
+      const login = await within(systemClock, { ms, late }, () =>
+        session.open((user, attempt) => this.#sudoPassword(name, user, attempt)),
+      );
+      return { session, login };
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+  }
+
+  async #sudoPassword(name: string, user: string, attempt: number): Promise<string> {
+    const { env, input } = this.#context;
+    const known = this.#passwords.get(user) ?? env['SWARM_SUDO_PASSWORD']?.split(/[\r\n]/)[0];
+    if (known && attempt === 1) return known;
+    if (!input.isTTY) {
+      const reason = known ? 'sudo rejected the password' : 'sudo requires a password';
+      const remedy = 'Run this on a terminal, set SWARM_SUDO_PASSWORD, or log in as root.';
+      throw new RemoteError(name, 'sudo', reason, remedy);
+    }
+    const question = `[sudo] ${attempt > 1 ? 'rejected; ' : ''}password for ${name}: `;
+    const password = await promptSecret({ ...this.#context, out: this.#context.err }, question);
+    this.#passwords.set(user, password);
+    return password;
+  }
+}
