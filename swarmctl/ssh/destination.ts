@@ -25,3 +25,8 @@ export function destinationUrl({ host, user, port, socket = '' }: SshDestination
   const name = host.includes(':') ? `[${host}]` : host;
   return `ssh://${user ? `${user}@` : ''}${name}${port ? `:${port}` : ''}${socket}`;
 }
+
+/** The last options of `ssh`, and the host. */
+export function loginArguments({ host, user, port }: SshDestination): string[] {
+  return [...(user ? ['-l', user] : []), ...(port ? ['-p', port] : []), '-T', '--', host];
+}

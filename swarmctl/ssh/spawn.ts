@@ -1,14 +1,16 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import type { SshDestination } from './destination.ts';
+import { loginArguments, type SshDestination } from './destination.ts';
+import { connectionOptions } from './multiplex.ts';
 
 /**
  * Runs a command through the user's own `ssh`. The remote login shell parses the words of `command`,
- * so the caller quotes them.
+ * so the caller quotes them. `options` of ssh take precedence over our defaults.
  */
 export function spawnSsh(
-  { host, user, port }: SshDestination,
+  destination: SshDestination,
   command: readonly string[],
+  options: readonly string[] = [],
 ): ChildProcessWithoutNullStreams {
-  const login = [...(user ? ['-l', user] : []), ...(port ? ['-p', port] : [])];
-  return spawn('ssh', [...login, '-T', '--', host, ...command]);
+  const login = [...connectionOptions(destination), ...loginArguments(destination)];
+  return spawn('ssh', [...options, ...login, ...command]);
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { missingOptions } from '../../swarmctl/ssh/multiplex.ts';
 import { onEnd, tempDir } from '../support/cleanup.ts';
 import { FakeEngine, frame } from './fake-engine.ts';
 import { run } from './run.ts';
@@ -11,7 +13,10 @@ import { routes } from './swarm-fixture.ts';
 async function useSsh(t: TestContext, script: string): Promise<() => Promise<string[]>> {
   const dir = await tempDir(t);
   const [program, calls] = [join(dir, 'ssh'), join(dir, 'calls')];
-  await writeFile(program, `#!/bin/sh\necho "$*" >>'${calls}'\n${script}\n`);
+  await writeFile(
+    program,
+    `#!/bin/sh\n[ "$1" != -G ] || exit\necho "$*" >>'${calls}'\n${script}\n`,
+  );
   await chmod(program, 0o755);
   const { PATH } = process.env;
   process.env['PATH'] = `${dir}:${PATH}`;
@@ -62,4 +67,14 @@ test('the end of ssh:// says when there is no daemon', async () => {
   const { code, stderr } = await run(undefined, ['-H', 'unix:///none', 'system', 'dial-stdio']);
   assert.match(stderr, /^Cannot connect to swarmd at unix:\/\/\/none: no such socket/);
   assert.equal(code, 1);
+});
+
+test("connections are shared per ssh configuration, and the user's settings take precedence", () => {
+  const options = (...settings: string[]) => {
+    const words = ['-G', '-T', '-F', 'none', ...settings.map((text) => `-o${text}`), 'vm1'];
+    return missingOptions(execFileSync('ssh', words, { encoding: 'utf8' }), '/private').join(' ');
+  };
+  assert.match(options(), /ConnectTimeout.*ServerAliveInterval.*ControlPath=\/private\/\w{16} /);
+  assert.notEqual(options('ProxyJump=staging'), options('ProxyJump=production'));
+  assert.equal(options('ControlPath=/own', 'ConnectTimeout=1', 'ServerAliveInterval=1'), '');
 });

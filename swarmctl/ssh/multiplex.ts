@@ -1,0 +1,77 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { lstatSync, mkdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { loginArguments, type SshDestination } from './destination.ts';
+
+const PERSIST_SECONDS = 120;
+const KEEPALIVE_SECONDS = 10;
+const CONNECT_TIMEOUT_SECONDS = 30;
+const LOCAL_TIMEOUT_MS = 10_000;
+/** macOS limits a socket path to 103 bytes. Our name and the temporary suffix of ssh take 34. */
+const SOCKET_DIRECTORY = /^\/[\w./+-]{1,68}$/;
+
+const resolved = new Map<string, readonly string[]>();
+
+/** The options that share one connection between commands, and detect a dead one. */
+export function connectionOptions(destination: SshDestination): readonly string[] {
+  const login = loginArguments(destination);
+  const key = login.join(' ');
+  const options = resolved.get(key) ?? missingOptions(effectiveConfig(login), socketDirectory());
+  resolved.set(key, options);
+  return options;
+}
+
+/** Makes the next command log in again, as a new group membership requires. Open sessions continue. */
+export function closeSharedConnection(destination: SshDestination): Promise<void> {
+  const words = [...connectionOptions(destination), '-O', 'stop', ...loginArguments(destination)];
+  // It fails when there is no shared connection, which is the goal.
+  return new Promise((done) => execFile('ssh', words, { timeout: LOCAL_TIMEOUT_MS }, () => done()));
+}
+
+/** Our defaults for what `config`, the output of `ssh -G`, leaves unset. */
+export function missingOptions(config: string, directory: string | undefined): string[] {
+  const setting = (name: string) => new RegExp(`^${name} (.*)$`, 'm').exec(config)?.[1];
+  // A program that is not OpenSSH may reject any option.
+  if (!setting('hostname')) return [];
+  const options: string[] = [];
+  if (setting('connecttimeout') === 'none')
+    options.push(`ConnectTimeout=${CONNECT_TIMEOUT_SECONDS}`);
+  if (setting('serveraliveinterval') === '0')
+    options.push(`ServerAliveInterval=${KEEPALIVE_SECONDS}`);
+  if (directory && !setting('controlpath')) {
+    // Not %C, which is the same for two machines with one address behind different proxies.
+    const name = createHash('sha256').update(config).digest('hex').slice(0, 16);
+    const path = `ControlPath=${directory}/${name}`;
+    options.push('ControlMaster=auto', path, `ControlPersist=${PERSIST_SECONDS}`);
+  }
+  return options.flatMap((option) => ['-o', option]);
+}
+
+function effectiveConfig(login: readonly string[]): string {
+  const { status, stdout } = spawnSync('ssh', ['-G', ...login], {
+    encoding: 'utf8',
+    timeout: LOCAL_TIMEOUT_MS,
+  });
+  return status === 0 ? stdout : '';
+}
+
+/** A control socket gives access to the login, so its directory must be private. Windows has none. */
+function socketDirectory(): string | undefined {
+  const uid = process.getuid?.();
+  if (uid === undefined || process.env['SWARM_SSH_REUSE'] === '0') return undefined;
+  return [process.env['XDG_RUNTIME_DIR'] ?? '', tmpdir()]
+    .map((parent) => join(parent, `swarmctl-ssh-${uid}`))
+    .find((path) => SOCKET_DIRECTORY.test(path) && ensurePrivate(path, uid));
+}
+
+function ensurePrivate(path: string, uid: number): boolean {
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    const stats = lstatSync(path);
+    return stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0;
+  } catch {
+    return false;
+  }
+}
