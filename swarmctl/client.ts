@@ -21,6 +21,8 @@ interface RequestOptions {
 interface ApiOptions extends Credentials {
   /** The host serves the engines of all nodes as one. */
   readonly isCluster?: boolean;
+  /** Why there is no host. Every request throws it. */
+  readonly failure?: Error;
   /** Gets the text of each `Warning` header of a successful response. */
   readonly onWarning?: (text: string) => void;
   /** Gets the method, path and host of each request. The query is omitted: it may hold secrets. */
@@ -159,6 +161,7 @@ export class ApiClient {
   }
 
   #connect(): Promise<Connection> {
+    if (this.#options.failure) throw this.#options.failure;
     this.#connection ??= connectionTo(this.host, this.#options);
     return this.#connection;
   }

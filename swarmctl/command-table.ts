@@ -108,6 +108,14 @@ const PROGRAM: Table = {
       'renew certificate token': () => import('./commands/user/credentials.ts'),
     },
   },
+  context: {
+    description: 'Choose the cluster that commands go to',
+    commands: {
+      'ls list show inspect': () => import('./commands/context/list.ts'),
+      'use rm remove': () => import('./commands/context/use.ts'),
+      'create import': () => import('./commands/context/create.ts'),
+    },
+  },
   owner: () => import('./commands/owner.ts'),
   whoami: () => import('./commands/user/whoami.ts'),
   job: () => import('./commands/job.ts'),

@@ -9,9 +9,16 @@ export interface Input extends Readable {
   setRawMode?(on: boolean): unknown;
 }
 
+export interface TargetFlags {
+  readonly host?: readonly string[];
+  readonly context?: string;
+}
+
 /** What a command works with: the node's API, and the process it runs in. */
 export interface Context {
   readonly api: ApiClient;
+  /** The global options that chose `api`. */
+  readonly targetFlags?: TargetFlags;
   readonly input: Input;
   readonly out: TextOutput;
   readonly err: TextOutput;

@@ -1,3 +1,4 @@
+import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { errorMessage } from '../common/errors.ts';
@@ -12,18 +13,6 @@ export function dockerConfigDirectory(env: NodeJS.ProcessEnv): string {
   return env['DOCKER_CONFIG'] || join(homedir(), '.docker');
 }
 
-/** The metadata file and the certificate directory of a Docker context. */
-export async function contextPaths(
-  env: NodeJS.ProcessEnv,
-  name: string,
-): Promise<{ meta: string; tls: string }> {
-  // Loaded on demand: most commands use the local socket.
-  const { createHash } = await import('node:crypto');
-  const id = createHash('sha256').update(name).digest('hex');
-  const store = join(dockerConfigDirectory(env), 'contexts');
-  return { meta: join(store, 'meta', id, 'meta.json'), tls: join(store, 'tls', id, 'docker') };
-}
-
 /** Docker's `config.json`. Like `docker`, warns about a broken one and goes on without it. */
 export function readDockerConfig<T>(caller: Caller): Partial<T> {
   try {
@@ -31,6 +20,19 @@ export function readDockerConfig<T>(caller: Caller): Partial<T> {
   } catch (error) {
     caller.err.write(`WARNING: ignoring Docker's configuration: ${errorMessage(error)}\n`);
     return {};
+  }
+}
+
+/** Sets or removes fields of `config.json`. Keeps its other settings, and a symlink to it. */
+export async function updateDockerConfig(env: NodeJS.ProcessEnv, fields: object): Promise<void> {
+  const path = join(dockerConfigDirectory(env), 'config.json');
+  const json = JSON.stringify({ ...readJsonFile<object>(path), ...fields }, null, '\t');
+  // Loaded on demand: every command reads this file, and few write it.
+  const { writeFileAtomic } = await import('../common/storage/atomic-file.ts');
+  try {
+    await writeFileAtomic(existsSync(path) ? realpathSync(path) : path, `${json}\n`);
+  } catch (error) {
+    throw new CliError(`cannot write ${path}: ${errorMessage(error)}`);
   }
 }
 

@@ -3,12 +3,10 @@ import type { TlsFlags } from '../common/net/tls-files.ts';
 import { VERSION } from '../common/version.ts';
 import { DEFAULT_HOST } from './client.ts';
 import { CliCommand, usageOf } from './command.ts';
-import type { Context } from './context.ts';
-import { refuseFlag } from './options/docker-flags.ts';
+import type { Context, TargetFlags } from './context.ts';
 
 /** The options that stand before the command. */
-export interface GlobalOptions extends TlsFlags {
-  readonly host?: readonly string[];
+export interface GlobalOptions extends TlsFlags, TargetFlags {
   readonly cluster?: boolean;
   readonly config?: string;
   readonly debug?: boolean;
@@ -36,6 +34,11 @@ export function createRootCommand(streams: Streams): Command {
       '-H, --host <address>',
       `daemon address (default: $SWARM_HOST, $DOCKER_HOST, the current Docker context, or ${DEFAULT_HOST})`,
       collectHost,
+    )
+    .option(
+      '-c, --context <name>',
+      'context to use; overrides the environment and "context use"',
+      parseContext,
     )
     .option('--cluster', 'act on the containers, images, volumes and networks of all nodes')
     .option(
@@ -65,11 +68,7 @@ export function createRootCommand(streams: Streams): Command {
       writeOut: (text) => streams.out.write(text),
       writeErr: (text) => streams.err.write(text),
     });
-  return refuseFlag(
-    root.showHelpAfterError(usageOf(root)),
-    '-c, --context <name>',
-    'use -H ADDRESS, or run "env -u SWARM_HOST -u DOCKER_HOST DOCKER_CONTEXT=NAME swarmctl …"',
-  );
+  return root.showHelpAfterError(usageOf(root));
 }
 
 /**
@@ -91,6 +90,12 @@ export function parseGlobalOptions(
 function collectHost(value: string, before: readonly string[] = []): string[] {
   if (value.trim()) return [...before, value.trim()];
   throw new InvalidArgumentError('Give an address, or omit the option to use the default host.');
+}
+
+/** `--context "$UNSET"` must not fall back to the current context. */
+function parseContext(value: string): string {
+  if (value.trim()) return value.trim();
+  throw new InvalidArgumentError('Give a name, or omit the option to use the current context.');
 }
 
 function parseLogLevel(value: string): string {

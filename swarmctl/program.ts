@@ -4,11 +4,12 @@ import { ApiClient } from './client.ts';
 import { usageOf } from './command.ts';
 import { addCommands } from './command-table.ts';
 import { type Caller, type Context, describeError } from './context.ts';
+import { clusterName, isDestructive } from './contexts/destructive.ts';
 import { createRootCommand, type GlobalOptions, parseGlobalOptions } from './global-options.ts';
 import { ignoreFlag } from './options/docker-flags.ts';
 import { applyImageEnvironment } from './options/image-environment.ts';
 import { type Output, TextOutput } from './output/text-output.ts';
-import { findTarget } from './target.ts';
+import { findTarget, type Target } from './target.ts';
 
 /** As the docker CLI: 125 where a flag is wrong. */
 const EXIT_BAD_FLAG = 125;
@@ -18,6 +19,9 @@ const BAD_FLAG = new Set([
   'commander.optionMissingArgument',
   'commander.conflictingOption',
 ]);
+
+/** These work with a broken current context, which they may be about to replace. */
+const NEEDS_NO_TARGET = /^(context|cluster|help|-h|--help)$/;
 
 export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
   readonly out: Output;
@@ -31,8 +35,13 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
   try {
     const { options, rest } = parseGlobalOptions(argv, { out, err });
     const env = options.config ? { ...init.env, DOCKER_CONFIG: options.config } : init.env;
+    const target = await findTarget(options, { env, err }).catch((failure: Error) => {
+      if (!NEEDS_NO_TARGET.test(rest[0] ?? 'help')) throw failure;
+      return { host: '', failure };
+    });
     const own = {
-      api: await createClient(options, { env, err }),
+      api: await createClient(target, options, { env, err }),
+      targetFlags: options,
       exit: { code: 0 },
       env,
       out,
@@ -41,6 +50,10 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     // Not spread: that would ask for the streams that `init` opens on demand.
     const context: Context = Object.setPrototypeOf(own, init);
     const program = await createProgram(context, rest);
+    program.hook('preAction', (_program, command) => {
+      const name = clusterName(target);
+      if (name && isDestructive(command) && !isQuiet(options)) err.write(`Cluster: ${name}\n`);
+    });
     await program.parseAsync(rest, { from: 'user' });
     return context.exit.code;
   } catch (error) {
@@ -52,15 +65,21 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
   }
 }
 
-async function createClient(options: GlobalOptions, caller: Caller): Promise<ApiClient> {
-  const target = await findTarget(options, caller);
-  const level = options.debug ? 'debug' : options.logLevel;
+function isQuiet({ debug, logLevel }: GlobalOptions): boolean {
+  return !debug && (logLevel === 'error' || logLevel === 'fatal');
+}
+
+async function createClient(
+  target: Target,
+  options: GlobalOptions,
+  caller: Caller,
+): Promise<ApiClient> {
   const log = (prefix: string) => (text: string) => caller.err.write(`${prefix}: ${text}\n`);
   const node = new ApiClient(target.host, {
     ...target,
     token: caller.env['SWARM_USER_TOKEN']?.trim(),
-    ...(level === 'error' || level === 'fatal' ? {} : { onWarning: log('WARNING') }),
-    ...(level === 'debug' ? { onRequest: log('DEBUG') } : {}),
+    ...(isQuiet(options) ? {} : { onWarning: log('WARNING') }),
+    ...(options.debug || options.logLevel === 'debug' ? { onRequest: log('DEBUG') } : {}),
   });
   return options.cluster ? node.ofCluster() : node;
 }
@@ -92,7 +111,7 @@ const HELP_GROUPS: Readonly<Record<string, string>> = {
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename update wait commit diff export volume',
   'Image commands:': 'image images build pull push rmi tag history load save import login logout',
-  'System commands:': 'why alert webhook dashboard info version events audit system',
+  'System commands:': 'context why alert webhook dashboard info version events audit system',
 };
 
 function groupHelp(program: Command): void {

@@ -5,32 +5,28 @@ import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
 import type { Credentials } from './connection.ts';
 import type { Caller } from './context.ts';
-import {
-  contextPaths,
-  dockerConfigDirectory,
-  readDockerConfig,
-  readJsonFile,
-} from './docker-config.ts';
+import { DEFAULT_CONTEXT, selectContext, selectHost } from './contexts/selection.ts';
+import { dockerConfigDirectory } from './docker-config.ts';
 import type { GlobalOptions } from './global-options.ts';
 
 /** The API that commands go to. */
 export interface Target extends Credentials {
   readonly host: string;
+  /** The name of the stored context that has the host. */
+  readonly context?: string | undefined;
 }
 
 const TLS_OPTIONS = ['tls', 'tlsverify', 'tlscacert', 'tlscert', 'tlskey'] as const;
 
-/**
- * Options take precedence over our environment variables, and those over what `docker` uses. Throws
- * CliError for a context that is missing or unusable, and for TLS options that cannot be honoured.
- */
+/** Throws CliError for a context that is missing or unusable, and for TLS options that cannot be honoured. */
 export async function findTarget(options: GlobalOptions, caller: Caller): Promise<Target> {
   const { env, err } = caller;
-  const address = (options.host?.at(-1) || env['SWARM_HOST'] || env['DOCKER_HOST'])?.trim();
+  const name = selectContext(options, caller);
+  const address = selectHost(options, env);
   if (new Set(options.host).size > 1) {
     err.write(`WARNING: -H is given more than once; using the last one, ${address}\n`);
   }
-  const context = address ? undefined : await contextOf(caller);
+  const context = name === DEFAULT_CONTEXT ? undefined : await contextTarget(env, name);
   const host = context?.host ?? withDefaults(address || DEFAULT_HOST);
   checkTlsOptions(options, host, caller);
   const keepsContext = context && (context.tlscacert || !(options.tls || options.tlsverify));
@@ -38,6 +34,7 @@ export async function findTarget(options: GlobalOptions, caller: Caller): Promis
   return {
     ...defaults,
     host,
+    context: context && name,
     tlscacert: options.tlscacert || defaults.tlscacert,
     tlscert: options.tlscert || defaults.tlscert,
     tlskey: options.tlskey || defaults.tlskey,
@@ -86,29 +83,21 @@ function filesIn(folder: string): TlsFlags {
   return { tlscacert: file('ca'), tlscert: file('cert'), tlskey: file('key') };
 }
 
-interface ContextFile {
-  readonly Endpoints?: {
-    readonly docker?: { readonly Host?: string; readonly SkipTLSVerify?: boolean };
-  };
-}
-
-/** What `docker context use` chose, or $DOCKER_CONTEXT. Undefined for the default context. */
-async function contextOf(caller: Caller): Promise<Target | undefined> {
-  const { env } = caller;
-  const config = () => readDockerConfig<{ currentContext: string }>(caller);
-  const name = env['DOCKER_CONTEXT'] || config().currentContext || 'default';
-  if (name === 'default') return undefined;
-  const { meta: path, tls: certificates } = await contextPaths(env, name);
-  const endpoint = readJsonFile<ContextFile>(path)?.Endpoints?.docker;
-  if (!endpoint?.Host) {
+async function contextTarget(env: NodeJS.ProcessEnv, name: string): Promise<Target> {
+  // Loaded on demand: commands on a node use the local socket.
+  const { contextHost, contextPaths, readContext } = await import('./contexts/store.ts');
+  const { meta: path, tls: certificates } = contextPaths(env, name);
+  const context = readContext(env, name);
+  const host = context && contextHost(context);
+  if (!host) {
     throw new CliError(
-      `Docker context "${name}" has no host: ${path} is missing or does not set one (use -H, or run \`docker context use default\`)`,
+      `Docker context "${name}" has no host: ${path} is missing or does not set one (choose another from "swarmctl context ls", or use -H)`,
     );
   }
-  if (endpoint.SkipTLSVerify) {
+  if (context.Endpoints?.docker?.SkipTLSVerify) {
     throw new CliError(
       `Docker context "${name}" disables TLS verification (SkipTLSVerify), which swarmctl does not support: use -H and the --tls flags`,
     );
   }
-  return { ...(existsSync(certificates) ? filesIn(certificates) : {}), host: endpoint.Host };
+  return { ...(existsSync(certificates) ? filesIn(certificates) : {}), host };
 }

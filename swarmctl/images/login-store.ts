@@ -1,12 +1,14 @@
-import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CredentialHelper, HUB_SERVER } from '../../common/docker/credential-helper.ts';
 import { type RegistryAuth, readAuthConfig } from '../../common/docker/registry-auth.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { CliError } from '../cli-error.ts';
 import type { Caller } from '../context.ts';
-import { dockerConfigDirectory, readDockerConfig, readJsonFile } from '../docker-config.ts';
+import {
+  dockerConfigDirectory,
+  readDockerConfig,
+  readJsonFile,
+  updateDockerConfig,
+} from '../docker-config.ts';
 
 const HUB_HOSTS = ['', 'docker.io', 'index.docker.io', 'registry-1.docker.io'];
 
@@ -95,14 +97,7 @@ export class LoginStore {
     return Object.fromEntries(entries.filter(([key]) => !keys.includes(key)));
   }
 
-  /** Keeps the file's other settings, and a symlink to it. */
-  async #write(auths: DockerConfig['auths']): Promise<void> {
-    try {
-      const path = await realpath(this.path).catch(() => this.path);
-      const json = JSON.stringify({ ...this.#config, auths }, null, '\t');
-      await writeFileAtomic(path, `${json}\n`);
-    } catch (error) {
-      throw new CliError(`cannot write ${this.path}: ${errorMessage(error)}`);
-    }
+  #write(auths: DockerConfig['auths']): Promise<void> {
+    return updateDockerConfig(this.#env, { auths });
   }
 }

@@ -12,6 +12,8 @@ export interface Column<T> {
   readonly value: (row: T) => string;
   /** What the plain table shows instead of `value`. */
   readonly cell?: (row: T) => string;
+  /** What templates and JSON get instead of `value`. */
+  readonly data?: (row: T) => unknown;
   /** Only in templates and JSON, not in the plain table. */
   readonly hidden?: boolean;
 }
@@ -103,9 +105,9 @@ function printTemplateTable<T>(
   print(context, renderTable(render(template, headers).split('\t'), cells));
 }
 
-function record<T>(row: T, columns: readonly Column<T>[]): Record<string, string> {
+function record<T>(row: T, columns: readonly Column<T>[]): Record<string, unknown> {
   const sorted = [...columns].sort((a, b) => (a.key < b.key ? -1 : 1));
-  return Object.fromEntries(sorted.map((column) => [column.key, column.value(row)]));
+  return Object.fromEntries(sorted.map(({ key, data, value }) => [key, (data ?? value)(row)]));
 }
 
 function templateError(error: unknown): unknown {

@@ -1,15 +1,16 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { endMarker, packBytes } from '../../common/tar/writer.ts';
 import { CliError } from '../cli-error.ts';
-import { contextPaths, readJsonFile } from '../docker-config.ts';
-
-const CONTEXT_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.+-]+$/;
-const PEM_FILES = ['ca', 'cert', 'key'] as const;
-const PRIVATE = 0o600;
+import { packContext } from '../contexts/archive.ts';
+import {
+  checkContextName,
+  contextHost,
+  newContext,
+  readContext,
+  type StoredContext,
+  writeContext,
+} from '../contexts/store.ts';
 
 export interface DockerContext {
   readonly name: string;
@@ -17,19 +18,15 @@ export interface DockerContext {
   readonly host: string;
 }
 
-type Meta = ReturnType<typeof metaOf>;
-
 /** Throws CliError unless the context is new, or an earlier one for the same user and host. */
-export async function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): Promise<void> {
+export function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): void {
   const { name } = context;
-  if (!CONTEXT_NAME.test(name) || name === 'default') {
-    throw new CliError(`"${name}" is not a valid name for a Docker context: use --context NAME`);
-  }
-  const old = readJsonFile<Partial<Meta>>((await contextPaths(env, name)).meta);
-  const isSameUser = old?.Metadata?.Description === metaOf(context).Metadata.Description;
-  if (!old || (isSameUser && old.Endpoints?.docker?.Host === context.host)) return;
+  checkContextName(name);
+  const old = readContext(env, name);
+  const isSameUser = old?.Metadata?.Description === metaOf(context).Metadata?.Description;
+  if (!old || (isSameUser && contextHost(old) === context.host)) return;
   throw new CliError(
-    `Docker context "${name}" exists for another user or host: use --context NAME, or run "docker context rm ${name}"`,
+    `Docker context "${name}" exists for another user or host: use --context NAME, or run "swarmctl context rm ${name}"`,
   );
 }
 
@@ -39,11 +36,7 @@ export async function saveContext(
   context: DockerContext,
   tls: TlsIdentity,
 ): Promise<void> {
-  const paths = await contextPaths(env, context.name);
-  for (const file of PEM_FILES) {
-    await writeFileAtomic(join(paths.tls, `${file}.pem`), tls[file], PRIVATE);
-  }
-  await writeFileAtomic(paths.meta, JSON.stringify(metaOf(context)), PRIVATE);
+  await writeContext(env, metaOf(context), tls);
 }
 
 export function checkExportPath(path: string): void {
@@ -56,18 +49,9 @@ export async function exportContext(
   context: DockerContext,
   tls: TlsIdentity,
 ): Promise<void> {
-  const tar = [
-    packBytes('meta.json', JSON.stringify(metaOf(context))),
-    ...PEM_FILES.map((file) => packBytes(`tls/docker/${file}.pem`, tls[file], { mode: PRIVATE })),
-    endMarker(),
-  ];
-  await writeFile(path, tar, { flag: 'wx', mode: PRIVATE });
+  await writeFile(path, packContext(metaOf(context), tls), { flag: 'wx', mode: 0o600 });
 }
 
-function metaOf({ name, user, host }: DockerContext) {
-  return {
-    Name: name,
-    Metadata: { Description: `swarm user ${user}` },
-    Endpoints: { docker: { Host: host, SkipTLSVerify: false } },
-  };
+function metaOf({ name, user, host }: DockerContext): StoredContext {
+  return newContext(name, host, { Description: `swarm user ${user}` });
 }

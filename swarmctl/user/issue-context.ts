@@ -28,10 +28,7 @@ export interface ContextPlan extends DockerContext {
 export function addContextFlags(command: Command): Command {
   return command
     .option('--context <name>', 'name of the Docker context to write (default: swarm-USER)')
-    .option(
-      '-o, --output <file>',
-      'write the context to a file for "docker context import" instead',
-    )
+    .option('-o, --output <file>', 'write the context to a file for "context import" instead')
     .option(
       '--endpoint <host:port>',
       "address that the context connects to (default: this manager's)",
@@ -60,7 +57,7 @@ export async function planContext(
     isSaved,
     output,
   };
-  if (isSaved) await checkContext(env, plan);
+  if (isSaved) checkContext(env, plan);
   if (output !== undefined) checkExportPath(output);
   return plan;
 }
@@ -86,10 +83,10 @@ export async function issueContext(
     throw new CliError(`cannot write the Docker context: ${(error as Error).message}`);
   }
   err.write(`Issued a certificate for ${host} that expires ${describeExpiry(issued.ExpiresAt)}.\n`);
-  if (plan.isSaved) err.write(`To use it: docker context use ${name}\n`);
+  if (plan.isSaved) err.write(`To use it: swarmctl context use ${name}\n`);
   if (output !== undefined) {
     err.write(
-      `${output} contains the private key. To use it: docker context import ${name} ${output}\n`,
+      `${output} contains the private key. To use it: swarmctl context import ${name} ${output}\n`,
     );
   }
   return issued.ID;

@@ -9,7 +9,13 @@ import { type DockerFlag, docker, dockerFlags } from './docker-cli.ts';
 /** Flags of a newer CLI are reported, but do not fail the test. */
 const SUPPORTED_MAJOR = 28;
 /** Docker 20.10 has these for Kubernetes, which later versions dropped. */
-const REMOVED = ['--kubeconfig', '--namespace', '--all-namespaces'];
+const REMOVED = [
+  '--kubeconfig',
+  '--namespace',
+  '--all-namespaces',
+  '--kubernetes',
+  '--default-stack-orchestrator',
+];
 
 /** Flags that Docker 28 accepts but omits from its help. All take a value. */
 const HIDDEN: readonly (readonly [RegExp, readonly string[]])[] = [

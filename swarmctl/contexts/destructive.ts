@@ -1,0 +1,20 @@
+import type { Command } from 'commander';
+import type { Target } from '../target.ts';
+
+/** By verb, so that a new `rm` or `prune` needs no entry. */
+const VERBS =
+  /^(rm|rmi|down|prune|kill|stop|leave|demote|drain|revoke|restore|recover|release|adopt|rollback|disconnect|cancel|unshare)$/;
+const LOCAL_HOST = /^(unix:|\w+:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\/?$)/i;
+
+export function isDestructive(command: Command): boolean {
+  const [group, verb] = [command.parent?.name(), command.name()];
+  if (group === 'context') return false;
+  // A deploy removes the services that left the file; a promotion discards recent writes.
+  return VERBS.test(verb) || verb === 'deploy' || (group === 'volume' && verb === 'promote');
+}
+
+/** Undefined for this machine's own daemon, whose output stays the same as Docker's. */
+export function clusterName({ context, host }: Target): string | undefined {
+  if (context) return `${context} (${host})`;
+  return LOCAL_HOST.test(host) && !host.startsWith('ssh:') ? undefined : host;
+}
