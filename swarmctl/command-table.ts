@@ -81,6 +81,8 @@ const PROGRAM: Table = {
     commands: {
       'deploy up': () => import('./commands/stack/deploy.ts'),
       'ls list services ps logs': () => import('./commands/stack/list.ts'),
+      exec: () => import('./commands/stack/exec.ts'),
+      cp: () => import('./commands/stack/copy.ts'),
       config: () => import('./commands/stack/config.ts'),
       limits: () => import('./commands/stack/limits.ts'),
       'history rollback': () => import('./commands/stack/history.ts'),

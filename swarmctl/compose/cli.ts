@@ -40,6 +40,26 @@ export async function loadComposeProject(
 ): Promise<LoadedProject> {
   // Imported here, so that help and the commands without a file do not load the YAML parser.
   const { loadProject } = await import('./load/load-project.ts');
+  return loadProject(...(await loaderInput(context, flags, overrides)));
+}
+
+/** The name that a deploy would give the stack. Undefined outside a project. */
+export async function composeProjectName(
+  context: Pick<Context, 'env' | 'input'>,
+  flags: ComposeOptions,
+): Promise<string | undefined> {
+  const { loadProjectName } = await import('./load/load-project.ts');
+  return loadProjectName(...(await loaderInput(context, flags, {})));
+}
+
+/** A command may load its project twice, and stdin can be read once. */
+const inputs = new WeakMap<Context['input'], Buffer>();
+
+async function loaderInput(
+  context: Pick<Context, 'env' | 'input'>,
+  flags: ComposeOptions,
+  overrides: LoadOptions,
+): Promise<[LoadOptions, Host]> {
   const options = {
     files: flags.file,
     envFiles: flags.envFile,
@@ -50,8 +70,11 @@ export async function loadComposeProject(
     stackName: overrides.name,
   };
   const usesStdin = options.files?.includes('-') || context.env.COMPOSE_FILE === '-';
-  const stdin = usesStdin ? await readInput(context.input) : undefined;
-  return loadProject(options, systemHost(process.cwd(), context.env, stdin));
+  const stdin = usesStdin
+    ? (inputs.get(context.input) ?? (await readInput(context.input)))
+    : undefined;
+  if (stdin) inputs.set(context.input, stdin);
+  return [options, systemHost(process.cwd(), context.env, stdin)];
 }
 
 export function systemHost(cwd: string, env: Host['env'], stdin: Buffer = Buffer.alloc(0)): Host {

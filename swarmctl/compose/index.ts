@@ -1,3 +1,8 @@
-export { addComposeOptions, type ComposeOptions, loadComposeProject } from './cli.ts';
+export {
+  addComposeOptions,
+  type ComposeOptions,
+  composeProjectName,
+  loadComposeProject,
+} from './cli.ts';
 export { ComposeError } from './compose-error.ts';
 export type * from './project.ts';

@@ -6,30 +6,33 @@ import { parseAddress } from '../../copy/address.ts';
 import { copyIn } from '../../copy/copy-in.ts';
 import { copyOut } from '../../copy/copy-out.ts';
 
-interface CopyFlags {
+export interface CopyFlags {
   archive?: boolean;
   followLink?: boolean;
   quiet?: boolean;
 }
 
 export function register(parent: Command, context: Context): void {
-  parent
-    .command('cp')
+  addCopyOptions(parent.command('cp'))
     .description('Copy files between a container and the local file system')
     .argument('<source>', 'CONTAINER:PATH, a local PATH, or - to read a tar archive from stdin')
     .argument(
       '<destination>',
       'CONTAINER:PATH, a local PATH, or - to write a tar archive to stdout',
     )
-    .option('-a, --archive', 'preserve file ownership (UID and GID)')
-    .option('-L, --follow-link', 'follow a symbolic link in the source path')
-    .option('-q, --quiet', 'do not print the copy summary')
     .action((source: string, destination: string, flags: CopyFlags) =>
       copy(context, source, destination, flags),
     );
 }
 
-async function copy(
+export function addCopyOptions(command: Command): Command {
+  return command
+    .option('-a, --archive', 'preserve file ownership (UID and GID)')
+    .option('-L, --follow-link', 'follow a symbolic link in the source path')
+    .option('-q, --quiet', 'do not print the copy summary');
+}
+
+export async function copy(
   context: Context,
   source: string,
   destination: string,

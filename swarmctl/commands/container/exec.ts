@@ -59,7 +59,7 @@ export function register(parent: Command, context: Context): void {
     );
 }
 
-async function exec(
+export async function exec(
   context: Context,
   container: string,
   command: readonly string[],

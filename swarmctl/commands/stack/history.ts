@@ -12,6 +12,14 @@ import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../out
 import { revisionsOf, stackPath } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { planLines } from '../../stack/plan-lines.ts';
+import {
+  addProjectOptions,
+  namesProject,
+  type ProjectFlags,
+  projectName,
+  STACK_ARGUMENT,
+  splitStack,
+} from '../../stack/project.ts';
 
 const CELL_LENGTH = 60;
 
@@ -34,28 +42,55 @@ const COLUMNS: readonly Column<StackRevision>[] = [
 ];
 
 export function register(stack: Command, context: Context): void {
-  stack
-    .command('history')
+  addProjectOptions(stack.command('history'))
     .description('List the revisions of a stack, or show the changes of one')
-    .argument('<stack>')
+    .argument(...STACK_ARGUMENT)
     .argument('[revision]', 'the revision to show', parseCount)
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print revision numbers only')
-    .action((name: string, revision: number | undefined, flags: ListOptions) =>
-      history(context, name, revision, flags),
+    .action(
+      async (
+        first: string | undefined,
+        second: number | undefined,
+        flags: ListOptions & ProjectFlags,
+      ) => history(context, ...(await revisionOperands(context, first, second, flags)), flags),
     );
-  addApplyOptions(stack.command('rollback'))
+  addProjectOptions(addApplyOptions(stack.command('rollback')))
     .description('Restore an earlier revision of a stack, and wait until it is healthy')
-    .argument('<stack>')
+    .argument(...STACK_ARGUMENT)
     .argument('[revision]', 'default: the last successful one before the current', parseCount)
-    .action(async (name: string, Revision: number | undefined, flags: ApplyFlags) => {
-      const body: StackRollbackRequest = {
-        ...applyOptions(flags),
-        ...(Revision !== undefined && { Revision }),
-      };
-      const plan = await context.api.post<StackPlan>(stackPath(name, 'rollback'), { body });
-      await followPlan(context, name, plan, flags);
-    });
+    .action(
+      async (
+        first: string | undefined,
+        second: number | undefined,
+        flags: ApplyFlags & ProjectFlags,
+      ) => {
+        const [name, Revision] = await revisionOperands(context, first, second, flags);
+        const body: StackRollbackRequest = {
+          ...applyOptions(flags),
+          ...(Revision !== undefined && { Revision }),
+        };
+        const plan = await context.api.post<StackPlan>(stackPath(name, 'rollback'), { body });
+        await followPlan(context, name, plan, flags);
+      },
+    );
+}
+
+/** A lone number is a revision of the project's stack, unless a stack has that name. */
+async function revisionOperands(
+  context: Context,
+  first: string | undefined,
+  second: number | undefined,
+  flags: ProjectFlags,
+): Promise<[stack: string, revision: number | undefined]> {
+  if (first === undefined) return [await projectName(context, flags), undefined];
+  if (second === undefined && /^\d+$/.test(first)) {
+    const { stack, rest } = await splitStack(context, [first], flags);
+    return [stack.Name, rest.length > 0 ? parseCount(first) : undefined];
+  }
+  if (namesProject(flags))
+    throw new CliError('name the stack once: as an argument, or with an option');
+  return [first, second];
 }
 
 async function history(

@@ -2,13 +2,24 @@ import type { Command } from 'commander';
 import { PRE_START_LABEL, type StackObject } from '../../../common/docker/api-stack.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName } from '../../context.ts';
+import { type Context, forEachName, print } from '../../context.ts';
+import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
 import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
+import { requireMember } from '../../stack/members.ts';
+import {
+  addLeadingProjectOptions,
+  addProjectOptions,
+  type ProjectFlags,
+  projectName,
+  SERVICES_ARGUMENT,
+  STACK_ARGUMENT,
+  splitStack,
+} from '../../stack/project.ts';
 import { addLogsOptions, type LogsFlags, logs } from '../service/logs.ts';
 import { addServiceListOptions, addTaskListOptions, listServices } from '../service/service.ts';
 
@@ -43,22 +54,33 @@ export function register(stack: Command, context: Context): void {
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print names only')
     .action((flags) => list(context, flags));
-  addServiceListOptions(stack.command('services'))
+  addProjectOptions(addServiceListOptions(stack.command('services')))
     .description('List the services of a stack')
-    .argument('<stack>')
-    .action(async (name: string, flags: ListOptions & Filtered) => {
+    .argument(...STACK_ARGUMENT)
+    .action(async (given: string | undefined, flags: ListOptions & Filtered & ProjectFlags) => {
+      const name = given ?? (await projectName(context, flags));
       await context.api.get(stackPath(name));
       await listServices(context, { ...flags, filter: [...flags.filter, stackFilter(name)] });
     });
-  addTaskListOptions(stack.command('ps'))
+  const psCommand = addProjectOptions(addTaskListOptions(stack.command('ps')))
     .description('List the tasks of a stack')
-    .argument('<stack>')
-    .action((name: string, flags) => ps(context, name, flags));
-  addLogsOptions(stack.command('logs'))
+    .argument(...STACK_ARGUMENT)
+    .argument(...SERVICES_ARGUMENT)
+    .option('-a, --all', 'include the tasks that have ended (the default)')
+    .option('--services', 'print the names of the services only')
+    .action((_name, _keys, flags, { args }: Command) => ps(context, args, flags));
+  refuseFlag(psCommand, '--status <state>', 'use --filter desired-state=running or =shutdown');
+  const logsCommand = addProjectOptions(addLogsOptions(stack.command('logs')))
     .description("Print the logs of a stack's services, from all nodes")
-    .argument('<stack>')
-    .argument('[service...]', 'names as in the Compose file (default: all)')
-    .action((name: string, keys: string[], flags) => printLogs(context, name, keys, flags));
+    .argument(...STACK_ARGUMENT)
+    .argument(...SERVICES_ARGUMENT)
+    .option('--no-color', 'add no colours (the default)')
+    .action((_name, _keys, flags, { args }: Command) => printLogs(context, args, flags));
+  aliasFlag(logsCommand, '--no-log-prefix', '--raw');
+  refuseFlag(logsCommand, '--index <number>', 'pass the ID of the task to "swarmctl service logs"');
+  refuseFlag(logsCommand, '--until <time>', 'use "swarmctl --cluster logs --until" on one task');
+  // An option before the command loads all commands, so one module can add these.
+  addLeadingProjectOptions(stack);
 }
 
 async function list(context: Context, flags: ListOptions & Filtered): Promise<void> {
@@ -75,37 +97,42 @@ async function list(context: Context, flags: ListOptions & Filtered): Promise<vo
   printList(context, stacks, COLUMNS, flags, ({ Name }) => Name);
 }
 
-async function ps(context: Context, name: string, flags: TaskListFlags & Filtered): Promise<void> {
-  const [services] = await Promise.all([
-    stackServices(context, name),
-    context.api.get(stackPath(name)),
-  ]);
-  await printTasks(context, [...flags.filter, stackFilter(name)], flags);
+/** The services that `[STACK] [SERVICE...]` selects, with their pre-start steps. */
+async function select(context: Context, words: readonly string[], flags: ProjectFlags) {
+  const { stack, rest } = await splitStack(context, words, flags);
+  const isAll = rest.length === 0;
+  const members = isAll ? stack.Services : rest.map((word) => requireMember(stack, word));
+  const services = (await stackServices(context, stack.Name)).filter(({ Spec }) => {
+    const owner = Spec.Labels?.[PRE_START_LABEL] ?? Spec.Name;
+    return isAll || members.some(({ Name }) => Name === owner);
+  });
+  return { stack, members, services, isAll };
+}
+
+async function ps(
+  context: Context,
+  words: readonly string[],
+  flags: TaskListFlags & Filtered & ProjectFlags & { readonly services?: boolean },
+): Promise<void> {
+  const { stack, members, services, isAll } = await select(context, words, flags);
+  if (flags.services) {
+    if (flags.filter.length > 0) throw new CliError('--services and --filter conflict: omit one');
+    for (const { Key } of members) print(context, Key);
+    return;
+  }
+  const scope = isAll ? [stackFilter(stack.Name)] : services.map(({ ID }) => `service=${ID}`);
+  if (scope.length > 0) await printTasks(context, [...flags.filter, ...scope], flags);
   if (!flags.quiet) printServiceWarnings(context, services);
 }
 
 async function printLogs(
   context: Context,
-  name: string,
-  keys: readonly string[],
-  flags: LogsFlags,
+  words: readonly string[],
+  flags: LogsFlags & ProjectFlags,
 ): Promise<void> {
-  const [services, stack] = await Promise.all([
-    stackServices(context, name),
-    context.api.get<StackObject>(stackPath(name)),
-  ]);
-  const wanted = keys.map((key) => {
-    const found = stack.Services.find(({ Key, Name }) => key === Key || key === Name);
-    if (found) return found.Name;
-    const known = stack.Services.map(({ Key }) => Key).join(', ');
-    throw new CliError(`stack ${name} has no service ${key}; it has ${known}`);
-  });
-  const names = services
-    .map(({ Spec }) => ({ name: Spec.Name, owner: Spec.Labels?.[PRE_START_LABEL] ?? Spec.Name }))
-    .filter(({ owner }) => keys.length === 0 || wanted.includes(owner))
-    .map((service) => service.name)
-    .sort(naturalCompare);
-  const print = (some: readonly string[]) =>
+  const { services } = await select(context, words, flags);
+  const names = services.map(({ Spec }) => Spec.Name).sort(naturalCompare);
+  const show = (some: readonly string[]) =>
     forEachName(context, some, (service) => logs(context, service, flags));
-  await (flags.follow ? Promise.all(names.map((service) => print([service]))) : print(names));
+  await (flags.follow ? Promise.all(names.map((service) => show([service]))) : show(names));
 }

@@ -11,6 +11,8 @@ export interface DiscoveryOptions {
   readonly envFiles?: readonly string[];
   /** Defaults to the directory of the first file. */
   readonly directory?: string;
+  /** Finding no file is no error. */
+  readonly isOptional?: boolean;
 }
 
 export interface Discovery {
@@ -59,6 +61,10 @@ export function discover(options: DiscoveryOptions, session: Session): Discovery
     files = splitList(environment.get('COMPOSE_FILE'), separator).map(absolute);
   }
   if (files.length === 0) files = search(start, session);
+  if (files.length === 0 && !options.isOptional) {
+    const where = `in ${start} or its parent directories`;
+    throw new ComposeError(undefined, `no compose.yaml ${where}; name a file with -f`);
+  }
   // The first `.env` may have named files elsewhere, whose own `.env` counts too.
   const directory = directoryOf(files);
   if (directory !== start) addDotEnv(directory);
@@ -74,10 +80,7 @@ function search(start: string, session: Session): string[] {
   for (let directory = start; ; directory = dirname(directory)) {
     const main = firstOf(FILE_NAMES, directory, session);
     if (main.length > 0) return [...main, ...firstOf(OVERRIDE_NAMES, directory, session)];
-    if (directory === dirname(directory)) {
-      const where = `in ${start} or its parent directories`;
-      throw new ComposeError(undefined, `no compose.yaml ${where}; name a file with -f`);
-    }
+    if (directory === dirname(directory)) return [];
   }
 }
 

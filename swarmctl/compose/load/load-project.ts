@@ -87,6 +87,16 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
   };
 }
 
+/** Interpolates nothing but the name. Undefined if neither a file nor a variable gives one. */
+export function loadProjectName(options: LoadOptions, host: Host): string | undefined {
+  const session = new Session(host);
+  const discovery = discover({ ...options, isOptional: true }, session);
+  const { files, environment } = discovery;
+  if (files.length === 0 && !environment.get('COMPOSE_PROJECT_NAME')) return undefined;
+  const parsed = files.map((path) => ({ path, documents: session.readYaml(path) }));
+  return projectName(options, parsed, discovery, session);
+}
+
 function projectName(
   options: LoadOptions,
   files: readonly ParsedFile[],
