@@ -4,7 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Caller } from '../common/access.ts';
 import { CliError } from './cli-error.ts';
-import { type Connection, type Credentials, connectionTo } from './connection.ts';
+import { CHOOSE_CLUSTER, type Connection, type Credentials, connectionTo } from './connection.ts';
 
 export const DEFAULT_HOST = 'unix:///run/swarm/swarmd.sock';
 
@@ -162,6 +162,11 @@ export class ApiClient {
 
   #connect(): Promise<Connection> {
     if (this.#options.failure) throw this.#options.failure;
+    if (!this.#connection && DESKTOP_SOCKET.test(this.host)) {
+      this.#options.onWarning?.(
+        `${this.host} is a desktop Docker engine, not swarmd. ${CHOOSE_CLUSTER}`,
+      );
+    }
     this.#connection ??= connectionTo(this.host, this.#options);
     return this.#connection;
   }
@@ -224,12 +229,19 @@ export class ApiClient {
 
   #explain(error: NodeJS.ErrnoException): Error {
     const reason = UNREACHABLE[error.code ?? ''];
+    if (this.host === DEFAULT_HOST && process.platform !== 'linux') {
+      return new CliError(`No cluster is selected. ${CHOOSE_CLUSTER}`);
+    }
     if (!reason) return error;
+    const hasNoDaemon = this.host === DEFAULT_HOST && error.code === 'ENOENT';
     return new CliError(
-      `Cannot connect to swarmd at ${this.host}: ${reason}. Is swarmd running? (use -H or SWARM_HOST for another host)`,
+      `Cannot connect to swarmd at ${this.host}: ${reason}. Is swarmd running? (use -H or SWARM_HOST for another host)${hasNoDaemon ? ` ${CHOOSE_CLUSTER}` : ''}`,
     );
   }
 }
+
+/** These products make their own context the current one when they start. */
+const DESKTOP_SOCKET = /^unix:.*\/\.(docker|colima|orbstack|rd)\/(.+\/)?docker\.sock$/;
 
 const UNREACHABLE: Readonly<Record<string, string>> = {
   ENOENT: 'no such socket',

@@ -8,6 +8,9 @@ const HOST = /^(tcp|http|https):\/\/(?:\[([\da-f:.]+)\]|([^:/@]+))(?::(\d{1,5}))
 
 const FORMS = 'use unix:///path, tcp://host:port or ssh://user@host';
 
+export const CHOOSE_CLUSTER =
+  'Create a cluster with "swarmctl cluster create USER@HOST...", or choose one with "swarmctl context use NAME".';
+
 export interface Credentials extends TlsFlags {
   /** A user's bearer token; it replaces the client certificate. */
   readonly token?: string | undefined;
@@ -29,6 +32,11 @@ export async function connectionTo(host: string, tls: Credentials): Promise<Conn
   if (tls.token) checkToken(tls.token, host);
   if (host.startsWith('unix:///')) {
     return plain({ socketPath: host.slice('unix://'.length) });
+  }
+  if (host.startsWith('npipe:')) {
+    throw new CliError(
+      `${host} is a named pipe, such as Docker Desktop's, and swarmd has none. ${CHOOSE_CLUSTER}`,
+    );
   }
   if (host.startsWith('ssh://')) {
     const { SshAgent } = await import('./ssh/agent.ts');

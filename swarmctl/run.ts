@@ -2,8 +2,11 @@ import { runCommandLine } from './program.ts';
 
 // A reader that went away (`swarmctl … | head`) is no error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code === 'EPIPE') process.exit(0);
+  if (error.code === 'EPIPE' || error.code === 'EOF') process.exit(0);
 });
+
+// Windows would prefer an ssh.exe in the project's directory to the one in PATH.
+if (process.platform === 'win32') process.env['NoDefaultCurrentDirectoryInExePath'] = '1';
 
 const done = runCommandLine(process.argv.slice(2), {
   env: process.env,

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { SwarmError } from '../errors.ts';
 import { IMAGE_LIMITS } from '../limits/image.ts';
+import { withBatchFiles } from '../process/batch-file.ts';
 import { atNormalPriority } from '../process/priority.ts';
 import { JsonReader } from './json-reader.ts';
 import type { RegistryAuth } from './registry-auth.ts';
@@ -64,9 +65,10 @@ export class CredentialHelper {
     const { env, timeoutMs: timeout = 0 } = this.#init;
     const maxBuffer = IMAGE_LIMITS.registryReply.max;
     const options = { env, timeout, maxBuffer, killSignal: 'SIGKILL' as const };
+    const [program, args] = withBatchFiles(this.#program, [action], env);
     return new Promise((resolve, reject) => {
       const child = atNormalPriority(() =>
-        execFile(this.#program, [action], options, (error, stdout, stderr) => {
+        execFile(program, args, options, (error, stdout, stderr) => {
           if (!error) return resolve(stdout);
           if (stdout.includes(NOT_FOUND)) return resolve(undefined);
           if (error.code === 'ENOENT') return reject(this.#failure('is not installed in $PATH'));

@@ -78,7 +78,8 @@ function certificateIn(pem: string, flags: TlsFlags, flag: Flag): X509Certificat
 
 function checkKey(pem: string, certificate: X509Certificate, flags: TlsFlags): void {
   const path = flags.tlskey as string;
-  if (statSync(path).mode & WORLD_READABLE) {
+  // Windows has ACLs instead, and reports every file as world-readable.
+  if (process.platform !== 'win32' && statSync(path).mode & WORLD_READABLE) {
     const text = `the key is world-readable, so any local user can impersonate its owner. Run: chmod 600 ${path}`;
     throw flagError(flags, 'tlskey', text);
   }

@@ -43,8 +43,9 @@ export async function removeTemporaries(directory: string): Promise<void> {
   }
 }
 
-/** Makes a rename durable. */
+/** Makes a rename durable. Windows cannot fsync a directory. */
 export async function syncDirectory(directory: string): Promise<void> {
+  if (process.platform === 'win32') return;
   const handle = await open(directory, 'r');
   try {
     await handle.sync();

@@ -110,7 +110,9 @@ async function create(
 }
 
 async function readSecret(file: string): Promise<string> {
-  const secret = (await readFile(file, 'utf8')).trim();
+  const bytes = await readFile(file);
+  // Windows PowerShell's `>` writes UTF-16.
+  const secret = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8').trim();
   if (secret === '')
     throw new CliError(`${file} is empty: write a key to it, or omit --secret-file`);
   if (secret.includes('\ufffd'))

@@ -1,13 +1,16 @@
+import { IS_WINDOWS, isWindowsPath, toPosix } from '../platform/paths.ts';
+
 /** One side of `cp`: a path of this machine or, with `container`, of a container; `-` is a stream. */
 export interface Address {
   readonly container?: string;
   readonly path: string;
 }
 
-/** CONTAINER:PATH, unless it begins like a path: ./a:b is a file of this machine. */
+/** CONTAINER:PATH, unless it begins like a path: ./a:b is a local file, and on Windows so is C:\b. */
 export function parseAddress(text: string): Address {
   const colon = text.indexOf(':');
-  if (colon < 1 || /^[./]/.test(text)) return { path: text };
+  const isPath = /^[./]/.test(toPosix(text)) || (IS_WINDOWS && isWindowsPath(text));
+  if (colon < 1 || isPath) return { path: toPosix(text) };
   return { container: text.slice(0, colon), path: text.slice(colon + 1) };
 }
 

@@ -50,7 +50,7 @@ export async function followLink(
 ): Promise<{ path: string; stat: PathStat | undefined }> {
   const stat = await statPath(context, container, path);
   if (!stat || !isSymlink(stat)) return { path, stat };
-  const target = posix.resolve(posix.dirname(path), stat.linkTarget);
+  const target = posix.resolve('/', posix.dirname(path), stat.linkTarget);
   return { path: target, stat: await statPath(context, container, target) };
 }
 

@@ -1,10 +1,12 @@
 import { stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { errorCode } from '../../common/system-errors.ts';
 import { CliError } from '../cli-error.ts';
 import { containerPath } from '../container/paths.ts';
 import type { Context } from '../context.ts';
+import { isWindowsName } from '../platform/files.ts';
+import { IS_WINDOWS } from '../platform/paths.ts';
 import { meansContent, meansDirectory } from './address.ts';
 import { followLink, isDirectory, type PathStat, statOf } from './container-path.ts';
 import { unpackTree } from './unpack-tree.ts';
@@ -34,8 +36,13 @@ export async function copyOut(
     return 0;
   }
   // A link that was followed keeps the name it was asked for by.
-  const name = options.followLink ? basename(from.path) : basename(path);
-  const { target, within } = await resolveDestination(statOf(answer), { ...from, name }, to);
+  const name = posix.basename(from.path);
+  const { target, within } = await resolveDestination(statOf(answer), { ...from, name }, to).catch(
+    (error: unknown) => {
+      answer.destroy();
+      throw error;
+    },
+  );
   return unpackTree(answer, target, { keepOwner: options.archive, within });
 }
 
@@ -50,6 +57,9 @@ async function resolveDestination(
   });
   if (there?.isDirectory()) {
     const whole = !meansContent(from.path) && from.name !== '';
+    if (whole && IS_WINDOWS && !isWindowsName(from.name)) {
+      throw new CliError(`Windows does not allow the name ${from.name}: give the copy another one`);
+    }
     return { target: whole ? join(to, from.name) : to, within: to };
   }
   if (there && isDirectory(source)) {

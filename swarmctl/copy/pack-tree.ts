@@ -1,6 +1,6 @@
 import { type BigIntStats, createReadStream } from 'node:fs';
 import { lstat, readdir, readlink, stat } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { join, posix, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import {
   bytesOf,
@@ -13,6 +13,8 @@ import {
   typeOf,
 } from '../../common/tar/entry.ts';
 import { endMarker, packBytes, packEntry } from '../../common/tar/writer.ts';
+import { fileMode, linkTarget } from '../platform/files.ts';
+import { IS_WINDOWS } from '../platform/paths.ts';
 import { loadCapabilities } from './capabilities.ts';
 
 export interface PackOptions {
@@ -32,7 +34,9 @@ export interface PackOptions {
 
 /** A tar of `path` and all below it. */
 export function packTree(path: string, options: PackOptions): Readable {
-  return Readable.from(packAll(encodeUtf8(path), options), { objectMode: false });
+  return Readable.from(packAll(encodeUtf8(IS_WINDOWS ? resolve(path) : path), options), {
+    objectMode: false,
+  });
 }
 
 async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffer> {
@@ -52,8 +56,9 @@ async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffe
     const entry: Entry = {
       ...statEntry(name, firstName ? 'link' : type, stats),
       ...(options.keepOwner ? {} : { uid: 0, gid: 0 }),
+      mode: fileMode(stats.mode),
       mtime: mtimeOf(mtimeMs(stats)),
-      target: firstName ?? (type === 'symlink' ? await readlink(bytesOf(path), 'latin1') : ''),
+      target: firstName ?? (type === 'symlink' ? await readLink(path) : ''),
       xattrs: (type === 'file' && capabilities?.read(path)) || [],
     };
     // A file that grows meanwhile is truncated to the size in its header.
@@ -63,6 +68,10 @@ async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffe
     yield packBytes(`${topName}/${encodeUtf8(name)}`, text, { mtimeMs: mtimeMs(first) });
   }
   yield endMarker();
+}
+
+async function readLink(path: string): Promise<string> {
+  return linkTarget(path, await readlink(bytesOf(path), 'latin1'));
 }
 
 /** Paths hold bytes, as in an `Entry`. */

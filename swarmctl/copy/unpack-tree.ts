@@ -1,5 +1,5 @@
 import { chmod, lchown, link, lstat, lutimes, mkdir, open, rm, symlink } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { errorCode } from '../../common/system-errors.ts';
 import {
@@ -12,7 +12,9 @@ import {
 } from '../../common/tar/entry.ts';
 import { type TarMember, TarReader, writeContent } from '../../common/tar/reader.ts';
 import { CliError } from '../cli-error.ts';
+import { IS_WINDOWS, relativePosix } from '../platform/paths.ts';
 import { loadCapabilities } from './capabilities.ts';
+import { Omissions } from './omissions.ts';
 
 export interface UnpackOptions {
   /** Restore user and group. */
@@ -26,7 +28,8 @@ export interface UnpackOptions {
 
 /**
  * Unpacks a tar whose first component is the thing itself: that becomes `target`, and what is below
- * it goes below. An archive cannot lead out of `target`. Returns the bytes of its files.
+ * it goes below. An archive cannot lead out of `target`. Returns the bytes of its files. Entries
+ * that this file system cannot hold are left out, and reported by an error after the rest is written.
  */
 export async function unpackTree(
   source: Readable,
@@ -54,6 +57,7 @@ class TreeWriter {
   readonly #directories: { path: string; entry: Entry }[] = [];
   /** Devices and FIFOs are not created, nor are hard links to them. */
   readonly #skipped = new Set<string>();
+  readonly #omissions = new Omissions();
   bytes = 0;
 
   constructor(target: string, options: UnpackOptions) {
@@ -64,6 +68,7 @@ class TreeWriter {
   async write(member: TarMember): Promise<void> {
     const { entry } = member;
     const path = this.#place(entry.path);
+    if (await this.#omissions.excludes(entry, path)) return;
     if (entry.type === 'directory') {
       await this.#enter(path);
       this.#directories.push({ path, entry });
@@ -77,14 +82,16 @@ class TreeWriter {
       await this.#restore(path, entry);
     } else if (entry.type === 'symlink') {
       await this.#replace(path);
-      await symlink(bytesOf(entry.target), bytesOf(path));
-      await this.#restore(path, entry);
+      await this.#symlink(path, entry);
     } else if (entry.type === 'link') {
       const first = this.#place(entry.target);
       if (this.#skipped.has(first)) return;
       await this.#enter(dirname(first));
       await this.#replace(path);
-      await link(bytesOf(first), bytesOf(path));
+      // Only Linux links to a symlink itself, rather than to its target.
+      if (process.platform !== 'linux' && (await lstat(bytesOf(first))).isSymbolicLink()) {
+        this.#omissions.add(entry, 'a hard link to a symlink');
+      } else await link(bytesOf(first), bytesOf(path));
     } else {
       this.#skipped.add(path);
     }
@@ -92,6 +99,17 @@ class TreeWriter {
 
   async finish(): Promise<void> {
     for (const { path, entry } of this.#directories.reverse()) await this.#restore(path, entry);
+    this.#omissions.throwIfAny();
+  }
+
+  async #symlink(path: string, entry: Entry): Promise<void> {
+    try {
+      await symlink(bytesOf(entry.target), bytesOf(path));
+      await this.#restore(path, entry);
+    } catch (error) {
+      if (!IS_WINDOWS) throw error;
+      this.#omissions.add(entry, 'creating a symlink requires Developer Mode');
+    }
   }
 
   /** Names are not normalized: the first component may be a dot. */
@@ -103,7 +121,7 @@ class TreeWriter {
 
   /** Makes a directory, with those above it, unless it is there. */
   async #enter(dir: string): Promise<void> {
-    const isNamed = ['', '..'].includes(relative(this.#options.within, dir));
+    const isNamed = ['', '..'].includes(relativePosix(this.#options.within, dir));
     if (isNamed || this.#entered.has(dir)) return;
     await this.#enter(dirname(dir));
     try {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join, relative, resolve, sep } from 'node:path';
+import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { Dockerignore } from '../../common/dockerfile/dockerignore.ts';
 import { errorMessage } from '../../common/errors.ts';
@@ -10,6 +10,7 @@ import type { Query } from '../client.ts';
 import type { Context } from '../context.ts';
 import { type PackOptions, packTree } from '../copy/pack-tree.ts';
 import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
+import { IS_WINDOWS, isOutside, relativePosix, toPosix } from '../platform/paths.ts';
 import { registryConfig } from './registry-auth.ts';
 
 export interface BuildContext {
@@ -49,8 +50,8 @@ export async function sendBuild(
 
 /** Undefined if `file` is outside `directory`. */
 export function pathInContext(directory: string, file: string): string | undefined {
-  const path = relative(resolve(directory), resolve(file)).split(sep).join('/');
-  return path.startsWith('../') ? undefined : path;
+  const path = relativePosix(directory, file);
+  return isOutside(path) ? undefined : path;
 }
 
 export function packContext(directory: string, options: ContextOptions): BuildContext {
@@ -59,8 +60,12 @@ export function packContext(directory: string, options: ContextOptions): BuildCo
   const common = { name: '.', followLink: true, keepOwner: false, mtime };
   if (typeof dockerfile !== 'object') {
     const names = dockerfile ? [dockerfile] : ['Dockerfile', 'dockerfile'];
-    const omits = ignoredBy(rules, [IGNORE_FILE, ...names]);
-    return { dockerfile, tar: packTree(directory, { ...common, omits }) };
+    const ignored = ignoredBy(rules, [IGNORE_FILE, ...names]);
+    // The node parses this file too, and would take Windows separators for escapes.
+    const own = IS_WINDOWS ? readIgnoreFile(join(directory, IGNORE_FILE)).text : '';
+    const extra: Record<string, string> = own ? { [IGNORE_FILE]: own } : {};
+    const omits = (path: string) => (own && path === IGNORE_FILE ? 'whole' : ignored(path));
+    return { dockerfile, tar: packTree(directory, { ...common, omits, extra }) };
   }
   // Listing both files as ignored makes the node remove them before the first step.
   const extra = {
@@ -87,7 +92,8 @@ function ignoredBy(
 function readIgnoreFile(path: string): { rules: Dockerignore; text: string } {
   try {
     const text = existsSync(path) ? readTextFile(path, BUILD_LIMITS.dockerfile, LINE_COMMENTS) : '';
-    return { rules: new Dockerignore(text), text };
+    // On Windows a backslash is a separator, as for Docker, and not an escape.
+    return { rules: new Dockerignore(toPosix(text)), text: toPosix(text) };
   } catch (error) {
     throw new CliError(`cannot read ${path}: ${errorMessage(error)}`);
   }

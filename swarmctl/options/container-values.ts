@@ -5,6 +5,7 @@ import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 import { parseJsonObject } from './json.ts';
+import { refuseWindowsSource } from './mount.ts';
 
 export interface RestartPolicy {
   readonly Name: string;
@@ -30,6 +31,7 @@ export interface VolumeOption {
 
 /** `--volume`. A source that begins with a dot is a path from here. */
 export function parseVolume(text: string): VolumeOption {
+  refuseWindowsSource(text);
   const [source = '', target, options, ...more] = text.split(':');
   if (target === undefined) return { anonymous: source };
   if (more.length > 0 || target === '' || source === '') {

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { tmpfsOptionPairs } from '../../common/docker/tmpfs-options.ts';
 import { splitPair } from '../../common/text.ts';
+import { IS_WINDOWS, isWindowsPath } from '../platform/paths.ts';
 import { parseBooleanField, parseBytes, parseFields, parseFileMode } from './parse.ts';
 
 type Json = Record<string, unknown>;
@@ -77,5 +78,13 @@ export function parseMount(text: string): Json {
     parent[field] = parse ? parse(value, key, parent[field]) : value;
   }
   if (!mount['Target']) throw new InvalidArgumentError(`"${text}": target is required.`);
+  if (mount['Type'] === 'bind') refuseWindowsSource(String(mount['Source']));
   return mount;
+}
+
+export function refuseWindowsSource(source: string): void {
+  if (!IS_WINDOWS || !(isWindowsPath(source) || source.startsWith('.'))) return;
+  throw new InvalidArgumentError(
+    'The source is a Windows path, but a bind mount takes a path on the node. Copy the files with "swarmctl cp", or mount them in a Compose file.',
+  );
 }

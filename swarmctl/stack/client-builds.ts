@@ -40,7 +40,10 @@ export async function clientBuilder(
   }
   if (usage.Refusal) throw new CliError(usage.Refusal);
   const builder = await findBuilder(context, options.builder);
-  const isNative = usage.Architecture === (process.arch === 'x64' ? 'amd64' : process.arch);
+  // Elsewhere the builder runs in a VM, and Node.js may be emulated.
+  const isNative =
+    process.platform === 'linux' &&
+    usage.Architecture === (process.arch === 'x64' ? 'amd64' : process.arch);
   const platform = isNative ? undefined : `linux/${usage.Architecture}`;
 
   return async ({ build, tag }) => {

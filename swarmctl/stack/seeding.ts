@@ -13,9 +13,9 @@ import { ApiError, filtersQuery } from '../client.ts';
 import type { LoadedProject } from '../compose/project.ts';
 import type { Context } from '../context.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { isWithin } from '../platform/paths.ts';
 import { stackFilter } from './api.ts';
 import type { Conversion, ConvertOptions } from './convert/index.ts';
-import { isWithin } from './convert/values.ts';
 
 export async function seedingOptions(
   { api }: Context,

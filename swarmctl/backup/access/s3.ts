@@ -1,10 +1,10 @@
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { TargetCredentialsObject } from '../../../common/docker/api-backups.ts';
 import { decodeText, LINE_COMMENTS, PEM } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { prompt, promptSecret } from '../../options/prompt.ts';
+import { homeDirectory } from '../../platform/paths.ts';
 import { pemBlocks } from './pem.ts';
 import { readSecretFile } from './secret-file.ts';
 
@@ -37,7 +37,7 @@ async function gatherKeys(context: Context, file?: string): Promise<TargetCreden
   if (env.AWS_SHARED_CREDENTIALS_FILE)
     return read('AWS_SHARED_CREDENTIALS_FILE', env.AWS_SHARED_CREDENTIALS_FILE);
   // Only on request: the default profile is a personal key, which does not belong on the nodes.
-  if (env.AWS_PROFILE) return read('AWS_PROFILE', join(env.HOME ?? homedir(), '.aws/credentials'));
+  if (env.AWS_PROFILE) return read('AWS_PROFILE', join(homeDirectory(env), '.aws/credentials'));
   if (!context.input.isTTY || !context.isTerminal) {
     throw new CliError(
       'S3 requires an access key: use --s3-credentials FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',

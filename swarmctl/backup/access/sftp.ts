@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { SftpAddress } from '../../../common/backups/address.ts';
 import type { TargetCredentialsObject } from '../../../common/docker/api-backups.ts';
@@ -8,6 +7,7 @@ import { decodeText, PEM } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { prompt } from '../../options/prompt.ts';
+import { homeDirectory } from '../../platform/paths.ts';
 import { type HostKey, hostKeysIn, knownHostName } from './known-hosts.ts';
 import { pemBlocks } from './pem.ts';
 import { readSecretFile } from './secret-file.ts';
@@ -73,7 +73,7 @@ async function trustedKeys(
     const list = offered.map(({ type, fingerprint }) => `\n  ${type} ${fingerprint}`).join('');
     throw new CliError(`--host-key matches none of the keys that ${name} presents:${list}`);
   }
-  const own = join(context.env.HOME ?? homedir(), '.ssh', 'known_hosts');
+  const own = join(homeDirectory(context.env), '.ssh', 'known_hosts');
   const known = hostKeysIn(await readFile(own, 'utf8').catch(() => ''), name);
   if (known.some(({ isRevoked }) => !isRevoked)) return known;
   return [...known, await confirmKey(context, name, await scan(context, address))];

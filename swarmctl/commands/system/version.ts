@@ -38,7 +38,7 @@ async function version(context: Context, format: string | undefined): Promise<vo
     Version: VERSION,
     ApiVersion: API_VERSION,
     NodeVersion: process.version,
-    Os: process.platform,
+    Os: process.platform.replace('win32', 'windows'),
     Arch: process.arch === 'x64' ? 'amd64' : process.arch,
   };
   let server: ServerVersion | null = null;

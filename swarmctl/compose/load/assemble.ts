@@ -22,6 +22,7 @@ import {
   withEntries,
   without,
 } from './tree.ts';
+import { Variables } from './variables.ts';
 
 export interface ParsedFile {
   readonly path: string;
@@ -98,7 +99,7 @@ export class Assembler {
       envFiles.push({ path: dotEnv, from: entry.at });
     }
     const defaults = session.readEnvFiles(envFiles, (name) => scope.environment.get(name));
-    const environment = new Map([...defaults, ...scope.environment]);
+    const environment = new Variables([...defaults, ...scope.environment]);
     return this.assemble(files, session.scope(directory, environment), chain);
   }
 }

@@ -1,8 +1,10 @@
 /** Finds a project's files, directory and variables from the options and the `COMPOSE_` variables. */
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { booleanOf } from '../../../common/boolean.ts';
+import { IS_WINDOWS } from '../../platform/paths.ts';
 import { ComposeError } from '../compose-error.ts';
 import { type Session, STDIN } from './session.ts';
+import { Variables } from './variables.ts';
 
 export interface DiscoveryOptions {
   /** Merged in order; `-` is standard input. */
@@ -31,7 +33,8 @@ const OVERRIDE_NAMES = [
 
 export function discover(options: DiscoveryOptions, session: Session): Discovery {
   const { cwd, env, isFile } = session.host;
-  const environment = new Map<string, string>();
+  // Windows shells do not export PWD, and `$PWD/data` would name /data on the nodes.
+  const environment = new Variables(IS_WINDOWS ? [['PWD', cwd]] : []);
   for (const [name, value] of Object.entries(env)) {
     if (value !== undefined) environment.set(name, value);
   }

@@ -1,8 +1,9 @@
 /** Scalar types of the schema. Each also takes a string, which is what interpolation yields. */
 import { isIP } from 'node:net';
-import { isAbsolute, join } from 'node:path';
+import { isAbsolute, join, posix, resolve } from 'node:path';
 import { formatDuration } from '../../../common/docker/duration.ts';
 import { parseSize } from '../../../common/docker/units.ts';
+import { isWindowsPath } from '../../platform/paths.ts';
 import type { ScalarSchema, Scope } from './schema.ts';
 
 function scalar(expected: string, parse: ScalarSchema['parse']): ScalarSchema {
@@ -92,18 +93,18 @@ export const buildContext = scalar('a path or a URL', (value, scope) => {
 });
 
 export function isAbsolutePath(path: string): boolean {
-  return isAbsolute(path) || /^(?:[a-z]:[\\/]|\\\\)/i.test(path);
+  return isAbsolute(path) || isWindowsPath(path);
 }
 
 export function absolutePath(path: string, { directory, home }: Scope): string {
   if (isAbsolutePath(path)) return path;
-  if (!path.startsWith('~')) return cleanPath(join(directory, path));
-  return cleanPath(home ? join(home, path.slice(1)) : join(directory, path));
+  if (!path.startsWith('~')) return resolve(directory, path);
+  return resolve(home ? join(home, path.slice(1)) : join(directory, path));
 }
 
-/** Without `.`, `..` and a trailing slash. */
+/** A container's path without `.`, `..` and a trailing slash. */
 export function cleanPath(path: string): string {
-  return join(path).replace(/(?<=.)\/$/, '');
+  return posix.join(path).replace(/(?<=.)\/$/, '');
 }
 
 /** Go's `%v`, which gives a float an exponent sooner than JavaScript does. */

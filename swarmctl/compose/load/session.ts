@@ -1,8 +1,9 @@
 /** The state of one load: its files, limits and warnings. */
-import { isAbsolute, relative } from 'node:path';
+import { isAbsolute } from 'node:path';
 import { errorMessage } from '../../../common/errors.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { type TextFormat, YAML } from '../../../common/text-file.ts';
+import { homeVariable, isOutside, relativePosix, toPosix } from '../../platform/paths.ts';
 import { ComposeError } from '../compose-error.ts';
 import { Budget } from './budget.ts';
 import { parseEnvFile } from './env-file.ts';
@@ -55,7 +56,7 @@ export class Session {
 
   scope(directory: string, environment: ReadonlyMap<string, string>): Scope {
     const warn = (at: Position, message: string) => this.warn(at, message);
-    return { directory, environment, home: this.host.env.HOME, budget: this.budget, warn };
+    return { directory, environment, home: homeVariable(this.host.env), budget: this.budget, warn };
   }
 
   substitution(lookup: Substitution['lookup']): Substitution {
@@ -85,8 +86,8 @@ export class Session {
   /** Relative to the working directory if the file is inside it. */
   nameOf(path: string): string {
     if (!isAbsolute(path)) return path === STDIN ? '(stdin)' : path;
-    const name = relative(this.host.cwd, path);
-    return name === '' || name.startsWith('../') ? path : name;
+    const name = relativePosix(this.host.cwd, path);
+    return name === '' || isOutside(name) ? path : name;
   }
 
   #read(path: string, from: Position | undefined): string {
@@ -95,7 +96,7 @@ export class Session {
       this.#texts.set(path, text);
       return text;
     } catch (error) {
-      const isRemote = /\/(?:(?:https?|oci|git|ssh):\/|git@)/.test(path);
+      const isRemote = /\/(?:(?:https?|oci|git|ssh):\/|git@)/.test(toPosix(path));
       const reason = isRemote
         ? 'remote files are not supported; download it first'
         : (REASONS[errorCode(error)] ?? errorMessage(error));

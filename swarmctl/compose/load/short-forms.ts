@@ -1,4 +1,5 @@
 import { expandPortSpec, splitPortSpec } from '../../options/port-spec.ts';
+import { IS_WINDOWS, isWindowsPath } from '../../platform/paths.ts';
 import type { ModelPath, Mount, Port } from '../project.ts';
 import { absolutePath, cleanPath, isAbsolutePath } from './scalars.ts';
 import type { Scope } from './schema.ts';
@@ -127,7 +128,9 @@ export const expandMount: Expand = (short, scope, path) => {
   if (child(tree, 'relative')) failAt(tree, path)('unknown key "relative"');
   if (textAt(tree, 'type') !== 'bind') return tree;
   const source = textAt(tree, 'source') ?? failAt(tree, path)('a bind mount needs a "source"');
-  if (isAbsolutePath(source)) return tree;
+  // No node has a drive or a share of this machine, so its files are copied like the project's.
+  const isLocal = IS_WINDOWS && isWindowsPath(source) && !source.startsWith('\\\\.\\');
+  if (isAbsolutePath(source) && !isLocal) return tree;
   return withEntries(tree, [
     ['source', treeOf(absolutePath(source, scope), child(tree, 'source')?.at ?? tree.at)],
     ['relative', treeOf(true, tree.at)],

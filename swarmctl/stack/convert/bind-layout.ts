@@ -2,8 +2,8 @@
 import { basename, posix, resolve } from 'node:path';
 import type { Mount, ServiceSpec } from '../../../common/docker/api-service-spec.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
-import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import type * as Compose from '../../compose/project.ts';
+import { dockerfileText } from './crlf-scripts.ts';
 import { declaredFileMounts } from './files.ts';
 import { hiddenPaths, isPartOf, objectName } from './local-files.ts';
 import { type ServiceScope, type StackScope, serviceScope } from './scope.ts';
@@ -127,13 +127,10 @@ export function hasVolumeOf({ deployed, stack }: ServiceScope, path: string): bo
 
 /** Mounting the build context over the code that the image copied is a live-reload setup. */
 export function isInImage(scope: ServiceScope, source: string): boolean {
-  const { files } = scope.stack;
   const { build } = scope.service;
   if (!build || resolve(build.context) !== source || hasVolumeOf(scope, source)) return false;
-  const path = resolve(source, build.dockerfile ?? 'Dockerfile');
-  const read = () => (files.stat(path) ? `${files.read(path, BUILD_LIMITS.dockerfile.max)}` : '');
   return /^[ \t]*(COPY|ADD)[ \t]+(--(?!from)\S+[ \t]+)*\.\/?[ \t]/im.test(
-    build.dockerfile_inline ?? read(),
+    dockerfileText(scope.stack, build),
   );
 }
 

@@ -3,6 +3,7 @@ import { compact } from '../../../common/compact.ts';
 import type { Build } from '../../compose/project.ts';
 import { parseHost } from '../../options/container-values.ts';
 import { ulimits } from './container.ts';
+import { warnOfCrlfScripts } from './crlf-scripts.ts';
 import { normalizedImage, writtenImage } from './images.ts';
 import type { ServiceScope } from './scope.ts';
 import type { ServiceBuild } from './types.ts';
@@ -22,6 +23,7 @@ export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
       report.at('dockerfile').refuse(`${path} does not exist`);
     }
   });
+  warnOfCrlfScripts(scope, build);
   const platform = scope.service.platform ?? platforms[0];
   if (platforms.length > 1) report.at('platforms').warn(`only ${platform} is built`);
   const image = normalizedImage(writtenImage(scope), scope.report);

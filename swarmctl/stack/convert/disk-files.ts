@@ -1,4 +1,5 @@
 import { closeSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs';
+import { fileMode } from '../../platform/files.ts';
 import type { FileAccess } from './types.ts';
 
 export const diskFiles: FileAccess = {
@@ -7,7 +8,7 @@ export const diskFiles: FileAccess = {
     if (!stats) return undefined;
     const { size, mode, uid, gid } = stats;
     const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'directory' : 'other';
-    return { kind, realPath: realpathSync(path), size, mode: mode & 0o777, uid, gid };
+    return { kind, realPath: realpathSync(path), size, mode: fileMode(mode) & 0o777, uid, gid };
   },
 
   list: (directory) => readdirSync(directory),

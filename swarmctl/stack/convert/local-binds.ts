@@ -1,10 +1,11 @@
 /** Bind mounts of project files, which exist on the client but not on the nodes. */
-import { basename, posix, relative, resolve } from 'node:path';
+import { basename, posix, resolve } from 'node:path';
 import { compact } from '../../../common/compact.ts';
 import type { Mount } from '../../../common/docker/api-service-spec.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { errorMessage, invalid, isSwarmError } from '../../../common/errors.ts';
 import type * as Compose from '../../compose/project.ts';
+import { isWithin, relativePosix } from '../../platform/paths.ts';
 import {
   type BindLayout,
   hasVolumeOf,
@@ -25,7 +26,6 @@ import {
 } from './local-files.ts';
 import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 import { pathInVolume, seedFiles, seedReferences } from './seeds.ts';
-import { isWithin } from './values.ts';
 
 export interface Mounted {
   readonly mounts?: readonly Mount[];
@@ -59,7 +59,7 @@ export function convertLocalBind(scope: BindScope, targets: readonly string[]): 
   const parts = [
     root ? inVolume(scope, root, source) : copied(scope, source, [...hidden, ...inner]),
     ...inner.map((path) => {
-      const target = posix.join(bind.target, relative(source, path));
+      const target = posix.join(bind.target, relativePosix(source, path));
       return inVolume({ ...scope, bind: { ...bind, target } }, path, path);
     }),
   ];
@@ -95,7 +95,7 @@ function innerRoots(scope: BindScope, source: string, hidden: readonly string[])
   const mounted = deployed?.TaskTemplate.ContainerSpec?.Mounts ?? [];
   return below.filter((root) => {
     const volume = objectName(stack, root);
-    const target = posix.join(scope.bind.target, relative(source, root));
+    const target = posix.join(scope.bind.target, relativePosix(source, root));
     if (mounted.some(({ Source, Target }) => Source === volume && Target === target)) return true;
     if (layout.deployed.get(volume)?.isSeeded !== false) return true;
     if (!layout.binds.some((one) => one.source === root && one.needsVolume)) return false;
@@ -189,7 +189,9 @@ function copied(scope: BindScope, source: string, hidden: readonly string[]): Mo
     : [];
   const files = found.filter((file) => file.info.kind === 'file');
   const copies = () =>
-    files.map((file) => copyOf(stack, file, posix.join(bind.target, relative(source, file.path))));
+    files.map((file) =>
+      copyOf(stack, file, posix.join(bind.target, relativePosix(source, file.path))),
+    );
   if (info?.kind === 'file') {
     if (info.size === 0 && !bind.read_only) {
       const hint = 'Upgrade all nodes, mount a named volume on its directory, or add :ro.';

@@ -1,12 +1,14 @@
 /** Reads the files of a relative bind mount, which travel to the nodes as configs and secrets. */
-import { basename, dirname, join, posix, relative } from 'node:path';
+import { basename, dirname, join, posix } from 'node:path';
 import { BIND_COPY_LIMITS } from '../../../common/limits/bind-copies.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { isOutside, isWithin, relativePosix } from '../../platform/paths.ts';
+import { warnOfCrlfScript } from './crlf-scripts.ts';
 import { DATA_LIMITS, type FileMount, payload } from './files.ts';
 import type { Report } from './report.ts';
 import { type StackScope, stackLabels } from './scope.ts';
 import type { FileInfo } from './types.ts';
-import { isWithin, nameForPath } from './values.ts';
+import { nameForPath } from './values.ts';
 
 export interface LocalFile {
   readonly path: string;
@@ -15,13 +17,13 @@ export interface LocalFile {
 
 /** A path as it is written in the project: `./data`. */
 export function shownPath({ loaded }: StackScope, path: string): string {
-  const local = relative(loaded.directory, path);
-  return local.startsWith('../') ? local : `./${local}`;
+  const local = relativePosix(loaded.directory, path);
+  return isOutside(local) ? local : `./${local}`;
 }
 
 /** The name of the volume, config or secret that stands for a path. */
 export function objectName({ loaded, project }: StackScope, path: string): string {
-  return nameForPath(project.name, relative(loaded.directory, path));
+  return nameForPath(project.name, relativePosix(loaded.directory, path));
 }
 
 /** A file that only keeps its directory in version control. */
@@ -51,8 +53,9 @@ export function walk(
     if (info.kind === 'file') {
       bytes += info.size;
       const limit = { ...DATA_LIMITS[kindOf(info)], hint: BIND_COPY_LIMITS.bytes.hint };
-      checkLimit(limit, relative(dirname(root.path), path), info.size);
+      checkLimit(limit, relativePosix(dirname(root.path), path), info.size);
       checkLimit(BIND_COPY_LIMITS.bytes, shown, bytes);
+      if (info.mode & 0o111) warnOfCrlfScript(stack, path, report);
       continue;
     }
     const names = stack.files
@@ -66,7 +69,7 @@ export function walk(
         queue.push({ path: child, info: found });
       } else {
         report.warn(
-          `${relative(root.path, child)} is not copied: it is not a regular file within ${shown}`,
+          `${relativePosix(root.path, child)} is not copied: it is not a regular file within ${shown}`,
         );
       }
     }
@@ -76,7 +79,7 @@ export function walk(
 
 /** Whether a `walk` of `root` reaches `path`, or would if it existed. */
 export function isPartOf({ files }: StackScope, path: string, root: string): boolean {
-  if (!isWithin(path, root) || relative(root, path).split('/').includes('.git')) return false;
+  if (!isWithin(path, root) || relativePosix(root, path).split('/').includes('.git')) return false;
   const [inner, outer] = [files.stat(path), files.stat(root)];
   return !inner || !outer || isWithin(inner.realPath, outer.realPath);
 }

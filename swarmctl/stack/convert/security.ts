@@ -3,6 +3,7 @@ import type { ContainerSpec } from '../../../common/docker/api-service-spec.ts';
 import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
 import { withSecurityOption } from '../../../common/docker/service-security.ts';
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
+import { decodeText } from '../../../common/text-file.ts';
 import type { Mapping } from '../../compose/project.ts';
 import type { ServiceScope } from './scope.ts';
 import { nonEmpty } from './values.ts';
@@ -39,7 +40,9 @@ function capabilities(names: readonly string[] = []): string[] {
 function withProfile({ stack: { files, loaded } }: ServiceScope, option: string): string {
   const [, file] = /^seccomp[=:](?!(?:unconfined|builtin)$)(.+)$/.exec(option) ?? [];
   if (!file) return option;
-  const profile = `${files.read(resolve(loaded.directory, file), CONFIG_FILE_LIMITS.clientFile.max)}`;
+  const bytes = files.read(resolve(loaded.directory, file), CONFIG_FILE_LIMITS.clientFile.max);
+  // Decoding would change the line ends in a deployed spec, and so restart its tasks.
+  const profile = /^\s*\{[^\0]/.test(bytes.toString('latin1')) ? `${bytes}` : decodeText(bytes);
   parseSeccompProfile(profile);
   return `seccomp=${profile}`;
 }

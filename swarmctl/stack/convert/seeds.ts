@@ -1,6 +1,7 @@
 /** The files that nodes write into the volume of a relative bind mount. */
-import { basename, dirname, relative } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { DIRECTORY_BIT, isInSubpath, seedTarget } from '../../../common/docker/volume-seed.ts';
+import { isWithin, relativePosix } from '../../platform/paths.ts';
 import type { BindLayout } from './bind-layout.ts';
 import { type FileMount, payload } from './files.ts';
 import {
@@ -14,7 +15,7 @@ import {
 import type { Report } from './report.ts';
 import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 import type { FileInfo } from './types.ts';
-import { isWithin, nameForPath } from './values.ts';
+import { nameForPath } from './values.ts';
 
 const NEW_DIRECTORY: FileInfo = {
   kind: 'directory',
@@ -67,7 +68,7 @@ export function seedFiles(
 
 /** Where `path` is in the volume of `root`. The volume of a single file holds it under its name. */
 export function pathInVolume(root: string, path: string, isFile: boolean): string {
-  return relative(root, path) || (isFile ? basename(path) : '');
+  return relativePosix(root, path) || (isFile ? basename(path) : '');
 }
 
 /** Only the files in `subpath` and its parents, so that changes to others do not restart the service. */

@@ -18,8 +18,3 @@ export function nameForPath(stack: string, path: string): string {
   const hash = createHash('sha256').update(`${stack}/${path}`).digest('hex').slice(0, 8);
   return `${`${stack}_${slug}`.slice(0, READABLE_LENGTH)}-${hash}`;
 }
-
-/** Whether `path` is `directory` or lies below it. Both are absolute and normalized. */
-export function isWithin(path: string, directory: string): boolean {
-  return `${path}/`.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
-}
