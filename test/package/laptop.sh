@@ -5,4 +5,5 @@ dir=$1; shift
 
 # ssh takes the home directory from passwd, not from HOME.
 for file in passwd hosts resolv.conf; do mount --bind "$dir/$file" "/etc/$file"; done
+mount --bind "$dir/run" /run
 exec "$@"

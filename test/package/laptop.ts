@@ -18,11 +18,13 @@ export class Laptop {
   readonly env: Record<string, string> = {
     HOME: this.home,
     PATH: `${this.home}/.local/bin:${this.home}/bin:${dirname(process.execPath)}:/usr/bin:/bin`,
+    XDG_RUNTIME_DIR: '/run/user/0',
     LANG: 'C.UTF-8',
   };
 
   constructor() {
     this.write('.ssh/config', '');
+    mkdirSync(join(this.#directory, 'run/user/0'), { recursive: true, mode: 0o700 });
     this.write('.npmrc', `prefix=${this.home}/.local\nupdate-notifier=false\n`);
     this.write('../passwd', `root:x:0:0::${this.home}:/bin/bash\n`);
     this.write('../hosts', '127.0.0.1 localhost\n');

@@ -31,9 +31,10 @@ function sourceDigest(): string {
 }
 
 function removeUnused(): void {
-  for (const name of readdirSync(CACHE).filter((each) => each.startsWith('release-'))) {
+  for (const name of readdirSync(CACHE).filter((each) => /^release-\w+$/.test(each))) {
     const path = join(CACHE, name);
     const usedAt = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;
-    if (Date.now() - usedAt > MAX_UNUSED_MS) rmSync(path, { recursive: true, force: true });
+    if (Date.now() - usedAt < MAX_UNUSED_MS) continue;
+    for (const suffix of ['.built', '', '.lock']) rmSync(path + suffix, { recursive: true, force: true });
   }
 }
