@@ -307,6 +307,11 @@ export class NetDriver implements NetDriverApi {
     }
   }
 
+  openTcpSocket(containerId: string, family: 4 | 6): number {
+    const init = { protocol: 'tcp', address: family === 6 ? '::' : '0.0.0.0', port: 0 } as const;
+    return this.#components.kernel.openSocket(this.#require(containerId).netns, init).fd;
+  }
+
   setBackup(containerId: string, isBackup: boolean): void {
     const sandbox = this.#sandboxes.get(containerId);
     if (!sandbox || sandbox.isBackup === isBackup) return;

@@ -305,6 +305,8 @@ export interface NetDriverApi {
   listens(containerId: string, ports: readonly number[]): boolean;
   /** The container's listening sockets, without the embedded DNS server's. Undefined if unreadable. */
   listeners(containerId: string): readonly Listener[] | undefined;
+  /** An unconnected socket in the container's network namespace. The caller closes the descriptor. */
+  openTcpSocket(containerId: string, family: 4 | 6): number;
   /** A backup gets connections only while no other task accepts them, even after `enableService`. */
   setBackup(containerId: string, isBackup: boolean): void;
   /**

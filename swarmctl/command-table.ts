@@ -134,6 +134,7 @@ const PROGRAM: Table = {
   ...CONTAINERS,
   top: () => import('./commands/system/top.ts'),
   dashboard: () => import('./commands/dashboard.ts'),
+  'port-forward': () => import('./commands/port-forward.ts'),
   why: () => import('./commands/why.ts'),
   audit: () => import('./commands/system/audit.ts'),
   ps: () => import('./commands/container/list.ts'),

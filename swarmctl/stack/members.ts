@@ -30,7 +30,7 @@ export function requireMember(stack: StackObject, word: string): StackServiceSta
 
 /** The tasks whose containers run, healthy ones first. `index` is a slot, or counts the nodes of a global service. */
 export async function runningTasks(
-  context: Context,
+  context: Pick<Context, 'api'>,
   { ID, Name }: Pick<StackServiceStatus, 'ID' | 'Name'>,
   index?: number,
 ): Promise<[TaskObject, ...TaskObject[]]> {
@@ -66,7 +66,7 @@ export async function onAllNodes(context: Context): Promise<Context> {
   return Object.create(context, { api: { value: await context.api.ofCluster() } });
 }
 
-function hasProcess({ DesiredState, Status }: TaskObject): boolean {
+export function hasProcess({ DesiredState, Status }: TaskObject): boolean {
   return (
     ['running', 'complete'].includes(DesiredState) &&
     ['starting', 'running'].includes(Status.State) &&

@@ -43,6 +43,7 @@ import { networkRoutes } from './routes/networks.ts';
 import { nodeRoutes } from './routes/nodes.ts';
 import { ownerRoutes } from './routes/owners.ts';
 import { pluginRoutes } from './routes/plugins.ts';
+import { portForwardRoutes } from './routes/port-forward.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
 import { serviceRoutes } from './routes/services.ts';
@@ -94,6 +95,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   containerRoutes,
   containerStreamRoutes,
   execRoutes,
+  portForwardRoutes,
   archiveRoutes,
   imageRoutes,
   buildRoutes,

@@ -31,6 +31,10 @@ export class Conversation {
     this.#child.stdin.write(text);
   }
 
+  signal(name: NodeJS.Signals): void {
+    this.#child.kill(name);
+  }
+
   /** Closes its standard input. */
   end(): void {
     this.#child.stdin.end();

@@ -40,6 +40,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'backup-commands': ['rclone', 'sshd'],
   'backup-node-faults': ['rclone'],
   'backup-target-faults': ['rclone'],
+  'port-forward': ['sshd'],
   'proxy-lifecycle': ['haproxy'],
   'recovery-drill': ['rclone'],
   'recovery-rehearsal': ['rclone'],

@@ -20,6 +20,8 @@ export interface ServerOptions {
   readonly port?: number;
   /** For S3: HTTPS with a private CA. */
   readonly isTls?: boolean;
+  /** For sshd: allows commands, with this PATH. */
+  readonly commandPath?: string;
 }
 
 export interface BackupServer {
@@ -70,7 +72,7 @@ StrictModes no
 PidFile none
 DisableForwarding yes
 Subsystem sftp internal-sftp
-ForceCommand internal-sftp
+${options.commandPath ? `SetEnv PATH=${options.commandPath}` : 'ForceCommand internal-sftp'}
 `;
   await writeFile(join(home, 'config'), config);
   // sshd's accounts and directory exist only in its mount namespace.

@@ -111,6 +111,8 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
         privileged(at(body, 'Privileged')),
       ];
     }
+    case 'container.port-forward':
+      return query.getAll('port').map((port) => labelled('port', port));
     case 'container.commit':
       return [labelled('image', imageIn(query))];
     case 'container.rename':
