@@ -118,6 +118,11 @@ export interface StackPlan {
   readonly Warnings: readonly string[];
 }
 
+/** `POST /services/plan` and `POST /services/{id}/plan`, which take the requests of create and update. */
+export interface ServicePlan extends Pick<StackPlan, 'Changes' | 'Warnings'> {
+  readonly Name: string;
+}
+
 export type DataOutcome =
   | 'kept'
   | 'created'

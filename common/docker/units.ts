@@ -1,5 +1,9 @@
 // Durations and sizes as Docker prints them.
 
+/** The smallest limit or reservation of a task. */
+export const MIN_NANO_CPUS = 1e6;
+export const MIN_MEMORY_BYTES = 4 * 1024 * 1024;
+
 /** "Less than a second", "5 seconds", "About a minute", "3 minutes", "About an hour", "2 days", … */
 export function humanDuration(ms: number): string {
   const seconds = Math.floor(ms / 1000);

@@ -4,7 +4,7 @@ import { ROUTE_LIMITS } from '../limits/routes.ts';
 import { closestWord } from '../spelling.ts';
 import { splitPair } from '../text.ts';
 import { normalizeHost, normalizePath, quoted } from './address.ts';
-import { type Route, routeName, TLS_MODES } from './route.ts';
+import { type Route, routeName, splitRoutes, TLS_MODES } from './route.ts';
 import {
   bodyBytesOf,
   cookieNameOf,
@@ -81,10 +81,7 @@ export const ROUTE_KEYS: readonly string[] = Object.keys(OPTIONS);
 
 /** Parses the label `swarm.routes`. Secrets have no ID yet. */
 export function parseRoutes(label: string): Route[] {
-  const texts = label
-    .replace(/,\s+/g, ',')
-    .split(/[\s;]+/)
-    .filter(Boolean);
+  const texts = splitRoutes(label);
   checkLimit(ROUTE_LIMITS.perService, 'routes', texts.length);
   const routes = texts.map(parseRoute);
   const repeated = routes.map(routeName).find((name, i, names) => names.indexOf(name) < i);

@@ -14,6 +14,13 @@ export const PROXY_ERROR_LENGTH_MAX = 500;
 
 export const ACME_CHALLENGE_PATH = '/.well-known/acme-challenge/';
 
+export function splitRoutes(label: string): string[] {
+  return label
+    .replace(/,\s+/g, ',')
+    .split(/[\s;]+/)
+    .filter(Boolean);
+}
+
 /** Unique in a swarm: `shop.example.com`, or `shop.example.com/api`. */
 export function routeName({ host, path }: Pick<Route, 'host' | 'path'>): string {
   return path === '/' ? host : host + path;

@@ -25,6 +25,7 @@ import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
 import * as stacks from '../stacks/operations.ts';
+import { planServiceWrite } from '../stacks/plan/single-service.ts';
 import { cancelPromotion, promoteVolume } from '../standby/promotion/operations.ts';
 import type { Store } from '../store/types.ts';
 import * as users from '../users/operations.ts';
@@ -52,6 +53,7 @@ interface Operation<M extends OperationName> {
 const OPERATIONS = {
   createService: { handler: services.createService, guard: guards.newService },
   updateService: { handler: services.updateService, guard: guards.changedService },
+  planService: { handler: planServiceWrite, guard: guards.since(3) },
   removeService: { handler: services.removeService, guard: guards.none },
   createNetwork: { handler: networks.createNetwork, guard: guards.newSpec('network') },
   enlargeNetwork: { handler: networks.enlargeNetwork, guard: guards.since(3) },

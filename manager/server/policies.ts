@@ -47,6 +47,10 @@ const adminOnly = 'admin';
 export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typeof adminOnly } = {
   createService: creation('service'),
   updateService: { check: authorizeServiceUpdate },
+  planService: {
+    check: (actor, { create = {}, update }) =>
+      update ? authorizeServiceUpdate(actor, update) : creation('service').check(actor, create),
+  },
   removeService: { check: (actor, { id }) => authorizeTarget(actor, 'remove', 'service', id) },
   runJob: { check: (actor, { serviceId }) => authorizeTarget(actor, 'run', 'service', serviceId) },
   createNetwork: creation('network'),

@@ -44,15 +44,20 @@ export async function createService(
   context: ControlContext,
   request: CreateServiceRequest,
 ): Promise<{ service: Service }> {
-  const spec = required(request, 'spec');
   const service = await writeAdmitted(context, 'service', (tx) =>
-    putService(context, tx, undefined, {
-      source: 'client',
-      spec,
-      caller: restrictedCaller(context.origin),
-    }),
+    writeCreation(context, tx, request),
   );
   return { service };
+}
+
+export function writeCreation(
+  context: WriteContext,
+  tx: WriteTx,
+  request: CreateServiceRequest,
+): Service {
+  const spec = required(request, 'spec');
+  const caller = restrictedCaller(context.origin);
+  return putService(context, tx, undefined, { source: 'client', spec, caller });
 }
 
 /**
@@ -64,22 +69,29 @@ export async function updateService(
   context: ControlContext,
   request: UpdateServiceRequest,
 ): Promise<{ service: Service }> {
-  const id = request.serviceId;
+  const service = await writeAdmitted(context, 'service', (tx) =>
+    writeUpdate(context, tx, request),
+  );
+  return { service };
+}
+
+export function writeUpdate(
+  context: WriteContext,
+  tx: WriteTx,
+  request: UpdateServiceRequest,
+): Service {
   const version = required(request, 'version').index;
   const spec = required(request, 'spec');
   const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
-  const service = await writeAdmitted(context, 'service', (tx) => {
-    const stored = requireObject(tx, 'service', id);
-    refuseStale(stored, version);
-    const write: ServiceWrite = rollback ? rollbackOf(stored) : { source: 'client', spec };
-    const updated = putService(context, tx, stored, {
-      ...write,
-      caller: restrictedCaller(context.origin),
-    });
-    auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
-    return updated;
+  const stored = requireObject(tx, 'service', request.serviceId);
+  refuseStale(stored, version);
+  const write: ServiceWrite = rollback ? rollbackOf(stored) : { source: 'client', spec };
+  const updated = putService(context, tx, stored, {
+    ...write,
+    caller: restrictedCaller(context.origin),
   });
-  return { service };
+  auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
+  return updated;
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */

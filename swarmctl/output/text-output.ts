@@ -1,9 +1,7 @@
-/**
- * `\p{Cc}`, `\p{Bidi_Control}`, and Unicode's line and paragraph separators. Spelled out, because
- * property escapes load ICU data at every start.
- */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it finds
-const CONTROL = /[\x00-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+import { CONTROL, escapeLine } from '../../common/escape.ts';
+
+export { escapeLine };
+
 /** Select Graphic Rendition: colours and bold. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the sequence starts with ESC
 const STYLE = /\x1b\[[\d;]*m/g;
@@ -43,11 +41,6 @@ export class TextOutput {
     const shown = (match: string) => (this.#allowed.has(match) ? match : escapeLine(match));
     this.raw.write(text.replace(STYLE_OR_CONTROL, shown));
   }
-}
-
-/** Escapes line feeds and tabs too, for a value that must not forge a line or a column. */
-export function escapeLine(text: string): string {
-  return text.replace(CONTROL, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /** `escapeLine` for a table cell. Colours are left for `TextOutput` to allow or escape. */

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { shellWords } from '../../common/shell-words.ts';
 import { refuseFlag } from '../options/docker-flags.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
 import {
@@ -11,6 +12,7 @@ import {
   parseInteger,
 } from '../options/parse.ts';
 import { addCronFlags, type CronFlags } from './cron-flags.ts';
+import { DRY_RUN } from './dry-run.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
   new Option(flags, text).choices(choices);
@@ -22,6 +24,7 @@ const ORDERS = ['stop-first', 'start-first'];
 export interface CommonFlags extends HealthFlags, CronFlags {
   containerLabel?: string[];
   detach?: boolean;
+  dryRun?: boolean;
   quiet?: boolean;
   dnsIncludeUnready?: boolean;
   endpointMode?: string;
@@ -71,6 +74,7 @@ export function addCommonFlags(command: Command): Command {
   refuseFlag(command, '--isolation <name>', 'Linux has only the default isolation', ['default']);
   return addCronFlags(addHealthFlags(command))
     .option('-d, --detach', 'return without waiting for the service to converge')
+    .option(...DRY_RUN)
     .option('-q, --quiet', 'do not print progress')
     .addOption(
       oneOf(
@@ -187,18 +191,7 @@ export function addUpdateFlags(command: Command): Command {
 
 /** An argument that shells would split: quotes and backslashes as in sh, nothing expanded. */
 export function splitCommand(text: string): string[] {
-  const words: string[] = [];
-  const pattern = /\s*((?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+)/gy;
-  let end = 0;
-  for (const match of text.matchAll(pattern)) {
-    end = match.index + match[0].length;
-    words.push(
-      (match[1] as string).replace(/"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/g, (_all, a, b, c) =>
-        a !== undefined ? a.replace(/\\(["\\$`])/g, '$1') : (b ?? c),
-      ),
-    );
-  }
-  if (text.slice(end).trim() !== '')
-    throw new InvalidArgumentError(`"${text}" has an unterminated quote.`);
+  const words = shellWords(text);
+  if (!words) throw new InvalidArgumentError(`"${text}" has an unterminated quote.`);
   return words;
 }

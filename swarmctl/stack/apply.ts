@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { StackApplyOptions, StackObject, StackPlan } from '../../common/docker/api-stack.ts';
+import { dataLines, planLines } from '../../common/docker/plan-lines.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
@@ -9,7 +10,6 @@ import { waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
 import { revisionsOf } from './api.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
-import { dataLines, planLines } from './plan-lines.ts';
 import { progressLines } from './progress-lines.ts';
 import { isUnderWay, watchStack } from './watch.ts';
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import type { PinnedImage } from '../../common/docker/image-pin.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
 import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
@@ -9,7 +10,7 @@ import { type Context, describeError, print } from '../context.ts';
 import { type BuildContext, packContext, pathInContext, sendBuild } from '../images/build.ts';
 import { imagePath } from '../images/reference.ts';
 import { progressTarget } from '../output/json-progress.ts';
-import { type PinnedImage, resolveImage } from '../service/pin-image.ts';
+import { resolveImage } from '../service/pin-image.ts';
 import type { ServiceBuild } from './convert/types.ts';
 
 /**

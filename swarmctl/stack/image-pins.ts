@@ -1,20 +1,18 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackService } from '../../common/docker/api-stack.ts';
-import type { Context } from '../context.ts';
-import { parseImage } from '../images/reference.ts';
-import { registryAuth } from '../images/registry-auth.ts';
 import {
-  chooseImage,
   ifSameTag,
-  imageName,
   imageOf,
   type Lookup,
-  lookUpImage,
   type PinnedImage,
   withImage,
   withTag,
-} from '../service/pin-image.ts';
+} from '../../common/docker/image-pin.ts';
+import type { Context } from '../context.ts';
+import { parseImage } from '../images/reference.ts';
+import { registryAuth } from '../images/registry-auth.ts';
+import { chooseImage, imageName, lookUpImage } from '../service/pin-image.ts';
 
 export interface PinOptions {
   readonly resolveImage: 'always' | 'changed' | 'never';

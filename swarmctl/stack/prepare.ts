@@ -1,8 +1,9 @@
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
 import type { StackPlan, StackService, StackSpec } from '../../common/docker/api-stack.ts';
+import { imageOf } from '../../common/docker/image-pin.ts';
 import type { LoadedProject } from '../compose/project.ts';
 import type { Context } from '../context.ts';
-import { imageName, imageOf } from '../service/pin-image.ts';
+import { imageName } from '../service/pin-image.ts';
 import { convertProject, diskFiles } from './convert/index.ts';
 import { serviceName } from './convert/scope.ts';
 import { ImagePins, type PinOptions } from './image-pins.ts';

@@ -1,9 +1,9 @@
+import type { PinnedImage } from '../../common/docker/image-pin.ts';
 import { uploadRepository } from '../../common/docker/uploaded-images.ts';
 import { CliError } from '../cli-error.ts';
 import type { Project } from '../compose/project.ts';
 import { type Context, print } from '../context.ts';
 import type { BuilderName } from '../images/local-builder.ts';
-import type { PinnedImage } from '../service/pin-image.ts';
 import {
   needsBuild,
   nodeBuilder,

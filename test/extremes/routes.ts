@@ -44,6 +44,7 @@ export const OTHER_ROUTES = {
   'store only safe integers, parsed port ranges and host names': ['/stacks/:name/limits'],
   'store only a bounded list of stack names': ['/owners/set', '/owners/share', '/owners/unshare'],
   'store only parsed and bounded settings': ['/volume-policies/update'],
+  'store nothing': ['/containers/:name/port-forward', '/services/plan', '/services/:id/plan'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],

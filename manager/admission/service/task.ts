@@ -1,3 +1,4 @@
+import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../../common/docker/units.ts';
 import { invalid } from '../../../common/errors.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type {
@@ -11,9 +12,6 @@ import { negative } from '../field-limits.ts';
 import { logDriverViolations } from '../log-driver.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 import { containerViolations } from './container.ts';
-
-const MIN_NANO_CPUS = 1e6;
-const MIN_MEMORY_BYTES = 4 * 1024 * 1024;
 
 /** Why a task of this template could never run. */
 export function* taskViolations(spec: TaskSpec | undefined): Violations {

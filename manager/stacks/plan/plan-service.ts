@@ -179,7 +179,7 @@ function planUpdate(
 }
 
 /** The orchestrator's verdict on the current tasks; for a service without any, on one that it would have. */
-function replacesTasks(tx: ReadTx, current: Service, spec: ServiceSpec): boolean {
+export function replacesTasks(tx: ReadTx, current: Service, spec: ServiceSpec): boolean {
   const updated = { ...current, spec: byId(tx, spec), specVersion: undefined };
   const tasks = tx.find('task', { serviceId: current.id }).filter(isRunnable);
   const unplaced = {
@@ -192,6 +192,6 @@ function replacesTasks(tx: ReadTx, current: Service, spec: ServiceSpec): boolean
   );
 }
 
-function withoutCredentials(spec: ServiceSpec): ServiceSpec {
+export function withoutCredentials(spec: ServiceSpec): ServiceSpec {
   return withContainer(spec, { pullOptions: undefined });
 }

@@ -20,6 +20,7 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
+import { printServicePlan } from '../../service/dry-run.ts';
 import { addCommonFlags, addUpdateFlags, type CommonFlags } from '../../service/flags.ts';
 import {
   changeGenericResources,
@@ -170,10 +171,12 @@ async function create(
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const wanted = withRoutedOrder(bare, flagged, flags);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
-  const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>('/services/create', {
-    body: spec,
-    headers: await authHeaders(context, spec, flags),
-  });
+  const request = { body: spec, headers: await authHeaders(context, spec, flags) };
+  if (flags.dryRun) return printServicePlan(context, '/services/plan', request);
+  const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>(
+    '/services/create',
+    request,
+  );
   printWarnings(context, answer);
   print(context, ID);
   if (flags.detach) return;

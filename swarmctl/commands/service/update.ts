@@ -22,6 +22,7 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
+import { DRY_RUN, printServicePlan } from '../../service/dry-run.ts';
 import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
 import {
   addCommonFlags,
@@ -160,6 +161,7 @@ export function register(service: Command, context: Context): void {
     .description('Roll back a service to its previous spec')
     .argument('<service>')
     .option('-d, --detach', 'return without waiting for the service to converge')
+    .option(...DRY_RUN)
     .option('-q, --quiet', 'do not print progress')
     .action((name: string, flags) => rollback(context, name, flags));
 }
@@ -179,11 +181,13 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const changed = withRoutedOrder(service.Spec, flagged, flags);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
-  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
+  const request = {
     query: { version: service.Version.Index, registryAuthFrom: 'spec' },
     body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
-  });
+  };
+  if (flags.dryRun) return printServicePlan(context, `/services/${service.ID}/plan`, request);
+  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, request);
   printWarnings(context, answer);
   print(context, name);
   if (flags.detach) return;
@@ -193,10 +197,12 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
-  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
+  const request = {
     query: { version: service.Version.Index, rollback: 'previous' },
     body: service.Spec,
-  });
+  };
+  if (flags.dryRun) return printServicePlan(context, `/services/${service.ID}/plan`, request);
+  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, request);
   printWarnings(context, answer);
   print(context, name);
   if (flags.detach) return;

@@ -4,6 +4,7 @@ import type {
   StackRevision,
   StackRollbackRequest,
 } from '../../../common/docker/api-stack.ts';
+import { planLines } from '../../../common/docker/plan-lines.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { parseCount } from '../../options/parse.ts';
@@ -11,7 +12,6 @@ import { ago, ellipsis } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { revisionsOf, stackPath } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
-import { planLines } from '../../stack/plan-lines.ts';
 import {
   addProjectOptions,
   namesProject,

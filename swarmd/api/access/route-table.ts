@@ -109,6 +109,8 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   // Anything but scaling, a restart or a rollback needs `deploy`: see service-writes.ts.
   'POST /services/{id}/update': ['operate', 'service.update', { redact: 'serviceUpdate' }],
   'POST /services/create': ['deploy', 'service.create', { anyStack: true }],
+  'POST /services/plan': ['deploy', 'service.plan', { anyStack: true, isSafe: true }],
+  'POST /services/{id}/plan': ['operate', 'service.plan', { redact: 'servicePlan', isSafe: true }],
   'DELETE /services/{id}': ['deploy', 'service.remove'],
   'POST /services/rebalance': ['admin', 'service.rebalance'],
 
@@ -192,6 +194,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /containers/{id}/attach': ['exec', 'container.attach'],
   'POST /containers/{id}/resize': ['exec', 'container.resize', { isSafe: true }],
   'POST /containers/{id}/exec': ['exec', 'container.exec'],
+  'POST /containers/{id}/port-forward': ['exec', 'container.port-forward'],
   'POST /exec/{id}/start': ['exec', 'exec.start'],
   'POST /exec/{id}/resize': ['exec', 'exec.resize', { isSafe: true }],
   'GET /exec/{id}/json': ['exec', 'exec.inspect'],

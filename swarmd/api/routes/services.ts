@@ -14,7 +14,10 @@ import {
   serviceWarnings,
   withContainer,
 } from '../../../manager/index.ts';
-import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
+import {
+  type PlanServiceRequest,
+  UpdateServiceRequest_Rollback as Rollback,
+} from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { restrictedAccess } from '../access/access.ts';
@@ -25,6 +28,7 @@ import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { mountWarnings } from '../convert/mount.ts';
 import { serviceToApi } from '../convert/service.ts';
+import { servicePlanToApi } from '../convert/service-plan.ts';
 import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
 import { generatedName } from '../generated-name.ts';
@@ -80,12 +84,27 @@ export const serviceRoutes: RouteGroup = (app, components) => {
 
   app.post('/services/create', async (request, reply) => {
     const manager = requireManager(node);
-    const json = await readJson(request);
-    return reply.code(201).send(await create(components, manager, request, json));
+    const { create, notes } = await readCreation(components, manager, request);
+    const { service } = await fromManager(controlFor(manager, request).createService(create));
+    return reply.code(201).send({ ID: service.id, Warnings: answered(manager, service, notes) });
   });
 
   app.post<ById>('/services/:id/update', async (request) => {
-    return { Warnings: await update(components, requireManager(node), request) };
+    const manager = requireManager(node);
+    const { update, current, notes } = await readUpdate(components, manager, request);
+    const { service } = await fromManager(controlFor(manager, request).updateService(update));
+    annotate(request, { Detail: serviceChanges(current.spec, service.spec ?? update.spec) });
+    return { Warnings: answered(manager, service, notes) };
+  });
+
+  app.post('/services/plan', async (request) => {
+    const manager = requireManager(node);
+    return plan(manager, request, await readCreation(components, manager, request));
+  });
+
+  app.post<ById>('/services/:id/plan', async (request) => {
+    const manager = requireManager(node);
+    return plan(manager, request, await readUpdate(components, manager, request));
   });
 
   app.delete<ById>('/services/:id', async (request, reply) => {
@@ -96,13 +115,30 @@ export const serviceRoutes: RouteGroup = (app, components) => {
   });
 };
 
-async function create(
+/** The warnings about a request that only the receiving manager can give. */
+interface RequestNotes {
+  readonly inUse: PortsInUse;
+  readonly warnings: readonly string[];
+}
+
+async function plan(
+  manager: ManagerApi,
+  request: FastifyRequest,
+  { create, update, notes }: PlanServiceRequest & { readonly notes: RequestNotes },
+) {
+  return servicePlanToApi(await controlFor(manager, request).planService({ create, update }), {
+    warnings: [...portWarnings(notes.inUse), ...notes.warnings],
+    hasRegistryAuth: Boolean(registryAuthHeader(request)),
+  });
+}
+
+async function readCreation(
   components: ApiComponents,
   manager: ManagerApi,
   request: FastifyRequest,
-  json: JsonReader,
-): Promise<{ ID: string; Warnings: string[] | null }> {
+) {
   const { node, random } = components;
+  const json = await readJson(request);
   checkPortCount(json);
   const spec = await resolve(node, manager, serviceSpecFromApi(json));
   const { annotations } = spec;
@@ -116,20 +152,18 @@ async function create(
     { spec: complete },
   ]);
   const inUse = await hostListeners(components, request, spec);
-  const foreign = ownerWarnings(manager, spec);
-  const { service } = await fromManager(
-    controlFor(manager, request).createService({ spec: complete }),
-  );
-  const Warnings = answered('POST /services/create', manager, service, json, { inUse, foreign });
-  return { ID: service.id, Warnings };
+  const warnings = [
+    ...ownerWarnings(manager, spec),
+    ...bodyWarnings('POST /services/create', json),
+  ];
+  return { create: { spec: complete }, notes: { inUse, warnings } };
 }
 
-/** Resolves with the warnings. */
-async function update(
+async function readUpdate(
   components: ApiComponents,
   manager: ManagerApi,
   request: FastifyRequest<ById>,
-): Promise<string[] | null> {
+) {
   const { node } = components;
   const query = new Query(request);
   const version = query.version('service');
@@ -156,17 +190,17 @@ async function update(
       : [{ spec: complete }];
   });
   const inUse = await hostListeners(components, request, spec, current);
-  const foreign = ownerWarnings(manager, spec);
-  const { service: updated } = await fromManager(
-    controlFor(manager, request).updateService({
-      serviceId: current.id,
-      version: { index: version },
-      spec: complete,
-      rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
-    }),
-  );
-  annotate(request, { Detail: serviceChanges(current.spec, updated.spec ?? complete) });
-  return answered('POST /services/{id}/update', manager, updated, json, { inUse, foreign });
+  const warnings = [
+    ...ownerWarnings(manager, spec),
+    ...bodyWarnings('POST /services/{id}/update', json),
+  ];
+  const update = {
+    serviceId: current.id,
+    version: { index: version },
+    spec: complete,
+    rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
+  };
+  return { update, current, notes: { inUse, warnings } };
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */
@@ -202,21 +236,14 @@ function specWarnings(manager: ManagerApi, { spec }: Service): string[] {
   return manager.readLocal((tx) => serviceWarnings(tx, spec));
 }
 
-/** `Warnings` of the answer to the request `json`: null for none, as in Docker. */
-function answered(
-  route: string,
-  manager: ManagerApi,
-  service: Service,
-  json: JsonReader,
-  { inUse, foreign }: { readonly inUse: PortsInUse; readonly foreign: readonly string[] },
-): string[] | null {
+function bodyWarnings(route: string, json: JsonReader): string[] {
   const mounts = json.object('TaskTemplate')?.object('ContainerSpec')?.objects('Mounts') ?? [];
-  const warnings = [
-    ...warningsOf(manager, service, inUse),
-    ...foreign,
-    ...mountWarnings(mounts),
-    ...ignoredFieldWarnings(route, json),
-  ];
+  return [...mountWarnings(mounts), ...ignoredFieldWarnings(route, json)];
+}
+
+/** `Warnings` of a response: null for none, as in Docker. */
+function answered(manager: ManagerApi, service: Service, notes: RequestNotes): string[] | null {
+  const warnings = [...warningsOf(manager, service, notes.inUse), ...notes.warnings];
   return warnings.length > 0 ? warnings : null;
 }
 

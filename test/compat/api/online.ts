@@ -68,6 +68,8 @@ async function createSwarmObjects(node: RecordingClient): Promise<void> {
   const secret = await node.must('POST /secrets/create', workload.payload('key'));
   const config = await node.must('POST /configs/create', workload.payload('site'));
   const web = workload.webService(secret.ID, config.ID);
+  const hasPlans = node.hasRoute('POST /services/plan');
+  if (hasPlans) await node.must('POST /services/plan', web);
   await node.must('POST /services/create', web);
   const modes = {
     job: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } },
@@ -82,6 +84,7 @@ async function createSwarmObjects(node: RecordingClient): Promise<void> {
   await converges(async () => {
     const { Version } = await node.api.call<{ Version: { Index: number } }>('GET', '/services/web');
     const spec = { ...web, Labels: { tier: 'updated' } };
+    if (hasPlans) await node.must(`POST /services/{web}/plan?version=${Version.Index}`, spec);
     await node.must(`POST /services/{web}/update?version=${Version.Index}`, spec);
   });
 }

@@ -65,6 +65,7 @@ async function requestsFor({ control }: Bench): Promise<[OperationName, never][]
     createNetwork: { spec: networkSpec('', inStack('app_new')) },
     createSecret: { spec: fileSpec('app_new') },
     createConfig: { spec: fileSpec('app_new') },
+    planService: { update: updateOf(job, job.spec) },
     updateService: updateOf(job, job.spec),
     updateSecret: { secretId: secret.id, version: secret.meta?.version, spec },
     updateConfig: { configId: config.id, version: config.meta?.version, spec },

@@ -1,6 +1,11 @@
 // The fields of services, tasks, jobs, stacks, secrets and configs.
 import type { JobObject } from '../../../../common/docker/api-jobs.ts';
-import type { StackObject, StackPlan, StackRevision } from '../../../../common/docker/api-stack.ts';
+import type {
+  ServicePlan,
+  StackObject,
+  StackPlan,
+  StackRevision,
+} from '../../../../common/docker/api-stack.ts';
 import type { StackLimitsObject } from '../../../../common/docker/api-stack-limits.ts';
 import type { ServiceObject, TaskObject } from '../../../../common/docker/api-types.ts';
 import type { attachedNetworkToApi } from '../../convert/network.ts';
@@ -44,6 +49,7 @@ export const WORKLOAD_FIELDS = {
     Warnings: message,
   }),
   serviceUpdate: { Warnings: message },
+  servicePlan: fieldsOf<ServicePlan>()({ $: 'Name', Changes: change, Warnings: message }),
   task: fieldsOf<TaskObject>()({
     [STACK]: stackOfTask,
     $: `ID CreatedAt UpdatedAt Name Labels ServiceID NodeID Slot PlannedNodeID Replaces DesiredState

@@ -1,12 +1,15 @@
+// The text of plans, for the CLI and the dashboard.
+
+import { escapeLine } from '../escape.ts';
 import {
   type FieldChange,
   POLICY_FIELD,
   ROUTE_FIELD,
+  type ServicePlan,
   type StackChange,
   type StackData,
-} from '../../common/docker/api-stack.ts';
-import { describeStackData } from '../../common/docker/stack-data-text.ts';
-import { escapeLine } from '../output/text-output.ts';
+} from './api-stack.ts';
+import { describeStackData } from './stack-data-text.ts';
 
 const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
   create: '+',
@@ -26,6 +29,11 @@ export function planLines(changes: readonly StackChange[], { verbose = false } =
       ...(verbose || Action !== 'create' ? Fields : Fields.filter(isAlwaysShown)).map(fieldLine),
     ])
     .map(escapeLine);
+}
+
+export function servicePlanLines({ Name, Changes }: ServicePlan): string[] {
+  if (Changes.length === 0) return [escapeLine(`Service ${Name} has no changes.`)];
+  return [escapeLine(`Plan for service ${Name}:`), ...planLines(Changes, { verbose: true })];
 }
 
 export function dataLines(data: readonly StackData[]): string[] {

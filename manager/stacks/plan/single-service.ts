@@ -1,0 +1,44 @@
+import type { PlanServiceRequest, ServicePlan } from '../../../proto/gen/swarm/control.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { required } from '../../admission/required.ts';
+import { serviceWarnings } from '../../admission/stored-problems.ts';
+import type { ControlContext } from '../../admission/write.ts';
+import { isJob } from '../../model/modes.ts';
+import { nameOf } from '../../model/specs.ts';
+import { writeCreation, writeUpdate } from '../../services/operations.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { byName } from '../specs.ts';
+import { changeOf, replacesTasks, withoutCredentials } from './plan-service.ts';
+
+/** Rehearses a service's creation or update in a draft. Throws what that request would throw. */
+export async function planServiceWrite(
+  context: ControlContext,
+  request: PlanServiceRequest,
+): Promise<ServicePlan> {
+  const { store } = context;
+  const { update } = request;
+  // An empty write fails on a former leader, and waits until every proposal is visible.
+  await store.update(() => {});
+  const draft = store.draft();
+  context.authorize?.(draft);
+  const current = update && draft.get('service', update.serviceId);
+  const planned = update
+    ? writeUpdate(context, draft, update)
+    : writeCreation(context, draft, required(request, 'create'));
+  const shown = ({ spec }: Service) => withoutCredentials(byName(draft, spec as ServiceSpec));
+  return {
+    change: {
+      ...changeOf('service', nameOf(planned.spec), current ? 'update' : 'create'),
+      before: current && shown(current),
+      after: shown(planned),
+      restarts: current !== undefined && restarts(draft, current, planned),
+    },
+    warnings: serviceWarnings(draft, planned.spec),
+  };
+}
+
+function restarts(tx: ReadTx, current: Service, planned: Service): boolean {
+  if (!isJob(current)) return replacesTasks(tx, current, planned.spec as ServiceSpec);
+  return planned.jobStatus?.jobIteration?.index !== current.jobStatus?.jobIteration?.index;
+}

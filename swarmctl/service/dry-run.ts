@@ -1,0 +1,24 @@
+import type { ServicePlan } from '../../common/docker/api-stack.ts';
+import { CliError } from '../cli-error.ts';
+import { type ApiClient, isNotFound } from '../client.ts';
+import { type Context, print } from '../context.ts';
+import { escapeLine } from '../output/text-output.ts';
+
+export const DRY_RUN = ['--dry-run', 'print the plan, field by field, and change nothing'] as const;
+
+/** Plans have their own routes, because an older daemon would ignore a flag and apply the request. */
+export async function printServicePlan(
+  context: Context,
+  path: string,
+  request: Parameters<ApiClient['post']>[1],
+): Promise<void> {
+  const { servicePlanLines } = await import('../../common/docker/plan-lines.ts');
+  const plan = await context.api.post<ServicePlan>(path, request).catch((error) => {
+    if (!isNotFound(error) || error.message !== 'page not found') throw error;
+    throw new CliError(
+      `the daemon at ${context.api.host} does not support --dry-run for services: upgrade it to swarm-ts 0.3.0 or later`,
+    );
+  });
+  for (const warning of plan.Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
+  print(context, servicePlanLines(plan).join('\n'));
+}
