@@ -6,6 +6,7 @@ import { type Caller, isAllowed } from '../common/access.ts';
 import type { Watch } from '../common/dashboard.ts';
 import { ActionHost } from './actions/action.tsx';
 import { logOut, StateStream } from './connection/index.ts';
+import { NewService } from './editor/editor.tsx';
 import { Audit } from './pages/audit.tsx';
 import { Jobs } from './pages/jobs.tsx';
 import { NetworkPage, Networks } from './pages/networks.tsx';
@@ -16,7 +17,7 @@ import { ServicePage } from './pages/service.tsx';
 import { Services } from './pages/services.tsx';
 import { StackPage, Stacks } from './pages/stacks.tsx';
 import { Volumes } from './pages/volumes.tsx';
-import { href, parseRoute, type Route } from './state/route.ts';
+import { href, NEW_SERVICE, parseRoute, type Route } from './state/route.ts';
 import { SEVERITY_TONES } from './state/status.ts';
 import { Swarm } from './state/swarm.ts';
 import { Badge, Banner, Brand, NotFound } from './ui/basics.tsx';
@@ -99,6 +100,7 @@ function Page({ route, isLoaded }: { route: Route; isLoaded: boolean }) {
   if (!section) return <NotFound noun="page" />;
   // The findings arrive first, and the overview shows them without waiting for the rows.
   if (!isLoaded && section.List !== Overview) return <p aria-busy="true">Loading…</p>;
+  if (section.List === Services && route.id === NEW_SERVICE) return <NewService />;
   return route.id && section.Detail ? <section.Detail {...route} /> : <section.List />;
 }
 
@@ -120,7 +122,8 @@ function Navigation({ caller, swarm, current }: { caller: Caller; swarm: Swarm; 
 }
 
 function watchOf({ section, id }: Route): Watch {
-  const isService = id !== '' && (section === 'services' || section === 'jobs');
+  const isService =
+    id !== '' && id !== NEW_SERVICE && (section === 'services' || section === 'jobs');
   return isService ? { serviceId: id } : { nodes: section === '' || section === 'nodes' };
 }
 

@@ -17,10 +17,12 @@ const endListeners = new Listeners();
 /** An error response, with the API's message. */
 export class ApiError extends Error {
   readonly status: number;
+  readonly code: string | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code?: string) {
     super(message);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -98,8 +100,9 @@ async function send(path: string, init: RequestInit = {}): Promise<Response> {
 
 async function checked(response: Response): Promise<Response> {
   if (response.ok) return response;
-  const body: { message?: string } = await response.json().catch(() => ({}));
-  throw new ApiError(response.status, body.message ?? `HTTP status ${response.status}`);
+  const body: { message?: string; code?: string } = await response.json().catch(() => ({}));
+  const message = body.message?.replace(/^rpc error: code = \w+ desc = /, '');
+  throw new ApiError(response.status, message ?? `HTTP status ${response.status}`, body.code);
 }
 
 function endSession(): void {

@@ -5,11 +5,12 @@ import type { Resources, ServiceObject } from '../../common/docker/api-types.ts'
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import { Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
+import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
 import { commandLine, specDiff } from '../state/spec-diff.ts';
-import { serviceStatus } from '../state/status.ts';
+import { rolloutStatus, serviceStatus } from '../state/status.ts';
 import { Terminal } from '../terminal/index.ts';
 import {
   Banner,
@@ -53,6 +54,12 @@ export function ServicePage({ section, id, tab }: Route) {
       View: TaskTerminal,
       isAllowed: useAllowed('exec', service?.stack),
     },
+    {
+      path: 'edit',
+      title: 'Edit',
+      View: EditService,
+      isAllowed: useAllowed('deploy', service?.stack),
+    },
   ].filter(({ isAllowed }) => isAllowed);
   if (!service) return <NotFound noun="service" section={section} />;
   const current = tabs.find(({ path }) => path === tab) ?? tabs[0]!;
@@ -90,9 +97,11 @@ function Summary({ service }: Props) {
   const job = tables.jobs.get(id);
   const { value, error } = useResource<ServiceObject>(`/services/${id}`, updatedAt);
   const changes = value?.PreviousSpec ? specDiff(value.PreviousSpec, value.Spec) : [];
+  const rollout = !job && rolloutStatus(service);
   const networks = service.networkIds.flatMap((networkId) => tables.networks.get(networkId) ?? []);
   return (
     <>
+      {rollout && <Banner tone={rollout.tone}>{rollout.label}</Banner>}
       <FindingsOf id={id} />
       <ErrorMessage error={error} />
       {value?.Warnings?.length ? <Banner tone="warn">{value.Warnings.join('\n')}</Banner> : null}

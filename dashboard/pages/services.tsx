@@ -1,10 +1,11 @@
 import type { ServiceRow } from '../../common/dashboard.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { portText, withoutDigest } from '../state/format.ts';
+import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';
 import { Badge, Empty, PageHeader, Time } from '../ui/basics.tsx';
 import { Meter } from '../ui/charts.tsx';
-import { useSwarm } from '../ui/context.ts';
+import { useMayCreate, useSwarm } from '../ui/context.ts';
 import { ServiceLink, StackLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
 
@@ -16,7 +17,13 @@ export function Services() {
   const rank = (service: ServiceRow) => ['warn', 'bad'].indexOf(statusOf(service).tone);
   return (
     <>
-      <PageHeader title="Services" />
+      <PageHeader title="Services">
+        {useMayCreate() && (
+          <a class="button primary" href={href('services', NEW_SERVICE)}>
+            New service
+          </a>
+        )}
+      </PageHeader>
       <List
         noun="services"
         rows={swarm.longRunningServices().sort((a, b) => rank(b) - rank(a))}

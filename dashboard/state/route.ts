@@ -8,6 +8,9 @@ export interface Route {
   readonly tab: string;
 }
 
+/** In place of an ID: the form that creates a service. */
+export const NEW_SERVICE = 'new';
+
 export function parseRoute(hash: string): Route {
   const [section = '', id = '', tab = ''] = hash.startsWith('#/')
     ? hash.slice(2).split('/').map(decode)

@@ -79,6 +79,15 @@ export function isRollingOut({ update }: ServiceRow): boolean {
   return update?.state === 'updating' || update?.state === 'rollback_started';
 }
 
+/** A rollout that is under way. The findings explain one that has failed. */
+export function rolloutStatus(service: ServiceRow): Status | undefined {
+  if (!isRollingOut(service)) return undefined;
+  const progress = `${service.upToDate} of ${service.desired} tasks are up to date.`;
+  return service.update?.state === 'updating'
+    ? { tone: 'busy', label: `Updating: ${progress}` }
+    : { tone: 'warn', label: `Rolling back: ${progress}` };
+}
+
 /** `findings` are the service's own, most severe first: a crash loop has running tasks now and then. */
 export function serviceStatus(service: ServiceRow, findings: readonly Finding[]): Status {
   const { running, desired, update } = service;

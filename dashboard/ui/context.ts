@@ -11,7 +11,15 @@ export function useSwarm(): Swarm {
   return useContext(PageContext)!.swarm;
 }
 
+export function useCaller(): Caller {
+  return useContext(PageContext)!.caller;
+}
+
 /** Decides only what is offered; the API enforces the same rule. */
 export function useAllowed(right: Right, stack?: string): boolean {
-  return isAllowed(useContext(PageContext)!.caller, right, stack);
+  return isAllowed(useCaller(), right, stack);
+}
+
+export function useMayCreate(): boolean {
+  return useAllowed('deploy', useCaller().Stacks?.[0]);
 }
