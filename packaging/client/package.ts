@@ -34,12 +34,7 @@ export async function buildClientPackage(
   }
 }
 
-/** Writes the package's files to `tree`. Resolves with the paths of the program's sources. */
-export async function writeClient(
-  root: string,
-  tree: string,
-  manifest?: ReleaseManifest,
-): Promise<string[]> {
+async function writeClient(root: string, tree: string, manifest?: ReleaseManifest): Promise<void> {
   const sources = await bundleCli(root, join(tree, 'lib'), {
     // npm's Windows shims understand -S too.
     interpreter: '/usr/bin/env -S node',
@@ -58,5 +53,4 @@ export async function writeClient(
   const bin = { swarmctl: 'lib/swarmctl.cjs' };
   const json = JSON.stringify({ name: NAME, version, description, license, engines, bin }, null, 2);
   writeFileSync(join(tree, 'package.json'), `${json}\n`);
-  return sources;
 }

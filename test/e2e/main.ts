@@ -68,6 +68,7 @@ function prepare(names: readonly string[]): void {
   const programs = names.flatMap((name) => PINNED_PROGRAMS[stem(name)] ?? []);
   run('test/support/install-packages.sh', values.long ? 'long' : 'tests');
   run('test/support/install-pinned.sh', ...programs);
+  if (names.includes('windows-client.test.ts')) run('test/support/install-packages.sh', 'wine');
   run('./cluster.sh', 'prepare');
   fetchDebianImage('postgres');
   for (const { commit } of RELEASES) {

@@ -21,7 +21,7 @@ export interface Setup extends Partial<ConvertOptions> {
 /** Converts /app/compose.yaml, whose stack is `app` unless it has a name. */
 export function convert(yaml: string, { tree = {}, env = {}, ...options }: Setup = {}): Conversion {
   const loaded = loadFiles({ ...tree, 'compose.yaml': yaml }, { env });
-  return convertProject(loaded, { files: memoryFiles(tree), ...options });
+  return convertProject(loaded, { ...options, files: options.files ?? memoryFiles(tree) });
 }
 
 /** Converts one service, `web`, written as the inside of a YAML flow mapping. */
