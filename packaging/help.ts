@@ -18,6 +18,7 @@ export const ENVIRONMENT: readonly Term[] = [
   ['SWARM_HOST', 'Default for --host.'],
   ['SWARM_CONTEXT', 'Default for --context, if SWARM_HOST is not set.'],
   ['SWARM_SSH_REUSE', 'With 0, every SSH connection logs in again.'],
+  ['SWARM_RELEASE', 'Default for --release of the cluster commands.'],
   ['SWARM_CERT_PATH', 'Directory with ca.pem, cert.pem and key.pem, for tcp hosts.'],
   [
     'SWARM_USER_TOKEN',
