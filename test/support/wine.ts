@@ -20,7 +20,7 @@ export interface WineOptions {
   readonly stdin?: string;
 }
 
-/** A Windows machine with Node.js and the drives C: and D:, on the network of a lab's client. */
+/** A Windows machine with Node.js, on the network of a lab's client. Drive D: is also the share \\nas\d. */
 export class Wine {
   readonly directory = mkdtempSync('/var/tmp/swarm-wine-');
   readonly #lab: Pick<Lab, 'client'>;
@@ -53,6 +53,8 @@ export class Wine {
     mkdirSync(this.path('D:\\'));
     rmSync(join(this.directory, 'dosdevices/d:'), { force: true });
     symlinkSync('../drive_d', join(this.directory, 'dosdevices/d:'));
+    mkdirSync(join(this.directory, 'dosdevices/unc/nas'), { recursive: true });
+    symlinkSync(this.path('D:\\'), join(this.directory, 'dosdevices/unc/nas/d'));
     this.write('C:\\bin\\node.exe', extract(fetchPackage(NODE), 'bin/node.exe'));
   }
 

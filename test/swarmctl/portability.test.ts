@@ -8,6 +8,7 @@ import { build } from 'esbuild';
 import { windowsRefusal } from '../../swarmctl/copy/omissions.ts';
 import type { FileAccess } from '../../swarmctl/stack/convert/index.ts';
 import { convert, convertWeb, memoryFiles } from './convert/fixture.ts';
+import { run } from './run.ts';
 
 const UNPORTABLE: readonly [RegExp, string][] = [
   [/import \{[^}]*\b(relative|sep)\b[^}]*\} from 'node:path'/, 'use relativePosix or toPosix'],
@@ -113,4 +114,11 @@ test("a Compose file's seccomp profile may have a BOM", () => {
     JSON.parse(atob(Privileges?.Seccomp?.Profile ?? '')).defaultAction,
     'SCMP_ACT_ALLOW',
   );
+});
+
+test("Docker Desktop's socket and pipe are named, with the way to a cluster", async () => {
+  for (const host of ['unix:///nonexistent/.docker/run/docker.sock', 'npipe:////./pipe/none']) {
+    const { stderr } = await run(undefined, ['-H', host, 'node', 'ls']);
+    assert.match(stderr, /desktop.*cluster create.*context use/i);
+  }
 });

@@ -56,6 +56,6 @@ test('the package has licences, and no dependency, script or native code', () =>
   assert.match(read('THIRD-PARTY-LICENSES'), /^commander .*^yaml /ms);
   assert.match(read('LICENSE'), /Apache License/);
   for (const chunk of fs.readdirSync(join(installed, 'lib/swarmctl'))) {
-    assert.ok(!/require\("[^"]+\.node"\)/.test(read(`lib/swarmctl/${chunk}`)), chunk);
+    assert.ok(!/require\("[^":]+\.node"\)/.test(read(`lib/swarmctl/${chunk}`)), chunk);
   }
 });

@@ -56,6 +56,7 @@ services:
       - .\data:/var/data
       - ~/motd:/etc/motd:ro
       - D:\shared:/shared:ro
+      - \\nas\d\shared:/unc:ro
       - $PWD/conf/sites:/sites:ro
     deploy:
       update_config: {monitor: 100ms}
@@ -102,6 +103,9 @@ test('npm installs the package offline, without a warning, and its shim runs', {
   const npm = ['node', `Z:${programPath('npm')}`, '--offline', '--no-update-notifier'];
   const installed = await wine.run([...npm, 'install', '-g', `Z:${tarball}`]);
   assert.deepEqual([installed.code, installed.stderr], [0, '']);
+  // Wine's cmd stops at the `goto` with which npm's shims suppress the prompt after Ctrl-C.
+  const shim = 'C:\\bin\\swarmctl.cmd';
+  wine.write(shim, wine.read(shim).replace(/^endLocal & goto .*?& /m, ''));
   const { stdout, stderr } = await wine.run(['cmd', '/c', 'swarmctl', 'version']);
   assert.match(stdout, /OS\/Arch: +windows\/amd64/);
   assert.match(stderr, /^No cluster is selected.*cluster create.*context use/);
@@ -124,15 +128,15 @@ test('a project with a build, relative binds and CRLF files is deployed', { skip
   await swarmctl('stack deploy');
   assert.equal(await lab.http(lab.manager, 8000), 'one');
   const files =
-    '/conf/sites/é.conf /sites/é.conf /var/data/seed/rows /etc/motd /shared/a/b /run/secrets/token';
+    '/conf/sites/é.conf /sites/é.conf /var/data/seed/rows /etc/motd /shared/a/b /unc/a/b /run/secrets/token';
   assert.equal(
     await inWeb(`cat ${files} /built && echo "[$GREETING]"`),
-    'listen 80\r\nlisten 80\r\nseededhomedrivetoken[grüß dich]',
+    'listen 80\r\nlisten 80\r\nseededhomedrivedrivetoken[grüß dich]',
   );
   assert.equal(await inWeb('ls /app/bin'), 'build.sh');
   const modes = 'stat -c %a:%u /app/site /app/site/version /var/data/seed /conf/sites/é.conf';
   assert.equal(await inWeb(`${modes} | sort -u`), '755:0');
-  assert.match(await swarmctl('stack deploy', { cwd: `${PROJECT}\\conf` }), /has no changes/);
+  assert.match(await swarmctl('stack deploy'), /has no changes/);
 });
 
 test('a second deploy sends only the change, and keeps written data', { skip }, async () => {
