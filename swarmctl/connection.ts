@@ -1,6 +1,7 @@
 import { Agent, type RequestOptions, request } from 'node:http';
 import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
+import type { SshDestination } from './ssh/destination.ts';
 
 const PLAIN_PORT = 2375;
 const TLS_PORT = 2376;
@@ -16,6 +17,8 @@ export interface Credentials extends TlsFlags {
   readonly token?: string | undefined;
   /** TLS was asked for by name, which makes the client certificate optional. */
   readonly requiresTls?: boolean;
+  /** For `ssh://`: the remote program that has `system dial-stdio`, and a jump host. */
+  readonly ssh?: { readonly program: readonly string[]; readonly jump: SshDestination | undefined };
 }
 
 /** How to reach the API of a node: what `request` of Node's http or https is given for it. */
@@ -40,7 +43,7 @@ export async function connectionTo(host: string, tls: Credentials): Promise<Conn
   }
   if (host.startsWith('ssh://')) {
     const { SshAgent } = await import('./ssh/agent.ts');
-    return { options: { agent: new SshAgent(host) }, request };
+    return { options: { agent: new SshAgent(host, tls.ssh?.program, tls.ssh?.jump) }, request };
   }
   const [, scheme, v6, name = v6, port] = HOST.exec(host.toLowerCase()) ?? [];
   if (!scheme || !name) throw new CliError(`invalid host ${host}: ${FORMS}`);

@@ -18,10 +18,10 @@ export class SshAgent extends Agent {
   readonly #command: readonly string[];
 
   /** `program` is the remote command that has `system dial-stdio`. */
-  constructor(host: string, program: readonly string[] = ['swarmctl']) {
+  constructor(host: string, program: readonly string[] = ['swarmctl'], jump?: SshDestination) {
     super({ keepAlive: true });
     this.#host = host;
-    this.#destination = parseDestination(host);
+    this.#destination = { ...parseDestination(host), jump };
     const { socket } = this.#destination;
     const api = socket ? ['-H', `unix://${socket}`] : [];
     this.#command = [...program, ...api, 'system', 'dial-stdio'];
@@ -34,10 +34,6 @@ export class SshAgent extends Agent {
   override keepSocketAlive(connection: Duplex): boolean {
     (connection as SshConnection).keepsProcess(false);
     return true;
-  }
-
-  override reuseSocket(connection: Duplex): void {
-    (connection as SshConnection).keepsProcess(true);
   }
 }
 
@@ -69,6 +65,11 @@ class SshConnection extends Duplex {
           new CliError(`${host}: ${stderrTail.trim() || `ssh exited with ${code ?? signal}`}`),
         );
     });
+  }
+
+  /** Called by the agent's `reuseSocket`, which also removes the error listener of an idle connection. */
+  ref(): void {
+    this.keepsProcess(true);
   }
 
   /** Whether this process stays for as long as it is open. */

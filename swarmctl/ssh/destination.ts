@@ -10,6 +10,7 @@ export interface SshDestination {
   readonly port?: string | undefined;
   /** The path of an API socket on the host. */
   readonly socket?: string | undefined;
+  readonly jump?: SshDestination | undefined;
 }
 
 /** Parses `[ssh://][USER@]HOST[:PORT][/SOCKET]`. Throws CliError. */
@@ -27,6 +28,7 @@ export function destinationUrl({ host, user, port, socket = '' }: SshDestination
 }
 
 /** The last options of `ssh`, and the host. */
-export function loginArguments({ host, user, port }: SshDestination): string[] {
-  return [...(user ? ['-l', user] : []), ...(port ? ['-p', port] : []), '-T', '--', host];
+export function loginArguments({ host, user, port, jump }: SshDestination): string[] {
+  const via = jump ? ['-J', destinationUrl({ ...jump, socket: '' }).slice('ssh://'.length)] : [];
+  return [...via, ...(user ? ['-l', user] : []), ...(port ? ['-p', port] : []), '-T', '--', host];
 }
