@@ -1,13 +1,12 @@
 // Which data a task uses, and which of its anonymous and image volumes its slot keeps.
+
+import { bindName, cleanPath, SCRATCH_PATH, slotVolumeName } from '../../../common/data-names.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
-import { bindName, cleanPath, slotVolumeName } from '../../../common/volume-stamp.ts';
 import type { Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { Container, MountPoint, StampUse } from '../../engine/types.ts';
-
-const SCRATCH_PATH = /^\/(tmp$|var\/tmp$|(var\/)?run(\/|$))/;
 
 export function ownerOf({ volumePlacement, serviceAnnotations, slot }: Task): VolumeOwner {
   return volumePlacement?.owner ?? { service: serviceAnnotations?.name ?? '', slot };
