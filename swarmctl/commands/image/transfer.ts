@@ -6,6 +6,7 @@ import { type Context, print } from '../../context.ts';
 import { platformQuery } from '../../images/platform.ts';
 import { apiFor, CONSTRAINT_HELP } from '../../images/pull.ts';
 import { parseImage } from '../../images/reference.ts';
+import { addSwarmImportOptions, runSwarmImport } from '../../import/options.ts';
 import { collect } from '../../options/parse.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 
@@ -26,10 +27,13 @@ export function register(parent: Command, context: Context): void {
     .option('-o, --output <file>', 'write to a file instead of stdout')
     .option('--platform <os/arch>', 'fail unless the images are for this platform')
     .action((images: string[], flags: SaveFlags) => save(context, images, flags));
-  parent
+  const isTopLevel = parent.name() !== 'image';
+  const importing = parent
     .command('import')
-    .description('Create an image from a file system archive')
-    .argument('<file|->')
+    .description(
+      `Create an image from a file system archive${isTopLevel ? ', or import a Docker Swarm with --from' : ''}`,
+    )
+    .argument(isTopLevel ? '[file|-]' : '<file|->')
     .argument('[name[:tag]]')
     .option(
       '-c, --change <instruction>',
@@ -39,9 +43,20 @@ export function register(parent: Command, context: Context): void {
     )
     .option('-m, --message <text>', 'comment to store in the image')
     .option('--platform <os/arch>', 'image platform, e.g. linux/amd64')
-    .action((file: string, name: string | undefined, flags: ImportFlags) =>
-      importImage(context, file, name, flags),
+    .action(
+      async (
+        file: string | undefined,
+        name: string | undefined,
+        flags: ImportFlags,
+        command: Command,
+      ) => {
+        if (await runSwarmImport(context, command)) return;
+        if (file === undefined)
+          command.error("error: missing required argument 'file|-', or --from");
+        await importImage(context, file, name, flags);
+      },
     );
+  if (isTopLevel) addSwarmImportOptions(importing);
 }
 
 interface LoadFlags {
