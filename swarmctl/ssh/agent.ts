@@ -4,13 +4,26 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { CliError } from '../cli-error.ts';
 import { parseDestination, type SshDestination } from './destination.ts';
+import { skipShellOutput } from './shell-output.ts';
 import { spawnSsh } from './spawn.ts';
 
 const STDERR_MAX = 2_000;
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /swarmctl: (command )?not found|not found: swarmctl/,
+    'swarm-ts is not installed there: see "swarmctl cluster create".',
+  ],
+  // With ControlPersist, ssh discards the proxy's stderr.
+  [/UNKNOWN port 65535/, 'The jump host failed. Run this with SWARM_SSH_REUSE=0 to see why.'],
+  [
+    /connect to host|not responding/,
+    'If the machine is down, use another manager, as in -H ssh://USER@MANAGER.',
+  ],
+];
 
 /**
- * Reaches the API of `ssh://[USER@]HOST[:PORT][/SOCKET]` by way of the `ssh` program, with all that the
- * user has set up for it. Connections are used again, for each is a login. Throws CliError.
+ * Reaches the API of `ssh://[USER@]HOST[:PORT][/SOCKET]` through the user's `ssh`. Connections are kept
+ * alive, because each starts a remote process. Throws CliError.
  */
 export class SshAgent extends Agent {
   readonly #host: string;
@@ -52,18 +65,16 @@ class SshConnection extends Duplex {
     this.#stderr.on('data', (chunk) => {
       stderrTail = `${stderrTail}${chunk}`.slice(-STDERR_MAX);
     });
+    const filter = skipShellOutput();
     this.#stdout.on('data', (chunk) => {
-      if (!this.push(chunk)) this.#stdout.pause();
+      if (!this.push(filter(chunk))) this.#stdout.pause();
     });
-    // Why nobody reads is told by its end.
+    // A write fails because ssh exited, which `close` reports.
     this.#stdin.on('error', () => {});
     ssh.once('error', (error) => this.destroy(new CliError(`cannot run ssh: ${error.message}`)));
     ssh.once('close', (code, signal) => {
       if (code === 0) this.push(null);
-      else
-        this.destroy(
-          new CliError(`${host}: ${stderrTail.trim() || `ssh exited with ${code ?? signal}`}`),
-        );
+      else this.destroy(failure(host, stderrTail.trim() || `ssh exited with ${code ?? signal}`));
     });
   }
 
@@ -96,4 +107,9 @@ class SshConnection extends Duplex {
     this.#ssh.kill();
     done(error);
   }
+}
+
+function failure(host: string, output: string): CliError {
+  const [, remedy = ''] = REMEDIES.find(([pattern]) => pattern.test(output)) ?? [];
+  return new CliError(`${host}: ${output}\n${remedy}`.trim());
 }

@@ -30,7 +30,10 @@ test('ssh://: requests one after the other with one login, and connections both 
   const engine = await FakeEngine.start();
   onEnd(t, () => engine.stop());
   const swarmctl = `'${process.execPath}' --import tsx swarmctl/main.ts`;
-  const calls = await useSsh(t, `exec ${swarmctl} -H '${engine.host}' system dial-stdio`);
+  const calls = await useSsh(
+    t,
+    `printf Welcome; exec ${swarmctl} -H '${engine.host}' system dial-stdio`,
+  );
   const env = { SWARM_HOST: 'ssh://me@node-1:2222/run/other.sock' };
 
   engine.serve(routes);
