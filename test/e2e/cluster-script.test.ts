@@ -118,7 +118,7 @@ test('the overlay tutorial prints what the page shows', { skip }, async () => {
 
 test("the README's Compose demo builds, migrates and stores a note", { skip }, async () => {
   let output = '';
-  for (const command of commandsOf('README.md', 'stack deploy')) {
+  for (const command of commandsOf('README.md', 'docs/demo')) {
     const { stdout, stderr, code } = await shell(command);
     assert.equal(code, 0, `${command}\n${stdout}\n${stderr}`);
     output = stdout;

@@ -16,11 +16,11 @@ export function commandsOf(page: string, text: string): string[] {
   return block.map((line) => line.replace(/\s+#.*/, ''));
 }
 
-/** The steps of all `console` blocks, in which `HOST# ` is the prompt. */
+/** The steps of all `console` blocks, in which `HOST# ` or `HOST$ ` is the prompt. */
 export function stepsOf(page: string): Step[] {
   const steps: Step[] = [];
   for (const line of blocks(page, 'console').flat()) {
-    const [, host, command] = /^([\w-]+)# (.+)$/.exec(line) ?? [];
+    const [, host, command] = /^([\w-]+)[#$] (.+)$/.exec(line) ?? [];
     if (host && command) steps.push({ host, command, output: [] });
     else steps.at(-1)?.output.push(line);
   }

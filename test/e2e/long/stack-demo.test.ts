@@ -54,7 +54,7 @@ after(async () => {
 
 test("the README's commands build, migrate and serve", { skip }, async (t) => {
   let output = '';
-  for (const command of commandsOf('README.md', 'stack deploy')) {
+  for (const command of commandsOf('README.md', 'docs/demo')) {
     const { code, stdout, stderr } = await shell(command);
     t.diagnostic(`${command}\n${stdout}\n${stderr}`);
     assert.equal(code, 0, stderr);

@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { type CommandResult, converges, noLab, script, shell } from './lab.ts';
 import { assertOutput, blocks, commandsOf, stepsOf } from './manual-commands.ts';
 
-const PAGE = 'docs/getting-started.md';
+const PAGE = 'docs/guides/lab-tutorial.md';
 const TOKEN = /SWMTKN\S+/;
 /** These only read, and depend on a node's registration or on gossip. */
 const REPEATABLE = /^(curl|swarmctl node ls)\b/;
@@ -26,7 +26,7 @@ function runBlock(text: string): Promise<string> {
   return succeeds(shell(commandsOf(PAGE, text).join(' && ')));
 }
 
-test('getting started deploys, updates and rolls back an application', {
+test('the lab tutorial deploys, updates and rolls back an application', {
   skip: noLab,
 }, async () => {
   await script('down');
