@@ -52,6 +52,14 @@ const SYSTEM: Table = {
 };
 
 const PROGRAM: Table = {
+  cluster: {
+    description: 'Set up and maintain machines over SSH',
+    commands: {
+      create: () => import('./commands/cluster/create.ts'),
+      add: () => import('./commands/cluster/add.ts'),
+      check: () => import('./commands/cluster/check.ts'),
+    },
+  },
   swarm: {
     description: 'Manage the swarm',
     commands: {

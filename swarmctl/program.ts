@@ -106,7 +106,7 @@ export async function createProgram(
 /** The help lists commands by what they are about; first what this program is for. */
 const HELP_GROUPS: Readonly<Record<string, string>> = {
   'Swarm commands:':
-    'init join join-token leave ca swarm node stack service job port-forward route cert network secret config backup user owner whoami top',
+    'cluster init join join-token leave ca swarm node stack service job port-forward route cert network secret config backup user owner whoami top',
   'Container commands:':
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename update wait commit diff export volume',

@@ -10,10 +10,15 @@ export function prompt(context: Context, question: string): Promise<string> {
 }
 
 /** Like `prompt`, without echo. */
-export async function promptSecret(context: Context, question: string): Promise<string> {
+export async function promptSecret(
+  context: Pick<Context, 'input' | 'out'>,
+  question: string,
+): Promise<string> {
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+  // Echo is off before the question appears.
+  const pending = readAnswer(context, '', silent);
   context.out.write(question);
-  const answer = await readAnswer(context, '', silent);
+  const answer = await pending;
   context.out.write('\n');
   return answer;
 }
@@ -28,7 +33,7 @@ export async function confirm(context: Context, flags: { readonly yes?: boolean 
 }
 
 async function readAnswer(
-  context: Context,
+  context: Pick<Context, 'input'>,
   question: string,
   output: NodeJS.WritableStream,
 ): Promise<string> {

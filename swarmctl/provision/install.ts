@@ -108,3 +108,8 @@ export function reconnecting<T>(report: Report, step: () => Promise<T>): Promise
   const onRetry = () => report('reconnecting');
   return retry(systemClock, { attempts: 5, delayMs: (n) => n * 1000, isRetryable, onRetry }, step);
 }
+
+/** Waits for the installation that an interrupted run left behind. */
+export async function awaitInstallation(machine: Machine): Promise<void> {
+  await machine.run('flock /run/swarm-ts-install.lock true', { timeoutMs });
+}

@@ -22,6 +22,7 @@ export interface SystemFacts {
   /** The boot ID and network namespace: equal only for the same running machine. */
   readonly instance: string;
   readonly os: { readonly id: string; readonly version: string; readonly name: string };
+  readonly isDebianLike: boolean;
   readonly kernel: string;
   /** As dpkg names it. */
   readonly architecture: string;
@@ -69,6 +70,7 @@ export function parseFacts(output: string): SystemFacts {
     machineId: text('machine-id'),
     instance: text('instance'),
     os: { id: text('os'), version: text('os-version'), name: text('os-name') || text('kernel') },
+    isDebianLike: /debian|ubuntu/.test(text('os-like')),
     kernel: words('kernel')[1] ?? '',
     architecture: text('architecture'),
     groups: words('groups'),

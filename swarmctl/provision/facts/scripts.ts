@@ -6,6 +6,7 @@ export const SYSTEM = `
 exec 2>/dev/null
 [ ! -r /etc/os-release ] || . /etc/os-release
 echo "os $ID"
+echo "os-like $ID_LIKE"
 echo "os-version $VERSION_ID"
 echo "os-name $PRETTY_NAME"
 echo "kernel $(uname -sr)"

@@ -40,7 +40,7 @@ const LOGIN_FAILURES: readonly (readonly [RegExp, RemoteFailure, string, string]
     'Log in once with ssh and verify the fingerprint, or add the key to known_hosts.',
   ],
   [
-    /Permission denied \(.*|Too many authentication failures/,
+    /(\S+ )?Permission denied \(.*|Too many authentication failures/,
     'authentication',
     'SSH authentication failed',
     'Check the user name. Load the right key with ssh-add, or set IdentityFile in ~/.ssh/config.',

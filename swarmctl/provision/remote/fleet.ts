@@ -8,7 +8,7 @@ import { promptSecret } from '../../options/prompt.ts';
 import type { SshDestination } from '../../ssh/destination.ts';
 import { spawnSsh } from '../../ssh/spawn.ts';
 import { RemoteError } from './errors.ts';
-import { Machine } from './machine.ts';
+import { type Connection, Machine } from './machine.ts';
 import { BOOTSTRAP, Session } from './session.ts';
 
 const LOGIN_TIMEOUT_MS = 45_000;
@@ -39,9 +39,10 @@ export class Fleet {
     for (const session of this.#sessions) session.close();
   }
 
-  async #connect({ name, destination }: Machine) {
+  async #connect(machine: Machine, options: readonly string[] = []): Promise<Connection> {
+    const { name, destination } = machine;
     if (this.#isClosed) throw new CliError(`${name}: cancelled`);
-    const session = new Session(name, spawnSsh(destination, BOOTSTRAP));
+    const session = new Session(name, spawnSsh(destination, BOOTSTRAP, options));
     this.#sessions.push(session);
     const ms = this.#canPrompt ? Infinity : LOGIN_TIMEOUT_MS;
     const remedy = 'Check the address, and that the firewall allows SSH.';
@@ -53,6 +54,9 @@ export class Fleet {
       return { session, login };
     } catch (error) {
       session.close();
+      // A shared connection discards the messages of its jump host, which name the cause.
+      const isHidden = error instanceof RemoteError && /Connection closed/.test(error.reason);
+      if (isHidden && options.length === 0) return this.#connect(machine, ['-S', 'none']);
       throw error;
     }
   }
@@ -67,7 +71,11 @@ export class Fleet {
       throw new RemoteError(name, 'sudo', reason, remedy);
     }
     const question = `[sudo] ${attempt > 1 ? 'rejected; ' : ''}password for ${name}: `;
-    const password = await promptSecret({ ...this.#context, out: this.#context.err }, question);
+    const password = await promptSecret({ input, out: this.#context.err }, question).catch(() => {
+      // Ctrl-C or Ctrl-D also cancels the logins that are queued.
+      this.close();
+      throw new CliError('\ncancelled');
+    });
     this.#passwords.set(user, password);
     return password;
   }

@@ -29,7 +29,7 @@ export interface RunOptions {
   readonly timeoutMs?: number;
 }
 
-interface Connection {
+export interface Connection {
   readonly session: Session;
   readonly login: Login;
 }
@@ -37,7 +37,6 @@ interface Connection {
 /** Runs constant scripts as root, one at a time. It logs in on first use, and after a disconnect. */
 export class Machine {
   readonly destination: SshDestination;
-  /** `[USER@]HOST[:PORT]` */
   readonly name: string;
   readonly #connect: (machine: Machine) => Promise<Connection>;
   readonly #mutex = new Mutex();
@@ -45,7 +44,7 @@ export class Machine {
 
   constructor(destination: SshDestination, connect: (machine: Machine) => Promise<Connection>) {
     this.destination = destination;
-    this.name = destinationUrl(destination).slice('ssh://'.length);
+    this.name = machineName(destination);
     this.#connect = connect;
   }
 
@@ -108,4 +107,9 @@ export class Machine {
       }
     });
   }
+}
+
+/** `[USER@]HOST[:PORT]` */
+export function machineName(destination: SshDestination): string {
+  return destinationUrl(destination).slice('ssh://'.length);
 }

@@ -1,0 +1,77 @@
+import type { Command } from 'commander';
+import { plural } from '../../../common/text.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { currentContext, readCurrentCluster } from '../../provision/cluster-context.ts';
+import { readCluster } from '../../provision/cluster-reader.ts';
+import {
+  addAddressFlag,
+  HOSTS_HELP,
+  type ProvisionFlags,
+  parseHosts,
+  parseSelectors,
+} from '../../provision/flags.ts';
+import { isMember, nodeName, nodeOf, unreadyReason } from '../../provision/plan/membership.ts';
+import type { Survey } from '../../provision/plan/plan.ts';
+import { error } from '../../provision/plan/problem.ts';
+import { preflight } from '../../provision/provision.ts';
+import { planTable, reportProblems } from '../../provision/report.ts';
+import { Surveyor } from '../../provision/surveyor.ts';
+import type { SshDestination } from '../../ssh/destination.ts';
+
+export function register(cluster: Command, context: Context): void {
+  const command = cluster
+    .command('check')
+    .description('Check machines and the network between them over SSH, and change nothing')
+    .argument('[host...]', `${HOSTS_HELP} (default: the nodes of the current cluster)`);
+  addAddressFlag(command).action((hosts: string[], flags: ProvisionFlags) =>
+    Surveyor.use(context, (surveyor) => check(context, surveyor, hosts, flags)),
+  );
+}
+
+async function check(
+  context: Context,
+  surveyor: Surveyor,
+  hosts: readonly string[],
+  { advertiseAddr }: ProvisionFlags,
+): Promise<void> {
+  if (hosts.length === 0 && advertiseAddr.length > 0) {
+    throw new CliError('--advertise-addr requires a list of hosts');
+  }
+  const destinations = parseHosts(hosts);
+  const selectors = parseSelectors(advertiseAddr, destinations);
+  const survey = await (hosts.length > 0
+    ? surveyHosts(context, surveyor, destinations)
+    : surveyCluster(context, surveyor));
+  for (const node of survey.cluster?.nodes ?? []) {
+    const reason = unreadyReason(node);
+    if (reason) surveyor.problems.push(error(nodeName(node), reason, 'See `swarmctl why`.'));
+  }
+  const { plan, addresses } = await preflight(surveyor, survey, { selectors });
+  reportProblems(context, surveyor.problems);
+  if (plan.nodes.length === 0) throw new CliError('\nNo machine was checked: list the hosts.');
+  print(context, planTable(plan, addresses, { showsSteps: false }));
+  print(context, `${plural(plan.nodes.length, 'machine')} passed the checks.`);
+}
+
+async function surveyCluster(context: Context, surveyor: Surveyor): Promise<Survey> {
+  const cluster = await readCurrentCluster(context);
+  print(context, `Checking ${plural(cluster.nodes.length, 'node')}...`);
+  const nodes = [...cluster.nodes].sort((a, b) => nodeName(a).localeCompare(nodeName(b)));
+  return { machines: await surveyor.inspectNodes(cluster, nodes, error), peers: [], cluster };
+}
+
+/** Members of the current context's cluster are not foreign. */
+async function surveyHosts(
+  context: Context,
+  surveyor: Surveyor,
+  destinations: readonly SshDestination[],
+): Promise<Survey> {
+  const machines = await surveyor.inspect(destinations);
+  let cluster = await surveyor.findResumable(machines);
+  if (!cluster && machines.some(isMember) && currentContext(context)) {
+    const current = await readCluster(context.api).catch(() => undefined);
+    if (machines.some((facts) => nodeOf(current, facts))) cluster = current;
+  }
+  return { machines, peers: [], cluster };
+}

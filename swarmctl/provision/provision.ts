@@ -1,0 +1,99 @@
+import { errorMessage } from '../../common/errors.ts';
+import { type Context, print } from '../context.ts';
+import { confirm } from '../options/prompt.ts';
+import { serverPackage } from '../release/server-package.ts';
+import { closeSharedConnection } from '../ssh/multiplex.ts';
+import { applyPlan } from './apply.ts';
+import type { ManagerApi } from './cluster-reader.ts';
+import type { PackageFile } from './install.ts';
+import type { Inventory } from './inventory.ts';
+import { checkNetwork } from './network/check.ts';
+import type { Selectors } from './network/endpoints.ts';
+import { type Plan, type PlanOptions, planCluster, type Survey } from './plan/plan.ts';
+import { error } from './plan/problem.ts';
+import { Progress } from './progress.ts';
+import { planTable, reportProblems } from './report.ts';
+import type { Surveyor } from './surveyor.ts';
+
+export interface ProvisionOptions extends PlanOptions {
+  readonly selectors: Selectors;
+  readonly release?: string;
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+}
+
+interface Preflight {
+  readonly plan: Plan;
+  readonly addresses: ReadonlyMap<string, string>;
+}
+
+/** Runs every check, and adds the problems to the surveyor's. */
+export async function preflight(
+  surveyor: Surveyor,
+  survey: Survey,
+  options: ProvisionOptions,
+): Promise<Preflight> {
+  const plan = planCluster(survey, options);
+  const network = await checkNetwork(surveyor.machineOf, survey, plan, options.selectors);
+  surveyor.problems.push(...plan.problems, ...network.problems);
+  return { plan, addresses: network.addresses };
+}
+
+/** Checks, shows the plan, asks, and applies it. Returns the machines' nodes, unless it is a dry run. */
+export async function provision(
+  context: Context,
+  surveyor: Surveyor,
+  target: Survey & { readonly manager: ManagerApi; readonly summary: string },
+  options: ProvisionOptions,
+): Promise<Inventory | undefined> {
+  const { plan, addresses } = await preflight(surveyor, target, options);
+  const packages = await fetchPackages(context, surveyor, plan, options.release);
+  reportProblems(context, surveyor.problems);
+  const hasSteps = plan.nodes.some(({ steps }) => steps.length > 0);
+  print(context, planTable(plan, addresses));
+  print(context, hasSteps ? target.summary : 'All machines are members already: nothing to do.');
+  if (options.dryRun) {
+    print(context, 'Dry run: nothing was changed.');
+    return undefined;
+  }
+  if (hasSteps && context.input.isTTY) await confirm(context, options);
+  print(context, '');
+  const { machineOf } = surveyor;
+  const ids = await applyPlan({
+    plan,
+    addresses,
+    packages,
+    machineOf,
+    manager: target.manager,
+    addressPool: options.defaultAddrPool ?? [],
+    progress: new Progress(
+      context,
+      target.machines.map(({ name }) => name),
+    ),
+  });
+  // A shared connection keeps the groups of its login, which may be that of an interrupted run.
+  for (const { facts, role } of plan.nodes) {
+    if (role !== 'manager' || facts.user === 'root') continue;
+    await closeSharedConnection(machineOf(facts.name).destination);
+  }
+  return new Map([...ids].map(([name, id]) => [id, machineOf(name).destination]));
+}
+
+async function fetchPackages(
+  { env }: Context,
+  { problems }: Surveyor,
+  { nodes }: Plan,
+  source: string | undefined,
+): Promise<Map<string, PackageFile>> {
+  const installing = nodes.filter(({ steps }) => steps.includes('install'));
+  const packages = new Map<string, PackageFile>();
+  for (const architecture of ['amd64', 'arm64'] as const) {
+    if (!installing.some(({ facts }) => facts.architecture === architecture)) continue;
+    try {
+      packages.set(architecture, await serverPackage({ source, architecture, env }));
+    } catch (failure) {
+      problems.push(error('', errorMessage(failure)));
+    }
+  }
+  return packages;
+}

@@ -1,0 +1,54 @@
+import type { ClusterInfo, NodeObject } from '../../../common/docker/api-types.ts';
+import { VERSION } from '../../../common/version.ts';
+import { type Facts, parseFacts } from '../../../swarmctl/provision/facts/facts.ts';
+import {
+  type Cluster,
+  FOUNDERS_LABEL,
+  foundersLabel,
+} from '../../../swarmctl/provision/plan/membership.ts';
+import type { Role } from '../../../swarmctl/provision/plan/plan.ts';
+
+/** A fresh, suitable machine. `lines` are script output, and take precedence. */
+export function fresh(n: number, ...lines: string[]): Facts {
+  const defaults = [
+    ...['os debian', 'os-version 12', 'kernel Linux 6.1.0-18-amd64', 'architecture amd64'],
+    ...[`hostname vm${n}`, `machine-id m${n}`, `instance i${n}`, 'has apt-get perl systemd'],
+    ...['disk /var/lib 9000000', 'memory 2000000 kB', 'cgroups cpu,cpuacct memory pids'],
+  ];
+  return {
+    ...parseFacts([...lines, ...defaults].join('\n')),
+    name: `vm${n}`,
+    user: 'root',
+    sshAddress: '',
+    clock: { offsetMs: 0, errorMs: 500 },
+    info: undefined,
+    isInDockerSwarm: false,
+  };
+}
+
+export function installed(facts: Facts, LocalNodeState = 'inactive'): Facts {
+  const NodeID = LocalNodeState === 'inactive' ? '' : `id-${facts.name}`;
+  const Swarm = { NodeID, NodeAddr: '', LocalNodeState, ControlAvailable: false };
+  return {
+    ...facts,
+    package: { version: VERSION, isConfigured: true },
+    has: new Set([...facts.has, 'buildah', 'swarmd', 'daemon'] as const),
+    info: { ID: '', Name: facts.hostname, Swarm },
+  };
+}
+
+export function node({ name, hostname }: Facts, Role: Role, EngineVersion = VERSION): NodeObject {
+  return {
+    ID: `id-${name}`,
+    Spec: { Role },
+    Status: { State: 'ready' },
+    Description: { Hostname: hostname, Engine: { EngineVersion } },
+  } as NodeObject;
+}
+
+export function clusterOf(nodes: readonly NodeObject[], founders?: readonly Facts[]): Cluster {
+  const Labels: Record<string, string> = founders
+    ? { [FOUNDERS_LABEL]: foundersLabel(founders) }
+    : {};
+  return { info: { Spec: { Labels }, DataPathPort: 4789 } as ClusterInfo, nodes };
+}
