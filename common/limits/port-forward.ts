@@ -15,6 +15,11 @@ export const PORT_FORWARD_LIMITS = {
     max: 10,
     unit: 'seconds',
   },
+  silence: {
+    subject: 'time until a tunnel to an unresponsive peer is closed',
+    max: 60,
+    unit: 'seconds',
+  },
   taskWait: {
     subject: 'time that a connection waits for a replacement task',
     max: 30,

@@ -7,8 +7,9 @@ import { PORT_FORWARD_LIMITS } from '../limits/port-forward.ts';
 import { Channel } from './channel.ts';
 import { encodeFrame, encodeNumber, FRAME, type Frame, readFrames } from './frames.ts';
 
-/** Keeps NAT mappings alive, and lets TCP notice a peer that has vanished. */
-const KEEPALIVE_MS = 20_000;
+/** Each side sends this many keepalives within the silence limit. They also keep NAT mappings alive. */
+const KEEPALIVES = 4;
+const KEEPALIVE_MS = (PORT_FORWARD_LIMITS.silence.max * 1_000) / KEEPALIVES;
 
 /** The server could not connect to the port. The tunnel itself still works. */
 export class RefusedError extends Error {}
@@ -28,6 +29,7 @@ export class Tunnel {
   readonly #opening = new Map<number, (error?: Error) => void>();
   readonly #dialing = new Set<number>();
   #lastId = 0;
+  #silentPeriods = 0;
   #keepalive: Timer | undefined;
   #isDraining = false;
   #onWritable: (() => void) | undefined;
@@ -77,6 +79,7 @@ export class Tunnel {
   async #read(dial: Dial | undefined): Promise<void> {
     for await (const frame of readFrames(this.#transport)) {
       if (this.isClosed) return;
+      this.#silentPeriods = 0;
       const { type, channel: id, payload } = frame;
       const settle = this.#opening.get(id);
       if (settle) settle(type === FRAME.accept ? undefined : new RefusedError(payload.toString()));
@@ -143,6 +146,8 @@ export class Tunnel {
 
   #keepAlive(clock: Clock): void {
     this.#keepalive = clock.setTimer(KEEPALIVE_MS, () => {
+      if (++this.#silentPeriods >= KEEPALIVES)
+        return this.close(new Error('the peer stopped responding'));
       this.#send(FRAME.keepalive, 0);
       this.#keepAlive(clock);
     });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
+import { Conversation } from './conversation.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
 
 /** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
@@ -221,6 +222,20 @@ test('the leader has metrics of its controllers, and no key keeps failing', { sk
     assert.match(text, /^swarm_controller_queue_depth\{controller="cron"\} 0$/m);
     assert.doesNotMatch(text, /^swarm_controller_failing_keys\S* [1-9]/m);
   });
+});
+
+test('port-forward reaches an unpublished port on another node', { skip }, async (t) => {
+  await swarmctl(
+    `service create -d --name hidden --constraint node.role==worker ${image('nginx')}`,
+  );
+  t.after(() => swarmctl('service rm hidden'));
+  await converges(() => swarmctl('--cluster exec hidden.1 wget -qO- 127.0.0.1'));
+  const args = ['-H', lab.socket(MANAGER), 'port-forward', 'hidden', ':80'];
+  const command = new Conversation(lab.file(MANAGER, 'bin/swarmctl'), args, process.env);
+  t.after(() => command.signal('SIGTERM'));
+  await command.says(/Forwarding/);
+  const response = await fetch(`http://${/Forwarding (\S+)/.exec(command.output)?.[1]}`);
+  assert.match(await response.text(), /Welcome/);
 });
 
 test('names resolve while the daemon is dead', { skip }, async (t) => {

@@ -9,6 +9,7 @@ import { RefusedError, Tunnel } from '../../../common/port-forward/tunnel.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
 import { LOOPBACK } from '../../support/loopback.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const CLOSED_PORT = 1;
 
@@ -91,7 +92,7 @@ test('a stalled reader stops its own sender, and no other connection', async (t)
   const stalled = await open((_, local) => {
     queue = local;
   });
-  const size = 24 * 2 ** 20;
+  const size = 16 * 2 ** 20;
   stalled.server.end(Buffer.alloc(size));
   await eventually(() => assert.ok(Number(queue?.writableLength) > 256 * 1024));
   const other = await open();
@@ -133,4 +134,17 @@ test('a malformed frame closes the tunnel', async (t) => {
     wire.write(frame);
     assert.match((await node.closed).message, reason);
   }
+});
+
+test('an idle tunnel stays open until its peer stops responding', async (t) => {
+  const wires = await socketPair(t);
+  const [clock, peerClock] = [new VirtualClock(), new VirtualClock()];
+  const [tunnel, peer] = [new Tunnel(wires[0], clock), new Tunnel(wires[1], peerClock)];
+  for (let period = 0; period < 10; period++) {
+    const heard = Promise.all(wires.map((wire) => once(wire, 'readable')));
+    await Promise.all([clock.advance(15_000), peerClock.advance(15_000), heard]);
+    assert.deepEqual([tunnel.isClosed, peer.isClosed], [false, false]);
+  }
+  await clock.advance(75_000);
+  assert.match((await tunnel.closed).message, /stopped responding/);
 });
