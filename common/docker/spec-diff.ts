@@ -1,4 +1,5 @@
 // Compares specs. Stack plans, access checks, the audit log and the dashboard format the result.
+import { exactSize } from './units.ts';
 
 /** A field that differs. `from` or `to` is undefined if that spec does not set it. */
 export interface FieldDifference {
@@ -29,6 +30,13 @@ export function diffSpecs(
 /** The API has these in nanoseconds. */
 export function isDurationField(path: string): boolean {
   return /(Delay|Monitor|Window|Interval|Timeout|Period)$/.test(path);
+}
+
+/** The value of a limit or reservation with its unit; any other value as it is. */
+export function withResourceUnit(path: string, value: string): string {
+  const [, field] = /Resources\.(?:Limits|Reservations)\.(NanoCPUs|MemoryBytes)$/.exec(path) ?? [];
+  if (!field || !/^\d+$/.test(value)) return value;
+  return field === 'NanoCPUs' ? `${Number(value) / 1e9} CPU` : exactSize(Number(value));
 }
 
 /** Equal for values that differ only by a round trip through the API: key order, unset against empty fields. */

@@ -42,6 +42,12 @@ export function spacedBinarySize(bytes: number): string {
   return `${Math.round(value * 100) / 100} ${unit}`;
 }
 
+/** In the largest unit that loses nothing, so that `parseSize` reads it back: 1536 MiB. */
+export function exactSize(bytes: number): string {
+  const power = BINARY.findLastIndex((_, n) => n === 0 || (bytes > 0 && bytes % 1024 ** n === 0));
+  return `${bytes / 1024 ** power} ${BINARY[power]}`;
+}
+
 function scale(bytes: number, base: number, units: readonly string[]): [number, string] {
   let value = bytes;
   let unit = 0;

@@ -1,6 +1,6 @@
 // The pages that create and edit a service.
 import type { ComponentChildren } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { isAllowed } from '../../common/access.ts';
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
@@ -84,7 +84,7 @@ function Editor({
   const planning = useRequest<void>();
   const element = useRef<HTMLFormElement>(null);
   const latest = useRef(form);
-  useLayoutEffect(() => {
+  useEffect(() => {
     element.current?.querySelector<HTMLElement>('[aria-invalid], .field-error')?.focus();
   }, [refusals]);
   useEffect(() => {
@@ -130,6 +130,9 @@ function Editor({
   const leave = (id = '') => {
     drafts.delete(key);
     location.hash = href(parseRoute(location.hash).section, id);
+    // The shell does this only for another object's page.
+    document.querySelector('main')?.focus({ preventScroll: true });
+    scrollTo(0, 0);
   };
   return (
     <FormContext.Provider value={{ form, errors, change }}>

@@ -14,8 +14,11 @@ import {
 import { amountOf } from './spec.ts';
 
 const AMOUNTS = {
-  NanoCPUs: { min: MIN_NANO_CPUS, message: 'Enter a number of CPUs from 0.001, such as 0.5 or 2.' },
-  MemoryBytes: { min: MIN_MEMORY_BYTES, message: 'Enter a size from 4 MiB, such as 256m or 1g.' },
+  NanoCPUs: { min: MIN_NANO_CPUS, message: 'Enter at least 0.001 CPUs, such as 0.5 or 2.' },
+  MemoryBytes: {
+    min: MIN_MEMORY_BYTES,
+    message: 'Enter at least 4 MiB, with a unit, such as 256m or 1g.',
+  },
 };
 const PORT_RANGE = 'Enter a port from 1 to 65535.';
 
@@ -35,7 +38,8 @@ const ROW_CHECKS: Readonly<Record<ListKey, (cells: string[]) => string | false>>
 
 /** The first match names the field or section that a refusal is about. */
 const SUBJECTS: readonly (readonly [RegExp, string])[] = [
-  [/\broutes?\b|host name|\bdomains?\b/i, 'routes'],
+  [/^image /, 'image'],
+  [/\broutes?\b|\bhost (name|\S+\.\w)|\bdomains?\b/i, 'routes'],
   // A route's path, or the value of one of its options.
   [/^path\b|^[a-z-]+ must be .*, not "/, 'routes'],
   [/\b(env|environment|template)\b/i, 'env'],
@@ -56,10 +60,7 @@ export function checkForm(initial: Form, form: Form): FormErrors {
     if (message) errors[key] ??= message;
   };
   check('name', form.name.trim() === '' && 'Enter a name.');
-  check(
-    'image',
-    !isReference(form.image.trim()) && 'Enter an image in lower case, such as nginx:1.27.',
-  );
+  check('image', !isReference(form.image.trim()) && 'Enter an image name, such as nginx:1.27.');
   check('command', !shellWords(form.command) && 'Close the quote.');
   check('replicas', !/^\d{1,9}$/.test(form.replicas.trim()) && 'Enter a whole number.');
   for (const { key, field } of RESOURCE_FIELDS.filter(

@@ -123,7 +123,7 @@ export function RowList({
         Show and edit
       </button>
     ) : (
-      <textarea {...input} rows={1} />
+      <textarea {...input} rows={1} onKeyDown={submitOnEnter} />
     );
     return (
       <div class="field" key={label}>
@@ -163,6 +163,13 @@ export function FieldError({ name }: { name: string }) {
       {message}
     </p>
   ) : null;
+}
+
+/** As in the other inputs. A stray line break in a value would go unnoticed, since plans hide values. */
+function submitOnEnter(event: KeyboardEvent): void {
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  (event.currentTarget as HTMLTextAreaElement).form?.requestSubmit();
 }
 
 function invalidity(errors: FormErrors, name: string) {

@@ -1,6 +1,7 @@
 // The service editor's input, as the user typed it.
 import type { Resources, ServiceSpec } from '../../common/docker/api-types.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
+import { exactSize } from '../../common/docker/units.ts';
 import { ROUTES_LABEL, splitRoutes } from '../../common/routes/route.ts';
 import { splitPair } from '../../common/text.ts';
 
@@ -43,8 +44,6 @@ export interface Form
 
 /** Messages by the key of a field or the ID of a row; `form` is for those of no field. */
 export type FormErrors = Readonly<Record<string, string>>;
-
-const SIZE_UNITS = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 };
 
 export function formOf(spec?: ServiceSpec): Form {
   const { Image = '', Env = [] } = spec?.TaskTemplate.ContainerSpec ?? {};
@@ -105,8 +104,6 @@ function cpusText({ NanoCPUs }: Resources = {}): string {
   return NanoCPUs ? `${NanoCPUs / 1e9}` : '';
 }
 
-function memoryText({ MemoryBytes: bytes }: Resources = {}): string {
-  if (!bytes) return '';
-  const [unit, size] = Object.entries(SIZE_UNITS).find(([, one]) => bytes % one === 0) ?? ['B', 1];
-  return `${bytes / size} ${unit}`;
+function memoryText({ MemoryBytes }: Resources = {}): string {
+  return MemoryBytes ? exactSize(MemoryBytes) : '';
 }

@@ -26,8 +26,9 @@ export function Review({ proposal, replan, onApplied, onClose }: Props) {
   useLayoutEffect(() => title.current?.focus(), [proposal]);
   // A new service has no page until the state stream has its row.
   useEffect(() => {
-    if (appliedId && (base || swarm.outage || swarm.tables.services.get(appliedId)))
-      onApplied(appliedId);
+    if (!appliedId || !(base || swarm.outage || swarm.tables.services.get(appliedId))) return;
+    dialog.current?.close();
+    onApplied(appliedId);
   });
   const confirm = async () => {
     try {
@@ -57,7 +58,10 @@ export function Review({ proposal, replan, onApplied, onClose }: Props) {
             plan for your changes.
           </Banner>
         )}
-        <div class="plan mono">{servicePlanLines(plan).map(planLine)}</div>
+        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a long plan is scrolled by keyboard */}
+        <section class="plan mono" aria-label="Plan" tabIndex={0}>
+          {servicePlanLines(plan).map(planLine)}
+        </section>
         {plan.Warnings.map((warning) => (
           <Banner key={warning} tone="warn">
             {warning}

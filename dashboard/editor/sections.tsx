@@ -79,7 +79,11 @@ export function EditSections() {
 function CommonSections() {
   return (
     <>
-      <Section name="env" title="Environment" hint="Plans and the audit log omit the values.">
+      <Section
+        name="env"
+        title="Environment"
+        hint="Plans hide the values. Shift+Enter adds a line break."
+      >
         <RowList
           name="env"
           noun="variable"

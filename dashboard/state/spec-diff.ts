@@ -2,7 +2,7 @@
 
 import type { FieldChange } from '../../common/docker/api-stack.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
-import { diffSpecs, isDurationField } from '../../common/docker/spec-diff.ts';
+import { diffSpecs, isDurationField, withResourceUnit } from '../../common/docker/spec-diff.ts';
 
 const HIDDEN = '(hidden)';
 /** Their values often hold credentials, and a dashboard is often on a shared screen. */
@@ -22,7 +22,7 @@ function display(path: string, value: unknown): string | undefined {
   if (value === undefined) return undefined;
   if (SENSITIVE.test(path)) return HIDDEN;
   if (typeof value === 'number' && isDurationField(path)) return formatDuration(value / 1e6);
-  return Array.isArray(value) ? commandLine(value) : String(value);
+  return Array.isArray(value) ? commandLine(value) : withResourceUnit(path, String(value));
 }
 
 /** Quotes the words whose boundaries would be unclear. */

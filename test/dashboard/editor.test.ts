@@ -124,7 +124,7 @@ test('the form and the flags have the same plan, which stores nothing', async (t
     [
       { limitCpu: '.5', reserveMemory: '64 MiB' },
       '--limit-cpu 0.5 --reserve-memory 64m',
-      /67108864/,
+      /NanoCPUs: 0.5 CPU.*MemoryBytes: 64 MiB/s,
     ],
     [{ routes }, '--route-add shop.test:80', /Route\[shop.test\]: shop.test:80/],
   ];

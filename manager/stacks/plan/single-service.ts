@@ -1,6 +1,6 @@
 import type { PlanServiceRequest, ServicePlan } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { required } from '../../admission/required.ts';
 import { serviceWarnings } from '../../admission/stored-problems.ts';
 import type { ControlContext } from '../../admission/write.ts';
@@ -26,16 +26,21 @@ export async function planServiceWrite(
   const planned = update
     ? writeUpdate(context, draft, update)
     : writeCreation(context, draft, required(request, 'create'));
-  const shown = ({ spec }: Service) => withoutCredentials(byName(draft, spec as ServiceSpec));
   return {
     change: {
       ...changeOf('service', nameOf(planned.spec), current ? 'update' : 'create'),
-      before: current && shown(current),
-      after: shown(planned),
+      before: current && shown(draft, current),
+      after: shown(draft, planned),
       restarts: current !== undefined && restarts(draft, current, planned),
     },
     warnings: serviceWarnings(draft, planned.spec),
   };
+}
+
+/** An empty endpoint, which some clients add to every update, is no change. */
+function shown(tx: ReadTx, { spec }: Service): ServiceSpec {
+  const endpoint = spec?.endpoint ?? EndpointSpec.fromPartial({});
+  return withoutCredentials(byName(tx, { ...(spec as ServiceSpec), endpoint }));
 }
 
 function restarts(tx: ReadTx, current: Service, planned: Service): boolean {

@@ -1,6 +1,8 @@
+import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
+import { withResourceUnit } from '../../../common/docker/spec-diff.ts';
 import type { ServicePlan } from '../../../proto/gen/swarm/control.ts';
 import type { StackChange } from '../../../proto/gen/swarm/stacks.ts';
 import { stackChangeToApi } from './stack-changes.ts';
@@ -18,7 +20,7 @@ export function servicePlanToApi(
   const planned = plan.change as StackChange;
   const change = stackChangeToApi(planned);
   const Fields = [
-    ...(change.Fields ?? []),
+    ...(change.Fields ?? []).map(withUnits),
     ...(hasRegistryAuth ? [{ Path: 'RegistryAuth', To: HIDDEN }] : []),
   ];
   return {
@@ -26,6 +28,14 @@ export function servicePlanToApi(
     Changes: Fields.length > 0 || change.Restarts ? [{ ...change, Fields }] : [],
     Warnings: [...(Fields.length > 0 ? stackWarnings(planned) : []), ...plan.warnings, ...warnings],
   };
+}
+
+/** A stack's plan keeps the bare numbers that earlier releases printed. */
+function withUnits(field: Api.FieldChange): Api.FieldChange {
+  const [From, To] = [field.From, field.To].map(
+    (value) => value && withResourceUnit(field.Path, value),
+  );
+  return compact({ ...field, From, To });
 }
 
 function stackWarnings({ name, before, after }: StackChange): string[] {

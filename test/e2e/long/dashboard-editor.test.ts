@@ -91,8 +91,8 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
     await addRow('port', '8080', '80');
     await addRow('volume', 'files', '/files');
     await tab.type('#limitMemory', 'much\n');
-    await tab.shows('#limitMemory-error', 'Enter a size');
-    assert.equal(await focused(), 'image');
+    await tab.shows('#limitMemory-error', 'at least 4 MiB');
+    await converges(async () => assert.equal(await focused(), 'image'));
     await inspect('errors');
     await tab.type('#limitMemory', '64m');
     await tab.type('#image', `${image('nginx')}:missing\n`);
@@ -124,7 +124,8 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
     await tab.press('Edit');
     await tab.type('#image', image('whoami'));
     await tab.press('Show and edit', '[aria-label="variable 2"]');
-    await tab.type('textarea', 'two\nlines');
+    await tab.type('textarea', 'two');
+    await tab.page.keyboard.sendCharacter('\nlines');
     await tab.type('#limitMemory', '96m');
     await tab.type('#routes-0-0', 'www.test');
     const flags = `--image ${image('whoami')} --env-add MODE=x --limit-memory 96m --route-rm web.test --route-add www.test:80`;
@@ -136,7 +137,7 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
     await swarmctl('service update --env-add THEIRS=kept --limit-memory 80m web');
     const theirs = await specOf('web');
     await tab.press('Apply', 'dialog');
-    await tab.shows('dialog', 'nothing was applied', `${80 * 2 ** 20} -> ${96 * 2 ** 20}`);
+    await tab.shows('dialog', 'nothing was applied', '80 MiB -> 96 MiB');
     assert.deepEqual(await specOf('web'), theirs);
     await inspect('replanned');
     await tab.confirm('Apply');
