@@ -109,11 +109,13 @@ export {
   tlsModeOf,
 } from './model/routes/hosts.ts';
 export { routeStatus } from './model/routes/status.ts';
+export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/sidecars.ts';
 export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
 export {
   containerIn,
   containerOf,
   imageOf,
+  mountsIn,
   nameOf,
   networksOf,
   registryOf,

@@ -6,6 +6,8 @@ export const PAUSE_EXCEEDED = 'the pause exceeded its limit';
 /** Commands that run in a service's task around a snapshot. */
 export interface SnapshotHook {
   readonly service: string;
+  /** Set if the service has sidecars: the hook runs in the container that uses this volume. */
+  readonly volume?: string;
   /** A command and its arguments; empty for none. */
   readonly before: readonly string[];
   readonly after: readonly string[];

@@ -60,6 +60,22 @@ export interface TaskTemplate {
   readonly LogDriver?: Driver;
   readonly ForceUpdate?: number;
   readonly Runtime?: string;
+  /** Not Docker's. In start order. An update without the field keeps them, and `[]` removes them. */
+  readonly Sidecars?: readonly Sidecar[];
+}
+
+/** A further container of each task, in the network namespace of the main one. */
+export interface Sidecar {
+  readonly Name: string;
+  readonly ContainerSpec?: ContainerSpec;
+  readonly Resources?: ResourceRequirements;
+  readonly LogDriver?: Driver;
+  /** Whether it may exit with 0, or must before the task is ready. Default: `never`. */
+  readonly Completion?: string;
+  /** It starts once the main container is healthy. */
+  readonly AwaitsMain?: boolean;
+  /** The earlier sidecars that must first be healthy, or complete if that is `required`. */
+  readonly Awaits?: readonly string[];
 }
 
 export interface ResourceRequirements {

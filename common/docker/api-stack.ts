@@ -35,6 +35,8 @@ export interface StackService {
   readonly PreStart?: readonly ContainerSpec[];
   /** Credentials for its image, encoded like `X-Registry-Auth`. Default: those that the service has. */
   readonly RegistryAuth?: string;
+  /** The same for its sidecars, by name. */
+  readonly SidecarRegistryAuth?: Readonly<Record<string, string>>;
 }
 
 export interface StackDependency {
@@ -209,6 +211,8 @@ export interface StackServiceStatus {
   readonly Desired: number;
   /** The task whose logs explain a failure. */
   readonly FailedTask?: string;
+  /** The names of its sidecars. */
+  readonly Sidecars?: readonly string[];
 }
 
 /** `GET /stacks/{name}/revisions`, oldest first. */

@@ -161,6 +161,12 @@ export interface TaskObject extends Versioned {
       readonly ExitCode: number;
       /** Not Docker's: the running task was seen healthy, or listening on an expected port. */
       readonly Ready?: boolean;
+      /** Not Docker's. `ExitCode` is set once the sidecar has exited. */
+      readonly Sidecars?: readonly {
+        readonly Name: string;
+        readonly ContainerID: string;
+        readonly ExitCode?: number;
+      }[];
     };
     readonly PortStatus?: { readonly Ports?: readonly EndpointPort[] };
   };

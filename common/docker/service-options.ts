@@ -18,6 +18,7 @@ import {
   gpuRequest,
   parseDeviceRule,
 } from './devices.ts';
+import { hasPrivilegedHook, parseHooks, parseHookTimeout } from './hooks.ts';
 import * as parse from './service-option-values.ts';
 
 export const OPTION_LABEL_PREFIX = 'swarm.container.';
@@ -217,6 +218,17 @@ const TABLE = {
     settings: (value) => ({ OomKillDisable: parse.boolean(value) }),
   },
   pid: namespace('PID', 'PidMode', ['host']),
+  'post-start': hooks('after it starts, before it gets traffic'),
+  'post-start-timeout': {
+    syntax: 'duration',
+    summary: 'timeout of all post-start hooks of a container (default: 2m)',
+    reachesHost: never,
+    settings(value) {
+      parseHookTimeout(value);
+      return {};
+    },
+  },
+  'pre-stop': hooks('before its stop signal'),
   privileged: {
     summary: 'grant all Linux capabilities and access to host devices',
     reachesHost: ifTrue,
@@ -268,6 +280,19 @@ function namespace(
     summary: `${kind} namespace: ${modes.join(', ')}`,
     reachesHost: ifHost,
     settings: (value) => ({ [field]: parse.oneOf(modes, value) }),
+  };
+}
+
+function hooks(when: string): ServiceOption {
+  return {
+    syntax: 'command',
+    summary: `a shell command, or a JSON list of hooks, to run in each container ${when}`,
+    reachesHost: hasPrivilegedHook,
+    // The agent reads hooks from the task.
+    settings(value) {
+      parseHooks(value);
+      return {};
+    },
   };
 }
 

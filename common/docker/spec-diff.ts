@@ -55,7 +55,7 @@ function leavesOf(
   const visit = (path: string, value: unknown): void => {
     if (value === undefined || value === null) return;
     const items = Array.isArray(value) ? value : [];
-    if (path === 'TaskTemplate.ContainerSpec.Env') {
+    if (path.endsWith('.ContainerSpec.Env') && Array.isArray(value)) {
       for (const entry of items) add(`${path}.${entry.split('=', 1)[0]}`, entry);
     } else if (byPosition && items.some((item) => typeof item !== 'string')) {
       for (const [index, item] of items.entries()) visit(`${path}.${index}`, item);
@@ -72,9 +72,14 @@ function leavesOf(
   return leaves;
 }
 
-/** Mounts, networks, secrets and configs go by their target, so that an insertion shifts no other. */
-function identityOf(item: { Target?: string; File?: { Name?: string } }): string | undefined {
-  return item.Target ?? item.File?.Name;
+/** Mounts, networks, secrets and configs go by their target and sidecars by name, so that an insertion shifts no other. */
+function identityOf(item: {
+  Name?: string;
+  ContainerSpec?: object;
+  Target?: string;
+  File?: { Name?: string };
+}): string | undefined {
+  return item.ContainerSpec ? item.Name : (item.Target ?? item.File?.Name);
 }
 
 function isObject(value: unknown): value is object {

@@ -1,5 +1,6 @@
 import { abbreviate } from '../abbreviate.ts';
 import { formatDuration } from './duration.ts';
+import type { HookPhase } from './hooks.ts';
 import { binarySize } from './units.ts';
 
 /** Task status texts that agents write and managers recognize. */
@@ -11,6 +12,8 @@ const LISTEN_TIMEOUT = 'not listening on';
 const SEED_CONFLICT = 'seed conflict';
 const SEED_PATHS_MAX = 500;
 const CHECK_OUTPUT_MAX = 500;
+const HOOK_FAILURE =
+  /((?:post-start|pre-stop) hook \d+ (?:exited with \d+|timed out after [\w.]+|did not start))(?:: .*)?/s;
 const CHECK_OUTPUT = new RegExp(
   `(${UNHEALTHY}(?:: health check exited with \\d+)?)(?:: | and ).*`,
   's',
@@ -39,9 +42,9 @@ export function isUnhealthy(text: string): boolean {
   return text.startsWith(UNHEALTHY);
 }
 
-/** Any text that quotes `unhealthyText`, without the health check's output. */
+/** Any text that quotes `unhealthyText` or `hookFailureText`, without the command's output. */
 export function withoutCheckOutput(text: string): string {
-  return text.replace(CHECK_OUTPUT, '$1');
+  return text.replace(CHECK_OUTPUT, '$1').replace(HOOK_FAILURE, '$1');
 }
 
 /** `timeoutMs` is 0 for a wait without a deadline. */
@@ -70,4 +73,33 @@ export function seedConflictText(paths: readonly string[]): string {
 
 export function isSeedConflict(text: string): boolean {
   return text.startsWith(SEED_CONFLICT);
+}
+
+/** `outcome` is absent for a hook that did not start. */
+export function hookFailureText(
+  hook: `${HookPhase} hook ${number}`,
+  output: string,
+  outcome?: { readonly exitCode: number } | { readonly timeoutMs: number },
+): string {
+  const detail = output.trim() && `: ${output.trim().replace(/\s+/g, ' ')}`;
+  if (!outcome) return `${hook} did not start${detail}`;
+  if ('exitCode' in outcome) return `${hook} exited with ${outcome.exitCode}${detail}`;
+  return `${hook} timed out after ${formatDuration(outcome.timeoutMs)}${detail}`;
+}
+
+export function isPostStartFailure(text: string): boolean {
+  return text.startsWith('post-start hook ');
+}
+
+export const SIDECAR_COMPLETED = 'exited with code 0';
+
+/** `sidecar` is empty for the main container. */
+export function sidecarText(sidecar: string, text: string): string {
+  return sidecar ? `sidecar ${sidecar}: ${text}` : text;
+}
+
+/** The inverse of `sidecarText`. */
+export function splitSidecarText(whole: string): { sidecar: string; text: string } {
+  const [, sidecar = '', text = whole] = /^sidecar ([\w-]+): (.*)$/s.exec(whole) ?? [];
+  return { sidecar, text };
 }

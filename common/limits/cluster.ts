@@ -79,6 +79,9 @@ export const CLUSTER_LIMITS = {
   constraints: { subject: 'placement constraints, or platforms, of a service', max: 256 },
   preferences: { subject: 'placement preferences of a service', max: 16 },
   genericResources: { subject: 'generic resources that a service reserves', max: 64 },
+  sidecars: { subject: 'sidecars of a service', max: 16 },
+  hooks: { subject: 'post-start or pre-stop hooks of a container', max: 16 },
+  postStartTimeout: { subject: 'timeout of post-start hooks', max: 3_600, unit: 'seconds' },
   optionValue: {
     subject: 'value of a container option of a service, or one entry of it',
     max: 4_096,

@@ -1,4 +1,5 @@
 import { hasSchedule } from '../../common/cron/labels.ts';
+import { HOOK_PHASES } from '../../common/docker/hooks.ts';
 import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
 import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
 import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
@@ -6,6 +7,7 @@ import {
   SERVICE_OPTION_NAMES,
   type ServiceOptionName,
 } from '../../common/docker/service-options.ts';
+import { SIDECARS_FEATURE_LEVEL } from '../../common/docker/sidecars.ts';
 import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
 import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
@@ -61,7 +63,7 @@ export const FEATURES: readonly Feature[] = [
     hasSchedule(spec?.annotations?.labels),
   ),
   ...SERVICE_OPTION_NAMES.map((name) =>
-    feature(2, 'nodes', 'service', `the container option ${name}`, hasOption(name)),
+    feature(optionLevel(name), 'nodes', 'service', `the container option ${name}`, hasOption(name)),
   ),
   feature(2, 'nodes', 'service', 'a tmpfs mount with options', hasTmpfsOptions),
   ...OWNED_KINDS.map((kind) =>
@@ -94,6 +96,9 @@ export const FEATURES: readonly Feature[] = [
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),
   feature(SEED_FEATURE_LEVEL, 'nodes', 'service', 'a seeded volume', hasSeededVolume),
   feature(3, 'nodes', 'service', 'an uploaded image', hasUploadedImage),
+  feature(SIDECARS_FEATURE_LEVEL, 'nodes', 'service', 'a sidecar', ({ spec }) =>
+    Boolean(spec?.task?.sidecars),
+  ),
   ROUTES,
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
@@ -170,6 +175,10 @@ function listsUnreadyTasks({ spec }: Service): boolean {
 
 function hasFixedVip({ spec }: Service): boolean {
   return networksOf(spec).some(({ driverAttachmentOpts }) => VIP_OPTION in driverAttachmentOpts);
+}
+
+function optionLevel(name: ServiceOptionName): number {
+  return HOOK_PHASES.some((phase) => name.startsWith(phase)) ? SIDECARS_FEATURE_LEVEL : 2;
 }
 
 function hasOption(name: ServiceOptionName): (service: Service) => boolean {

@@ -29,6 +29,7 @@ const API_NAMES: Readonly<Record<string, string>> = {
   resource: '',
   pullOptions: '',
   on: '',
+  items: '',
   task: 'TaskTemplate',
   container: 'ContainerSpec',
   endpoint: 'EndpointSpec',

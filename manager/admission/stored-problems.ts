@@ -1,9 +1,12 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
+import { sidecarText } from '../../common/docker/task-errors.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
+import { sidecarsIn } from '../../common/task-containers.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { scheduleWarnings } from '../model/cron-day-rule.ts';
 import { reservedPortWarnings } from '../model/reserved-ports.ts';
+import { sidecarSpec } from '../model/sidecars.ts';
 import { containerOf, nameOf } from '../model/specs.ts';
 import { constraintWarnings } from '../model/unknown-attributes.ts';
 import { isFrozen } from '../store/footprint.ts';
@@ -117,6 +120,13 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   yield* constraintWarnings(spec.task?.placement?.constraints ?? []);
   yield* attachmentWarnings(attachments);
   yield* logDriverWarnings(spec.task?.logDriver);
+  for (const sidecar of sidecarsIn(spec.task)) {
+    yield* [
+      ...(sidecar.container ? containerWarnings(sidecar.container) : []),
+      ...optionWarnings(sidecarSpec({ networks: [] }, sidecar)),
+      ...logDriverWarnings(sidecar.logDriver),
+    ].map((text) => sidecarText(sidecar.name, text));
+  }
 }
 
 function reportOf<K extends Checked>(tx: ReadTx, kind: K, object: ObjectTypes[K]): string {

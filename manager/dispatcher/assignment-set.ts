@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { containersIn } from '../../common/task-containers.ts';
 import {
   AssignmentChange_AssignmentAction as Action,
   type Assignment,
@@ -123,10 +124,8 @@ function sameOrder(a: Task, b: Task): boolean {
 }
 
 function dependenciesOf(task: Task): Dependency[] {
-  const runtime = task.spec?.runtime;
   const found: Dependency[] = [];
-  if (runtime?.$case === 'container') {
-    const { secrets, configs, privileges } = runtime.container;
+  for (const { secrets, configs, privileges } of containersIn(task.spec)) {
     for (const { secretId } of secrets) found.push({ kind: 'secret', id: secretId });
     for (const { configId } of configs) found.push({ kind: 'config', id: configId });
     const source = privileges?.credentialSpec?.source;

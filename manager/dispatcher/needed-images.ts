@@ -1,4 +1,5 @@
 import { imageKey } from '../../common/docker/image-keys.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /**
@@ -8,9 +9,8 @@ import type { ReadTx } from '../store/types.ts';
 export function neededImages(tx: ReadTx, keys: readonly string[], isLocalOnly: boolean): string[] {
   const needed = new Set<string>();
   for (const { spec, previousSpec } of tx.all('service')) {
-    for (const runtime of [spec?.task?.runtime, previousSpec?.task?.runtime]) {
-      if (runtime?.$case === 'container') needed.add(imageKey(runtime.container.image));
-    }
+    for (const { image } of [spec?.task, previousSpec?.task].flatMap(containersIn))
+      needed.add(imageKey(image));
   }
   // Ten revisions of registry images could fill a disk, and a rollback can pull those again.
   if (isLocalOnly) for (const image of revisionImages(tx)) needed.add(imageKey(image));
@@ -20,8 +20,7 @@ export function neededImages(tx: ReadTx, keys: readonly string[], isLocalOnly: b
 function* revisionImages(tx: ReadTx): Generator<string> {
   for (const { content } of tx.all('stackPart')) {
     for (const { service } of content?.entries ?? []) {
-      const runtime = service?.spec?.task?.runtime;
-      if (runtime?.$case === 'container') yield runtime.container.image;
+      for (const { image } of containersIn(service?.spec?.task)) yield image;
       for (const { image } of service?.preStart ?? []) if (image) yield image;
     }
   }

@@ -39,7 +39,10 @@ export function reportedStatus(
     throw unusable(taskId, 'its timestamp is invalid');
   const { container, portStatus } = status;
   const isShort =
-    (container?.containerId.length ?? 0) <= 100 && !portStatus && !container?.listening;
+    (container?.containerId.length ?? 0) <= 100 &&
+    !portStatus &&
+    !container?.listening &&
+    !container?.sidecars;
   if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }

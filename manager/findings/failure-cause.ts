@@ -1,4 +1,11 @@
-import { isListenTimeout, isOomKill, isUnhealthy } from '../../common/docker/task-errors.ts';
+import {
+  isListenTimeout,
+  isOomKill,
+  isPostStartFailure,
+  isUnhealthy,
+  SIDECAR_COMPLETED,
+  splitSidecarText,
+} from '../../common/docker/task-errors.ts';
 import type { FindingKind } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
@@ -55,8 +62,32 @@ const START_ERRORS: readonly { pattern: RegExp; text: string; advice: string }[]
 ];
 
 export function failureCause(task: Task, service: Service): FailureCause {
+  const { sidecar, text } = splitSidecarText(task.status?.err ?? '');
+  const cause = containerCause(task, service, text);
+  if (!sidecar) return cause;
+  const isOom = cause.kind === 'oom-killed';
+  return {
+    ...cause,
+    text: `${cause.text} (sidecar ${sidecar})`,
+    ...(isOom && { advice: sidecarOomAdvice(sidecar) }),
+  };
+}
+
+export function sidecarOomAdvice(sidecar: string): string {
+  return `Raise the memory limit or reservation of sidecar ${sidecar}, or use less memory.`;
+}
+
+function containerCause(task: Task, service: Service, error: string): FailureCause {
   const { name } = serviceRef(service);
-  const error = task.status?.err ?? '';
+  if (isPostStartFailure(error)) {
+    return {
+      kind: 'task-failed',
+      text: 'failed a post-start hook',
+      details: [error],
+      advice:
+        'Fix the hook. It runs as soon as the container has started, so it must wait for the application itself. If it is only slow, raise --post-start-timeout, or x-swarm.post_start_timeout in a Compose file.',
+    };
+  }
   if (isOomKill(error)) {
     return {
       kind: 'oom-killed',
@@ -82,7 +113,7 @@ export function failureCause(task: Task, service: Service): FailureCause {
         'Fix the application or its health check. If it only starts slowly, raise --health-start-period.',
     };
   }
-  if (stateOf(task) === TaskState.COMPLETE) {
+  if (stateOf(task) === TaskState.COMPLETE || error === SIDECAR_COMPLETED) {
     return {
       kind: 'task-failed',
       text: 'exited with code 0',

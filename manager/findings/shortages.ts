@@ -1,5 +1,6 @@
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { reservationsIn } from '../model/sidecars.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 
 const MIB = 2 ** 20;
@@ -32,7 +33,7 @@ export interface Shortage {
 /** What `nodes` lack for `tasks`, which share a spec. The scheduler names generic resources itself. */
 export function shortagesOf(tasks: readonly Task[], nodes: readonly NodeInfo[]): Shortage[] {
   return RESOURCES.flatMap(({ field, name, step, text, flag }) => {
-    const wanted = tasks[0]?.spec?.resources?.reservations?.[field] ?? 0;
+    const wanted = reservationsIn(tasks[0]?.spec)?.[field] ?? 0;
     const free = nodes
       .map(({ node, reserved }) =>
         Math.max(0, (node.description?.resources?.[field] ?? 0) - reserved[field]),

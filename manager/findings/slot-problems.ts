@@ -2,6 +2,7 @@ import {
   isOomKill,
   isSeedConflict,
   SEED_CONFLICT_ADVICE,
+  splitSidecarText,
 } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { plural } from '../../common/text.ts';
@@ -23,7 +24,7 @@ import {
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
 import { createdAt, serviceRef } from './describe.ts';
-import { failureCause, oomAdvice } from './failure-cause.ts';
+import { failureCause, oomAdvice, sidecarOomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { startProblem, unplacedProblem } from './waiting-tasks.ts';
 
@@ -149,7 +150,8 @@ function seedConflict(task: Task): SlotProblem | undefined {
 /** The OOM killer chose a child process, and the container kept running. */
 function survivedOom(service: Service, task: Task): SlotProblem | undefined {
   const message = task.status?.message ?? '';
-  if (!isOomKill(message)) return undefined;
+  const { sidecar, text } = splitSidecarText(message);
+  if (!isOomKill(text)) return undefined;
   return {
     kind: 'oom-killed',
     severity: 'warning',
@@ -157,7 +159,7 @@ function survivedOom(service: Service, task: Task): SlotProblem | undefined {
     since: stateSince(task),
     text: 'lost a process to the OOM killer and kept running',
     details: [message],
-    advice: oomAdvice(task, serviceRef(service).name),
+    advice: sidecar ? sidecarOomAdvice(sidecar) : oomAdvice(task, serviceRef(service).name),
   };
 }
 

@@ -1,3 +1,4 @@
+import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../../proto/gen/swarm/logs.ts';
 
 /** The last moment of which lines were told, and how many of that moment. */
@@ -14,7 +15,7 @@ interface Mark {
 export class LogPosition {
   readonly #request: SubscribeLogsRequest;
   readonly #begunAt: number;
-  /** By task and stream, whose lines come in order. */
+  /** By container and stream, whose lines come in order. */
   readonly #told = new Map<string, Mark>();
   /** What was told before the interruption, as far as it may still come again. */
   #again = new Map<string, Mark>();
@@ -40,7 +41,7 @@ export class LogPosition {
   /** Those of `messages` that were not told before the interruption. They count as told. */
   fresh(messages: readonly LogMessage[]): LogMessage[] {
     return messages.filter((message) => {
-      const key = `${message.context?.taskId}/${message.stream}`;
+      const key = `${message.context?.taskId}/${message.attrs[SIDECAR_LABEL]}/${message.stream}`;
       const at = { ms: message.timestamp?.getTime() ?? 0, ns: message.timestampNs };
       if (this.#isAgain(key, at)) return false;
       const last = this.#told.get(key);

@@ -4,6 +4,7 @@ import { Placement, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import { satisfies } from './satisfies.ts';
+import { mapTaskContainers } from './sidecars.ts';
 import { withoutMountPolicies } from './volumes/declared-policies.ts';
 
 /** True when the task is not what the service asks for now, so that an update must replace it. */
@@ -36,15 +37,14 @@ function differsInMetConstraints(
 
 /** Ignores how an image is fetched, backup policies, and the empty messages that clients add to any update. */
 function comparable(spec: TaskSpec): TaskSpec {
-  const { runtime } = spec;
-  if (runtime?.$case !== 'container') return spec;
-  const { dnsConfig = { nameservers: [], search: [], options: [] } } = runtime.container;
-  const mounts = runtime.container.mounts.map(withoutMountPolicies);
-  const container = { ...runtime.container, dnsConfig, mounts, pullOptions: undefined };
+  if (spec.runtime?.$case !== 'container') return spec;
   const { limits = {}, reservations = {} } = spec.resources ?? {};
   return {
-    ...spec,
-    runtime: { $case: 'container', container },
+    ...mapTaskContainers(spec, ({ dnsConfig, mounts }) => ({
+      dnsConfig: dnsConfig ?? { nameservers: [], search: [], options: [] },
+      mounts: mounts.map(withoutMountPolicies),
+      pullOptions: undefined,
+    })),
     resources: ResourceRequirements.fromPartial({ ...spec.resources, limits, reservations }),
     placement: spec.placement ?? Placement.fromPartial({}),
   };

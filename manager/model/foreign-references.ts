@@ -1,12 +1,13 @@
 // Admins may use any stack's networks, secrets and configs, but must hear of it: that stack's
 // deployers control them, and may have taken a name that the admin meant for something else.
 
+import { containersIn } from '../../common/task-containers.ts';
 import type { ContainerSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type SharedKind, stacksUsing } from './owners.ts';
 import { type Resolved, resolveOwned } from './resolve-owned.ts';
 import { routeSecretsOf } from './routes/hosts.ts';
-import { containerOf, nameOf, networksOf } from './specs.ts';
+import { nameOf, networksOf } from './specs.ts';
 
 interface Workload {
   readonly spec?: ServiceSpec | undefined;
@@ -44,7 +45,7 @@ function* referencesOf(
   ];
   for (const { target } of networksOf(spec)) yield ['network', target];
   for (const { name } of routeSecretsOf(spec)) yield exact('secret', name);
-  for (const { secrets, configs } of [containerOf(spec) ?? [], preStart].flat()) {
+  for (const { secrets, configs } of [...containersIn(spec?.task), ...preStart]) {
     for (const { secretName } of secrets) yield exact('secret', secretName);
     for (const { configName } of configs) yield exact('config', configName);
   }

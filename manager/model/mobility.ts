@@ -4,7 +4,7 @@ import { type Mount, Mount_MountType as MountType } from '../../proto/gen/swarm/
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
 import { hasHostPorts } from './modes.ts';
-import { containerIn } from './specs.ts';
+import { mountsIn } from './specs.ts';
 import { taskVolumes } from './volumes/claims.ts';
 import { localVolumesOf } from './volumes/local-volumes.ts';
 
@@ -34,9 +34,7 @@ export function staysForVolumes(tx: ReadTx, task: Task, moveVolumes: boolean): b
 
 /** Those that outlive the task: not tmpfs, and not anonymous volumes. */
 function writableMounts({ spec }: Task): Mount[] {
-  return (
-    containerIn(spec)?.mounts.filter(({ source, readonly }) => source !== '' && !readonly) ?? []
-  );
+  return mountsIn(spec).filter(({ source, readonly }) => source !== '' && !readonly);
 }
 
 /** The task with the spec that its replacement would get: a change of constraints leaves it running. */

@@ -1,16 +1,16 @@
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { routeSecretsOf } from './routes/hosts.ts';
-import { containerOf, networksOf } from './specs.ts';
+import { filesIn, networksOf } from './specs.ts';
 
 /**
  * What a stored spec refers to and the store no longer has, as `secret NAME`. Only the current spec of a
  * service protects secrets, configs and networks from removal, so a previous spec may have lost some.
  */
 export function removedReferences(tx: ReadTx, spec: ServiceSpec): string[] {
-  const container = containerOf(spec);
-  const secrets = container?.secrets.filter(({ secretId }) => !tx.get('secret', secretId)) ?? [];
-  const configs = container?.configs.filter(({ configId }) => !tx.get('config', configId)) ?? [];
+  const files = filesIn(spec.task);
+  const secrets = files.secrets.filter(({ secretId }) => !tx.get('secret', secretId));
+  const configs = files.configs.filter(({ configId }) => !tx.get('config', configId));
   const targets = networksOf(spec).map(({ target }) => target);
   const ofRoutes = routeSecretsOf(spec).filter(({ id }) => !tx.get('secret', id));
   return [

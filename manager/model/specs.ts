@@ -1,6 +1,8 @@
 import { splitDomain, splitReference } from '../../common/docker/image-reference.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type {
   ContainerSpec,
+  Mount,
   NetworkAttachmentConfig,
   ServiceSpec,
   TaskSpec,
@@ -20,6 +22,21 @@ export function containerOf(spec: ServiceSpec | undefined): ContainerSpec | unde
 /** Undefined for a task that only attaches a container to a network. */
 export function containerIn(task: TaskSpec | undefined): ContainerSpec | undefined {
   return task?.runtime?.$case === 'container' ? task.runtime.container : undefined;
+}
+
+/** The mounts of all containers. */
+export function mountsIn(task: TaskSpec | undefined): readonly Mount[] {
+  if (!task?.sidecars) return containerIn(task)?.mounts ?? [];
+  return containersIn(task).flatMap(({ mounts }) => mounts);
+}
+
+/** The secrets and configs of all containers. */
+export function filesIn(task: TaskSpec | undefined): Pick<ContainerSpec, 'secrets' | 'configs'> {
+  const containers = containersIn(task);
+  return {
+    secrets: containers.flatMap(({ secrets }) => secrets),
+    configs: containers.flatMap(({ configs }) => configs),
+  };
 }
 
 export function withContainer(spec: ServiceSpec, fields: Partial<ContainerSpec>): ServiceSpec {

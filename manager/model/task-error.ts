@@ -1,7 +1,8 @@
 import { HIDDEN, withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { isUnhealthy } from '../../common/docker/task-errors.ts';
+import { containersIn, sidecarsIn } from '../../common/task-containers.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { containerOf } from './specs.ts';
+import { mountsIn } from './specs.ts';
 
 /** Masking a short value or a plain word would garble other messages, and so reveal the value. */
 const DISTINCTIVE = /^(?=.*[=:/]).{8}/s;
@@ -17,8 +18,13 @@ export function publicTaskError(task: Task, error: string): string {
 }
 
 function hiddenValuesOf({ spec, logDriver }: Task): string[] {
-  const { env = [], mounts = [] } = containerOf({ task: spec, networks: [] }) ?? {};
-  const drivers = [logDriver, ...mounts.map(({ volumeOptions }) => volumeOptions?.driverConfig)];
+  const env = containersIn(spec).flatMap((container) => container.env);
+  const mounts = mountsIn(spec);
+  const drivers = [
+    logDriver,
+    ...sidecarsIn(spec).map((sidecar) => sidecar.logDriver),
+    ...mounts.map(({ volumeOptions }) => volumeOptions?.driverConfig),
+  ];
   const options = drivers.flatMap((driver) => Object.values(driver?.options ?? {}));
   const publicPaths = mounts.map(({ source, target }) => `${source}\n${target}`).join('\n');
   const parts = options.flatMap((option) => [option, ...option.split(',')]);

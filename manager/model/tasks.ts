@@ -1,5 +1,4 @@
-import { durationMs } from '../../common/docker/duration.ts';
-import { gracePeriodsOf } from '../../common/net/routed-ports.ts';
+import { longestTaskStopMs } from '../../common/task-containers.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { taskTime, updateTime } from './logical-time.ts';
@@ -73,10 +72,7 @@ export function iterationOf(task: Task): number {
 }
 
 export function stopTimeoutMs(task: Task): number {
-  const runtime = task.spec?.runtime;
-  if (runtime?.$case !== 'container') return OLD_TASK_TIMEOUT_MS;
-  const grace = durationMs(runtime.container.stopGracePeriod, GRACE_DEFAULT_MS);
-  return Math.max(OLD_TASK_TIMEOUT_MS, gracePeriodsOf(task) * grace + GRACE_DEFAULT_MS);
+  return Math.max(OLD_TASK_TIMEOUT_MS, longestTaskStopMs(task) + GRACE_DEFAULT_MS);
 }
 
 /** A task that occupies its node: it is wanted there and has not ended. */

@@ -1,8 +1,9 @@
 import { isRouted } from '../../common/net/routed-ports.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
 import { hasHostPorts } from './modes.ts';
-import { containerOf } from './specs.ts';
+import { mountsIn } from './specs.ts';
 
 /**
  * The order of an update or rollback that has no settings. A routed service starts first, so that even a single
@@ -15,10 +16,10 @@ export function defaultOrderOf(spec: ServiceSpec | undefined): Order {
 
 /** Whether an old and a new task share no files, node ports or devices. */
 function mayOverlap(spec: ServiceSpec): boolean {
-  const container = containerOf(spec);
+  const options = containersIn(spec.task).flatMap(({ enabledOptions }) => enabledOptions);
   return !(
-    container?.mounts.some(({ source, readonly }) => source !== '' && !readonly) ||
-    container?.enabledOptions.some((name) => name === 'device' || name === 'gpus') ||
+    mountsIn(spec.task).some(({ source, readonly }) => source !== '' && !readonly) ||
+    options.some((name) => name === 'device' || name === 'gpus') ||
     spec.task?.resources?.reservations?.generic.length ||
     hasHostPorts({ spec })
   );

@@ -2,6 +2,7 @@ import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { satisfies } from '../model/satisfies.ts';
+import { reservationsIn } from '../model/sidecars.ts';
 import { awaitsUpdate } from '../model/slots.ts';
 import { byAge, stateOf } from '../model/tasks.ts';
 import { pinsVolumes } from '../model/volumes/local-volumes.ts';
@@ -62,7 +63,7 @@ function meets(
 
 /** Counts the task's reservations in; false when they do not fit beside those of the others. */
 function reserve(node: Node, task: Task, reserved: Reserved): boolean {
-  const wanted = task.spec?.resources?.reservations;
+  const wanted = reservationsIn(task.spec);
   // A standby may share its predecessor's reservation.
   if (!wanted || task.standby) return true;
   if (findShortage({ ...wanted, generic: [] }, node.description?.resources, reserved)) return false;

@@ -1,6 +1,7 @@
 import type { Steps } from '../../common/async/time-slices.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
-import { containerIn, containerOf } from '../model/specs.ts';
+import { localOnlyImagesOf } from '../model/sidecars.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -16,24 +17,29 @@ export interface UsedImage {
 /** The images of all services, live tasks, stack revisions and pre-start steps. */
 export function* usedImages(tx: ReadTx): Steps<UsedImage[]> {
   const images = new Map<string, Omit<UsedImage, 'isLocalOnly'>>();
-  const localOnly = new Set<string | undefined>();
-  const add = (container: ContainerSpec | undefined, isCurrent: boolean) => {
-    if (!container?.image || images.get(container.image)?.isCurrent) return;
-    const registryAuth = container.pullOptions?.registryAuth ?? '';
-    images.set(container.image, { reference: container.image, registryAuth, isCurrent });
+  const localOnly = new Set<string>();
+  const add = (containers: readonly ContainerSpec[], isCurrent: boolean) => {
+    for (const { image, pullOptions } of containers) {
+      if (!image || images.get(image)?.isCurrent) continue;
+      images.set(image, {
+        reference: image,
+        registryAuth: pullOptions?.registryAuth ?? '',
+        isCurrent,
+      });
+    }
   };
   for (const { id, spec, previousSpec, stackStamp } of [...tx.all('service')]) {
-    add(containerOf(spec), !stackStamp?.preStartOf);
-    add(containerOf(previousSpec), false);
+    add(containersIn(spec?.task), !stackStamp?.preStartOf);
+    add(containersIn(previousSpec?.task), false);
     for (const task of tx.find('task', { serviceId: id })) {
-      if (isRunnable(task) && !hasEnded(task)) add(containerIn(task.spec), true);
-      if (task.status?.container?.homemadeImageBytes) localOnly.add(containerIn(task.spec)?.image);
+      if (isRunnable(task) && !hasEnded(task)) add(containersIn(task.spec), true);
+      for (const { image } of localOnlyImagesOf(task)) localOnly.add(image);
     }
     yield;
   }
   for (const { content } of [...tx.all('stackPart')]) {
     for (const { service } of content?.entries ?? []) {
-      for (const one of [containerOf(service?.spec), ...(service?.preStart ?? [])]) add(one, false);
+      add([...containersIn(service?.spec?.task), ...(service?.preStart ?? [])], false);
     }
     yield;
   }

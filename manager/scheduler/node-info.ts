@@ -2,6 +2,7 @@ import { isIngressPort, mayConflict } from '../../common/net/published-ports.ts'
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import type { GenericResource, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { portKey } from '../model/networks.ts';
+import { reservationsIn } from '../model/sidecars.ts';
 import { occupies } from '../model/tasks.ts';
 import { taskBytes } from '../store/sizes.ts';
 import { noneReserved, type Reserved } from './resources.ts';
@@ -135,7 +136,7 @@ export class NodeInfo {
 
   #account({ task, generic }: Occupant, sign: 1 | -1): void {
     const { reserved } = this;
-    const wanted = task.spec?.resources?.reservations;
+    const wanted = reservationsIn(task.spec);
     reserved.nanoCpus += sign * (wanted?.nanoCpus ?? 0);
     reserved.memoryBytes += sign * (wanted?.memoryBytes ?? 0);
     for (const resource of generic) {

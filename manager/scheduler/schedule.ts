@@ -1,5 +1,6 @@
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { type GenericResource, TaskState } from '../../proto/gen/swarm/types.ts';
+import { reservationsIn } from '../model/sidecars.ts';
 import type { FilterContext } from './filters/filter.ts';
 import { faultKey, type NodeInfo } from './node-info.ts';
 import { Pipeline, summarize } from './pipeline.ts';
@@ -143,7 +144,7 @@ function placeOne(
 }
 
 function place(task: Task, info: NodeInfo): Assignment {
-  const reservations = task.spec?.resources?.reservations;
+  const reservations = reservationsIn(task.spec);
   const offered = info.node.description?.resources;
   const genericResources = claimGenerics(reservations, offered, info.reserved);
   info.place(task, genericResources);

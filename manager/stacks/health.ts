@@ -1,5 +1,6 @@
 import { isListenWait } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
@@ -9,7 +10,6 @@ import { acceptsTasks } from '../model/nodes.ts';
 import { isExhausted } from '../model/restart-policy.ts';
 import { faultText, servingOf } from '../model/serving.ts';
 import { slotKey } from '../model/slots.ts';
-import { containerOf } from '../model/specs.ts';
 import {
   byAge,
   endedByItself,
@@ -178,9 +178,9 @@ function slotsOf(
 
 /** When the youngest task passes the stability period; undefined if all have, or none needs to. */
 function stableAt({ spec }: Service, running: readonly Task[], now: number): number | undefined {
-  const [test = 'NONE'] = containerOf(spec)?.healthcheck?.test ?? [];
+  const tests = containersIn(spec?.task).map(({ healthcheck }) => healthcheck?.test[0] ?? 'NONE');
   // An agent reports a task with a health check as running only when the check has passed.
-  if (test !== 'NONE') return undefined;
+  if (!tests.includes('NONE')) return undefined;
   // A start far in the future comes from another leader's clock, and must not stall the rollout.
   const starts = running.map(stateSince).filter((since) => Math.abs(now - since) < STABILITY_MS);
   return starts.length > 0 ? starts.reduce((a, b) => Math.max(a, b)) + STABILITY_MS : undefined;

@@ -14,6 +14,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../model/jobs.ts';
+import { withoutCredentials } from '../model/sidecars.ts';
 import { containerOf, nameOf, registryOf, withContainer } from '../model/specs.ts';
 import { withoutPolicies } from '../model/volumes/declared-policies.ts';
 import { servicePolicy } from '../model/volumes/local-volumes.ts';
@@ -36,7 +37,7 @@ export function preStartOf({ stackStamp }: Service): string | undefined {
 
 /** Changes when the steps have to run again: with their definition, or with the service's tasks. */
 export function preStartHash({ spec, preStart }: StackService): string {
-  const task = spec && withContainer(withoutPolicies(spec), { pullOptions: undefined }).task;
+  const task = spec && withoutCredentials(withoutPolicies(spec)).task;
   if (!task || preStart.length === 0) return '';
   const hash = createHash('sha256').update(TaskSpec.encode(task).finish());
   for (const step of preStart) hash.update(ContainerSpec.encode(step).finish());

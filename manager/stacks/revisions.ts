@@ -2,6 +2,7 @@ import type { Steps } from '../../common/async/time-slices.ts';
 import type { StackState } from '../../common/docker/api-stack.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
@@ -17,7 +18,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { routeSecretsOf } from '../model/routes/hosts.ts';
-import { containerOf, nameOf } from '../model/specs.ts';
+import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
@@ -171,12 +172,10 @@ export function networksOf({ spec }: StackService): string[] {
 
 /** The `fileKey` of each secret and config of a service, its routes and its pre-start steps. */
 export function filesOf({ spec, preStart }: StackService): string[] {
-  const mounted = [containerOf(spec) ?? [], preStart]
-    .flat()
-    .flatMap(({ secrets, configs }) => [
-      ...secrets.map(({ secretName }) => fileKey('secret', secretName)),
-      ...configs.map(({ configName }) => fileKey('config', configName)),
-    ]);
+  const mounted = [...containersIn(spec?.task), ...preStart].flatMap(({ secrets, configs }) => [
+    ...secrets.map(({ secretName }) => fileKey('secret', secretName)),
+    ...configs.map(({ configName }) => fileKey('config', configName)),
+  ]);
   return [...mounted, ...routeSecretsOf(spec).map(({ name }) => fileKey('secret', name))];
 }
 

@@ -14,7 +14,8 @@ import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
-import { containerOf, registryOf, withContainer } from '../model/specs.ts';
+import { mapContainers, withCredentialsOf, withKeptCredentials } from '../model/sidecars.ts';
+import { containerOf, withContainer } from '../model/specs.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';
@@ -76,14 +77,11 @@ export function mergedSpec(
 ): ServiceSpec {
   if (!spec?.task || !current?.task) return spec as ServiceSpec;
   const keepsMode = keepsReplicas && current.mode?.$case === spec.mode?.$case;
-  const [wanted, stored] = [containerOf(spec), containerOf(current)];
-  const isSameRegistry = registryOf(wanted?.image ?? '') === registryOf(stored?.image ?? '');
-  const pullOptions = wanted?.pullOptions ?? (isSameRegistry ? stored?.pullOptions : undefined);
   const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
   const merged = { ...spec, task, mode: keepsMode ? current.mode : spec.mode };
-  const withAuth = withContainer(merged, { pullOptions });
+  const withAuth = withKeptCredentials(merged, current);
   // The orchestrator compares encodings, so another order of map keys would restart the tasks.
-  const kept = withContainer(current, { pullOptions }).task;
+  const kept = withCredentialsOf(current, withAuth).task;
   return isSameMessage(TaskSpec, withAuth.task, kept) ? { ...withAuth, task: kept } : withAuth;
 }
 
@@ -121,12 +119,11 @@ function withReferences(
   const map = (configs: ServiceSpec['networks']) =>
     configs.map((config) => ({ ...config, target: network(config.target) }));
   const task = spec.task && { ...spec.task, networks: map(spec.task.networks) };
-  const container = containerOf(spec);
-  const files =
-    container && mapFiles(container, (kind, name) => ({ id: fileId(kind, name), name }));
+  const files = (container: ContainerSpec) =>
+    mapFiles(container, (kind, name) => ({ id: fileId(kind, name), name }));
   const routes = routesOf(spec).map((route) =>
     mapRouteSecrets(route, ({ name }) => ({ name, id: fileId('secret', name) })),
   );
   const routing = spec.routing && { routes };
-  return withContainer({ ...spec, task, routing, networks: map(spec.networks) }, files ?? {});
+  return mapContainers({ ...spec, task, routing, networks: map(spec.networks) }, files);
 }

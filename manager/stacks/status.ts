@@ -1,5 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
+import { sidecarsIn } from '../../common/task-containers.ts';
 import {
   StackEntry_Action as Action,
   type Stack,
@@ -110,7 +111,8 @@ function addFailure(rows: Map<string, Row>, { key, name, message, taskId }: Stac
 
 function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServiceStatus {
   const { state, message, upToDate, desired, failedTask, warning } = progress;
-  const id = findByName(tx, 'service', name)?.id;
+  const { id, spec } = findByName(tx, 'service', name) ?? {};
+  const sidecars = sidecarsIn(spec?.task).map((sidecar) => sidecar.name);
   return {
     Key: key,
     Name: name,
@@ -121,5 +123,6 @@ function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServic
     UpToDate: upToDate,
     Desired: desired,
     ...(failedTask ? { FailedTask: failedTask } : {}),
+    ...(sidecars.length > 0 ? { Sidecars: sidecars } : {}),
   };
 }

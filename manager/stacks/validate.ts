@@ -19,6 +19,7 @@ import { validateDnsName, validateFileName } from '../admission/names.ts';
 import { withSettledPorts } from '../admission/service/defaults.ts';
 import { isJob } from '../model/modes.ts';
 import { restartOf } from '../model/restart-policy.ts';
+import { qualifiedNames } from '../model/sidecars.ts';
 import { nameOf } from '../model/specs.ts';
 import { sizeOf } from '../store/sizes.ts';
 import { preStartName } from './pre-start.ts';
@@ -126,7 +127,10 @@ function canComplete(spec: ServiceSpec): boolean {
 
 function serviceNames({ spec, preStart }: StackService): string[] {
   const name = nameOf(spec).toLowerCase();
-  return [name, ...preStart.map((_, step) => preStartName(name, step))];
+  return [
+    ...qualifiedNames(spec).map((one) => one.toLowerCase()),
+    ...preStart.map((_, step) => preStartName(name, step)),
+  ];
 }
 
 function refuseRepeats(field: string, names: readonly string[]): void {

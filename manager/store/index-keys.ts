@@ -1,5 +1,6 @@
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { VERSION_OF_LABEL, versionPrefix } from '../../common/docker/file-versions.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import { isSlotVolumeName } from '../../common/volume-stamp.ts';
 import type { BackupRun } from '../../proto/gen/swarm/backups.ts';
 import type {
@@ -212,11 +213,12 @@ function* referenceKeys(
   if (wanted.length || held.length) {
     for (const id of new Set([...wanted.map(({ target }) => target), ...held])) yield `w${id}`;
   }
-  if (spec?.runtime?.$case !== 'container') return;
-  const { secrets, configs, privileges } = spec.runtime.container;
-  for (const id of new Set(secrets.map(({ secretId }) => secretId))) yield `x${id}`;
-  const credential = privileges?.credentialSpec?.source;
-  const credentialConfig = credential?.$case === 'config' ? [credential.config] : [];
-  const configIds = configs.map(({ configId }) => configId);
-  for (const id of new Set([...configIds, ...credentialConfig])) yield `c${id}`;
+  const files = new Set<string>();
+  for (const { secrets, configs, privileges } of containersIn(spec)) {
+    for (const { secretId } of secrets) files.add(`x${secretId}`);
+    for (const { configId } of configs) files.add(`c${configId}`);
+    const credential = privileges?.credentialSpec?.source;
+    if (credential?.$case === 'config') files.add(`c${credential.config}`);
+  }
+  yield* files;
 }

@@ -8,7 +8,7 @@ import {
   type Key,
 } from '../controller/controller.ts';
 import { supportsLevel } from '../model/cluster-level.ts';
-import { containerIn } from '../model/specs.ts';
+import { mountsIn } from '../model/specs.ts';
 import { isRunnable } from '../model/tasks.ts';
 import { accessOf, indexMounts, putAccess } from '../model/volumes/access.ts';
 import {
@@ -102,5 +102,7 @@ function isMounted(tx: ReadTx, { id, mounts }: VolumeAccess): boolean {
   return mounts
     .flatMap(({ stack }) => tx.find('task', { stack }))
     .filter((task) => isRunnable(task) && tx.get('service', task.serviceId))
-    .some((task) => containerMounts(containerIn(task.spec), task.serviceAnnotations).some(hasKey));
+    .some((task) =>
+      containerMounts({ mounts: mountsIn(task.spec) }, task.serviceAnnotations).some(hasKey),
+    );
 }

@@ -1,4 +1,5 @@
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -81,12 +82,13 @@ export class TaskPrefixes {
   }
 
   of(line: LogLine): Promise<string> {
-    const known = this.#known.get(line.taskId) ?? this.#make(line);
-    this.#known.set(line.taskId, known);
+    const key = `${line.taskId}/${line.attributes.get(SIDECAR_LABEL)}`;
+    const known = this.#known.get(key) ?? this.#make(line);
+    this.#known.set(key, known);
     return known;
   }
 
-  async #make({ nodeId, serviceId, taskId }: LogLine): Promise<string> {
+  async #make({ attributes, nodeId, serviceId, taskId }: LogLine): Promise<string> {
     const { trunc, taskIds, resolve } = this.#flags;
     const [task, service, node] = await Promise.all([
       this.#find<TaskObject>(`/tasks/${taskId}`),
@@ -96,7 +98,12 @@ export class TaskPrefixes {
     // Tasks of global services have no slot, and those that are gone tell none.
     const slot = task?.Slot ? String(task.Slot) : '';
     const id = trunc ? shortId(taskId) : taskId;
-    const name = [service?.Spec.Name ?? serviceId, slot, taskIds || !slot ? id : ''];
+    const name = [
+      service?.Spec.Name ?? serviceId,
+      slot,
+      taskIds || !slot ? id : '',
+      attributes.get(SIDECAR_LABEL),
+    ];
     const host = node?.Spec.Name || node?.Description.Hostname || nodeId;
     const padding = ' '.repeat(Math.max(0, this.#slotWidth - slot.length));
     return `${name.filter(Boolean).join('.')}@${host}${slot && padding}`;

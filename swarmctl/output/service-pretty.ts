@@ -39,6 +39,12 @@ export async function printService(context: Context, service: ServiceObject): Pr
     ...(container?.Dir ? [` Dir:\t\t${container.Dir}`] : []),
     ...(container?.User ? [` User:\t\t${container.User}`] : []),
     ...listLines('Mounts:', (container?.Mounts ?? []).map(describeMount)),
+    ...listLines(
+      'Sidecars:',
+      (spec.TaskTemplate.Sidecars ?? []).map(
+        ({ Name, ContainerSpec }) => `${Name}: ${ContainerSpec?.Image}`,
+      ),
+    ),
     ...resourceLines(service),
     ...networkLines(service),
     `Endpoint Mode:\t${spec.EndpointSpec?.Mode ?? 'vip'}`,

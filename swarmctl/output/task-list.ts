@@ -1,4 +1,5 @@
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { MAIN_CONTAINER, sidecarContainerName } from '../../common/docker/sidecars.ts';
 import { capitalize } from '../../common/text.ts';
 import { filtersQuery, ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -25,6 +26,9 @@ interface TaskRow {
   readonly older: boolean;
 }
 
+/** Lists containers instead of tasks: those of the returned names, or all for undefined. */
+type ContainerFilter = (serviceId: string | undefined) => readonly string[] | undefined;
+
 const ERROR_LENGTH = 30;
 
 /** Prints the matching tasks for `service ps` and `node ps`: by slot, newest first. */
@@ -32,6 +36,7 @@ export async function printTasks(
   context: Context,
   filters: readonly string[],
   flags: TaskListFlags,
+  containersOf?: ContainerFilter,
 ) {
   const tasks = await context.api.get<TaskObject[]>('/tasks', filtersQuery(filters));
   const names = flags.resolve ? await nameLookup(context, tasks) : unresolved();
@@ -42,6 +47,7 @@ export async function printTasks(
       node: names.node(task.NodeID ?? ''),
       arrival: pullProgressNote(task, names.node),
     }))
+    .flatMap((row) => (containersOf && !flags.quiet ? containerRows(row, containersOf) : row))
     .sort((a, b) => naturalCompare(a.name, b.name) || newestFirst(a.task, b.task));
   const rows = sorted.map((row, i) => ({
     ...row,
@@ -50,6 +56,27 @@ export async function printTasks(
   const id = ({ task }: TaskRow) => (flags.trunc && !flags.quiet ? shortId(task.ID) : task.ID);
   printList(context, rows, columns(flags, id), flags, id);
   if (!flags.quiet) printVolumeNotes(context, rows);
+}
+
+function containerRows(row: Omit<TaskRow, 'older'>, containersOf: ContainerFilter): (typeof row)[] {
+  const { task } = row;
+  const isShown = (name: string) => containersOf(task.ServiceID)?.includes(name) ?? true;
+  const sidecars = (task.Spec.Sidecars ?? [])
+    .filter(({ Name }) => isShown(Name))
+    .map((Spec) => {
+      const { State, ContainerStatus } = task.Status;
+      const exitCode = ContainerStatus?.Sidecars?.find(({ Name }) => Name === Spec.Name)?.ExitCode;
+      const Status = {
+        ...task.Status,
+        State: State === 'running' && exitCode === 0 ? 'complete' : State,
+      };
+      return {
+        ...row,
+        name: sidecarContainerName(row.name, Spec.Name),
+        task: { ...task, Spec, Status },
+      };
+    });
+  return isShown(MAIN_CONTAINER) ? [row, ...sidecars] : sidecars;
 }
 
 function columns(flags: TaskListFlags, id: (row: TaskRow) => string): Column<TaskRow>[] {

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasSchedule } from '../../common/cron/labels.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import { containerSpecsOf } from '../../common/docker/sidecars.ts';
 import { hasKeptTasks } from '../../common/docker/update-message.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
@@ -59,7 +60,8 @@ export async function waitUntilConverged(
     if (hasKeptTasks(Message)) throw new CliError(`service ${Message}`);
     await throwIfPaused(context, service);
     throwIfNeverListening(service, tasks);
-    if (service.Spec.TaskTemplate?.ContainerSpec?.Mounts?.length) await watch.check(began);
+    if (containerSpecsOf(service.Spec).some(({ Mounts }) => Mounts?.length))
+      await watch.check(began);
     const volumeLines = volumeWaitLines(tasks);
     const preparing = arrivals.next(service, tasks, nodes);
     if (isJob(service)) {

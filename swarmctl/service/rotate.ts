@@ -4,6 +4,7 @@
 import { hasSchedule } from '../../common/cron/labels.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { versionOf } from '../../common/docker/file-versions.ts';
+import { containerSpecsOf } from '../../common/docker/sidecars.ts';
 import { formatRoutes } from '../../common/routes/format.ts';
 import { storedRoutes } from '../../common/routes/label.ts';
 import { ROUTES_LABEL } from '../../common/routes/route.ts';
@@ -143,17 +144,26 @@ async function removeUnused(context: Context, { kind, older }: Rotation): Promis
   }
 }
 
-function withLatest(spec: ServiceSpec, { kind, latest, older }: Rotation): ServiceSpec {
+function withLatest(spec: ServiceSpec, rotation: Rotation): ServiceSpec {
+  const task = withLatestIn(spec.TaskTemplate, rotation);
+  const Sidecars = task.Sidecars?.map((sidecar) => withLatestIn(sidecar, rotation));
+  return { ...spec, TaskTemplate: { ...task, ...(Sidecars && { Sidecars }) } };
+}
+
+function withLatestIn<T extends ServiceSpec['TaskTemplate']>(
+  holder: T,
+  { kind, latest, older }: Rotation,
+): T {
   const { list, id, name } = REFERENCE_KEYS[kind];
-  const container = spec.TaskTemplate.ContainerSpec;
-  if (!container) return spec;
+  const container = holder.ContainerSpec;
+  if (!container) return holder;
   const references = referencesOf(container, kind).map((reference) =>
     older.some(({ ID }) => ID === reference[id])
       ? { ...reference, [id]: latest.ID, [name]: latest.Spec.Name }
       : reference,
   );
   const ContainerSpec = { ...container, [list]: references };
-  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+  return { ...holder, ContainerSpec };
 }
 
 function withLatestInRoutes(spec: ServiceSpec, { kind, latest, older }: Rotation): ServiceSpec {
@@ -184,9 +194,9 @@ function uses(
   files: readonly StoredFile[],
 ): boolean {
   if (usesInRoutes(spec, kind, files)) return true;
-  return referencesOf(spec?.TaskTemplate.ContainerSpec, kind).some((reference) =>
-    files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]),
-  );
+  return containerSpecsOf(spec)
+    .flatMap((container) => referencesOf(container, kind))
+    .some((reference) => files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]));
 }
 
 function runsOnUpdate({ Mode, Labels }: ServiceSpec): boolean {

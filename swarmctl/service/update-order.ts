@@ -40,10 +40,11 @@ export function withRoutedOrder(
 
 /** Whether an old and a new task can run side by side: they share no files, node ports or devices. */
 export function mayOverlap(
-  { ContainerSpec, Networks, Resources }: TaskTemplate,
+  { ContainerSpec, Networks, Resources, Sidecars = [] }: TaskTemplate,
   endpoint: EndpointSpec = {},
 ): boolean {
   return !(
+    !Sidecars.every((sidecar) => mayOverlap(sidecar)) ||
     ContainerSpec?.Mounts?.some(isSharedAndWritable) ||
     endpoint.Ports?.some(({ PublishMode }) => PublishMode === 'host') ||
     Networks?.some(({ Target }) => Target === 'host') ||

@@ -13,18 +13,31 @@ export function indexOption(): Option {
   return new Option('--index <number>', help).argParser(parseCount);
 }
 
+/** A service. For the name of a sidecar, it is the main service, with `Sidecar` set. */
+export type Member = StackServiceStatus & { readonly Sidecar?: string };
+
 /** By its name in the Compose file, or else by its full name. */
-export function findMember(
-  { Services }: StackObject,
-  word: string,
-): StackServiceStatus | undefined {
+export function findMember({ Services }: StackObject, word: string): Member | undefined {
+  const Sidecar = word.replaceAll('.', '-');
+  const main = Services.find(({ Sidecars }) => Sidecars?.includes(Sidecar));
+  if (main) return { ...main, Sidecar };
   return Services.find(({ Key }) => Key === word) ?? Services.find(({ Name }) => Name === word);
 }
 
-export function requireMember(stack: StackObject, word: string): StackServiceStatus {
+/** Each service, followed by its sidecars. */
+export function allMembers({ Services }: StackObject): Member[] {
+  return Services.flatMap((one) => [
+    one,
+    ...(one.Sidecars ?? []).map((Sidecar) => ({ ...one, Sidecar })),
+  ]);
+}
+
+export function requireMember(stack: StackObject, word: string): Member {
   const member = findMember(stack, word);
   if (member) return member;
-  const known = stack.Services.map(({ Key }) => Key).join(', ');
+  const known = allMembers(stack)
+    .map(({ Key, Sidecar }) => Sidecar ?? Key)
+    .join(', ');
   throw new CliError(escapeLine(`stack ${stack.Name} has no service ${word}; it has ${known}`));
 }
 
@@ -57,8 +70,17 @@ export async function memberContainers(
   word: string,
   index?: number,
 ): Promise<string[]> {
-  const tasks = await runningTasks(context, requireMember(stack, word), index);
-  return tasks.map(({ Status }) => Status.ContainerStatus?.ContainerID ?? '');
+  const member = requireMember(stack, word);
+  const ids = (await runningTasks(context, member, index)).flatMap(
+    ({ Status: { ContainerStatus: main } }) => {
+      const container = member.Sidecar
+        ? main?.Sidecars?.find(({ Name }) => Name === member.Sidecar)
+        : main;
+      return container?.ContainerID ?? [];
+    },
+  );
+  if (ids.length > 0) return ids;
+  throw new CliError(`no running task has the sidecar ${word}: see "swarmctl why ${member.Name}"`);
 }
 
 /** A context whose API reaches the containers of all nodes. */

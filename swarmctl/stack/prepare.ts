@@ -1,11 +1,12 @@
 import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
-import type { StackPlan, StackService, StackSpec } from '../../common/docker/api-stack.ts';
+import type { StackPlan, StackSpec } from '../../common/docker/api-stack.ts';
 import { imageOf } from '../../common/docker/image-pin.ts';
 import type { LoadedProject } from '../compose/project.ts';
 import type { Context } from '../context.ts';
 import { imageName } from '../service/pin-image.ts';
-import { convertProject, diskFiles } from './convert/index.ts';
+import { type Conversion, convertProject, diskFiles } from './convert/index.ts';
 import { serviceName } from './convert/scope.ts';
+import { unfoldSidecars } from './convert/sidecars.ts';
 import { ImagePins, type PinOptions } from './image-pins.ts';
 import { seedingOptions, withDeferredVolumes } from './seeding.ts';
 import { type BuildFlags, planStackBuilds } from './stack-builds.ts';
@@ -28,10 +29,11 @@ export interface PreparedStack {
 export async function prepareStack(
   context: Context,
   loaded: LoadedProject,
-  deployed: ReadonlyMap<string, ServiceSpec>,
+  services: ReadonlyMap<string, ServiceSpec>,
   options: PrepareOptions,
   validate: (draft: PreparedStack) => Promise<StackPlan>,
 ): Promise<PreparedStack> {
+  const deployed = unfoldSidecars(loaded.project.name, services);
   const inputs = {
     files: diskFiles,
     deployed,
@@ -40,12 +42,12 @@ export async function prepareStack(
   };
   const first = convertProject(loaded, inputs);
   const { spec, builds } = first;
-  const keys = selectedKeys(spec.Services, options.service, deployed);
+  const keys = selectedKeys(first, options.service, deployed);
   const specs = new Map(spec.Services.map(({ Key, Spec }) => [Key, Spec]));
   // As in Compose, the services of inactive profiles are not orphans.
   const Keep = Object.keys(loaded.disabledServices)
     .map((key) => serviceName(loaded.project.name, key))
-    .filter((name) => deployed.has(name));
+    .filter((name) => services.has(name));
   const current = new Map(
     [...keys].map((key) => [key, imageOf(deployed.get(specs.get(key)?.Name ?? ''))]),
   );
@@ -67,9 +69,11 @@ export async function prepareStack(
     );
     const Services = [...pinned, ...stack.Services.filter(({ Key }) => !keys.has(Key))];
     return {
-      Spec: { ...stack, Services },
+      Spec: { ...stack, Services: first.fold(Services) },
       Keep,
-      ...(options.service.length > 0 && { Only: [...keys] }),
+      ...(options.service.length > 0 && {
+        Only: [...keys].filter((key) => !first.mainKeys.has(key)),
+      }),
     };
   };
 
@@ -87,15 +91,17 @@ export async function prepareStack(
   return assemble(final.spec);
 }
 
-/** The named services, and those of their dependencies that do not exist yet. */
+/** The named services, the others of their tasks, and those of their dependencies that do not exist yet. */
 function selectedKeys(
-  services: readonly StackService[],
+  { spec: { Services: services }, mainKeys }: Conversion,
   named: readonly string[],
   deployed: ReadonlyMap<string, ServiceSpec>,
 ): Set<string> {
   const byKey = new Map(services.map((service) => [service.Key, service]));
   const keys = new Set(named.length > 0 ? named : byKey.keys());
   for (const key of keys) {
+    for (const [sidecar, main] of mainKeys)
+      if (key === sidecar || key === main) keys.add(sidecar).add(main);
     for (const { Key } of byKey.get(key)?.DependsOn ?? []) {
       const dependency = byKey.get(Key);
       if (dependency && !deployed.has(dependency.Spec.Name ?? '')) keys.add(Key);

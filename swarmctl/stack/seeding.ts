@@ -6,6 +6,7 @@ import {
 } from '../../common/docker/api-cluster-volumes.ts';
 import type { StackPlan, StackSpec } from '../../common/docker/api-stack.ts';
 import type { NodeObject, TaskObject } from '../../common/docker/api-types.ts';
+import { containerSpecsOf } from '../../common/docker/sidecars.ts';
 import { isSeedConflict, SEED_CONFLICT_ADVICE } from '../../common/docker/task-errors.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
@@ -75,7 +76,9 @@ export async function warnOfSeedConflicts(
   stack: string,
   { Services }: StackSpec,
 ): Promise<void> {
-  const mounts = Services.flatMap(({ Spec }) => Spec.TaskTemplate.ContainerSpec?.Mounts ?? []);
+  const mounts = Services.flatMap(({ Spec }) => containerSpecsOf(Spec)).flatMap(
+    ({ Mounts = [] }) => Mounts,
+  );
   if (!mounts.some(({ VolumeOptions }) => VolumeOptions?.Labels?.[SEED_LABEL])) return;
   const query = filtersQuery([stackFilter(stack), 'desired-state=running']);
   // The deploy has succeeded, whatever happens to this request.

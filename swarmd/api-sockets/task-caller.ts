@@ -1,15 +1,18 @@
 import type { Caller } from '../../common/access.ts';
 import { parseApiSocket } from '../../common/docker/api-socket.ts';
 import { activeOptions, optionValues } from '../../common/docker/service-option-labels.ts';
-import { containerIn } from '../../manager/index.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 
 /** The caller on the API socket of a stored task; undefined if `nodeId` may not use that socket. */
 export function taskCaller(task: Task | undefined, nodeId: string): Caller | undefined {
   if (task?.nodeId !== nodeId || !isLive(task)) return undefined;
-  const container = containerIn(task.spec);
-  if (!container || !activeOptions(container).includes('api-socket')) return undefined;
+  // Admission gives all containers with a socket the same role.
+  const container = containersIn(task.spec).find((one) =>
+    activeOptions(one).includes('api-socket'),
+  );
+  if (!container) return undefined;
   const [value = ''] = optionValues(container.labels, 'api-socket');
   const Name = `service:${task.serviceAnnotations?.name ?? task.serviceId}`;
   return { Name, ...parseApiSocket(value), Via: 'service' };

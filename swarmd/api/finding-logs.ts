@@ -1,6 +1,8 @@
 import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
+import { splitSidecarText } from '../../common/docker/task-errors.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Finding, TaskEvidence } from '../../common/findings.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
@@ -44,11 +46,13 @@ async function lastLines(
     // The wire has -n-1 for the last n lines.
     options: { streams: [], follow: false, tail: -lines - 1 },
   };
+  const { sidecar } = splitSidecarText(task.error ?? '');
   const late = () => new Error(`node ${task.node} did not respond within ${logTimeout.max} s`);
   try {
     return await within(clock, { ms: logTimeout.max * 1000, late }, async (signal) => {
       const logs: string[] = [];
-      for await (const { data } of manager.subscribeLogs(request, signal)) {
+      for await (const { attrs, data } of manager.subscribeLogs(request, signal)) {
+        if ((attrs[SIDECAR_LABEL] ?? '') !== sidecar) continue;
         logs.push(abbreviate(Buffer.from(data).toString().trimEnd(), logLine.max));
         // A node may send more lines than requested.
         if (logs.length > lines) logs.shift();

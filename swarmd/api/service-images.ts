@@ -1,7 +1,14 @@
-import { imageOf } from '../../manager/index.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 
 /** The images that a service needs, now or after a rollback, as its specs name them. */
 export function imagesOf({ spec, previousSpec }: Service): string[] {
-  return [...new Set([spec, previousSpec].map((one) => imageOf(one?.task)).filter(Boolean))];
+  return [
+    ...new Set(
+      [spec?.task, previousSpec?.task]
+        .flatMap(containersIn)
+        .map(({ image }) => image)
+        .filter(Boolean),
+    ),
+  ];
 }

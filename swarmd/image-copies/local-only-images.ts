@@ -1,5 +1,10 @@
 import { append } from '../../common/group-by.ts';
-import { type Commit, explainPlacement, imageOf, type ReadTx } from '../../manager/index.ts';
+import {
+  type Commit,
+  explainPlacement,
+  localOnlyImagesOf,
+  type ReadTx,
+} from '../../manager/index.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { nodeOrder } from '../../worker/index.ts';
@@ -28,9 +33,8 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
   for (const service of tx.all('service')) {
     const needed = imagesOf(service);
     for (const task of tx.find('task', { serviceId: service.id })) {
-      const image = imageOf(task.spec);
-      if (bytesOf(task) === 0 || !needed.includes(image)) continue;
-      append(tasks, image, task);
+      for (const { image } of localOnlyImagesOf(task))
+        if (needed.includes(image)) append(tasks, image, task);
     }
   }
   const workers = up.filter(({ role }) => role !== NodeRole.MANAGER).map(({ id }) => id);
@@ -46,7 +50,11 @@ export function localOnlyImages(tx: ReadTx): LocalOnlyImage[] {
   };
   return [...tasks].map(([reference, its]) => ({
     reference,
-    bytes: Math.max(...its.map(bytesOf)),
+    bytes: Math.max(
+      ...its
+        .flatMap(localOnlyImagesOf)
+        .map(({ image, bytes }) => (image === reference ? bytes : 0)),
+    ),
     users: its.filter((task) => isRunning(task) && isUp.has(task.nodeId)).map((one) => one.nodeId),
     managers: nodeOrder(reference, managers),
     workers: nodeOrder(reference, workersFor(its)),
@@ -58,7 +66,7 @@ export function mayLackCopies({ changes, restored }: Commit, hasImages: boolean)
   return (
     restored ||
     changes.some((change) => {
-      if (change.kind === 'task') return bytesOf(change.object) > 0;
+      if (change.kind === 'task') return localOnlyImagesOf(change.object).length > 0;
       if (change.kind !== 'node' || !hasImages) return false;
       if (change.type !== 'update') return true;
       const { object, old } = change;
@@ -70,8 +78,6 @@ export function mayLackCopies({ changes, restored }: Commit, hasImages: boolean)
     })
   );
 }
-
-const bytesOf = ({ status }: Task): number => status?.container?.homemadeImageBytes ?? 0;
 
 function isRunning({ desiredState, status }: Task): boolean {
   return status?.state === TaskState.RUNNING && desiredState <= TaskState.RUNNING;

@@ -1,4 +1,5 @@
-import { containerIn, tasksMounting } from '../../manager/index.ts';
+import { containersIn } from '../../common/task-containers.ts';
+import { tasksMounting } from '../../manager/index.ts';
 import { type LeaderNodes, leaderNodeAccess } from './leader-nodes.ts';
 import { NodeVolumeCopier } from './volume-copier.ts';
 
@@ -7,7 +8,7 @@ export function leaderVolumeCopier(nodes: LeaderNodes): NodeVolumeCopier {
     ...leaderNodeAccess(nodes),
     imagesOf({ fromNodeId: nodeId, volume }) {
       const tasks = nodes.manager()?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? [];
-      return tasks.flatMap(({ spec }) => containerIn(spec)?.image ?? []);
+      return tasks.flatMap(({ spec }) => containersIn(spec).map(({ image }) => image));
     },
   });
 }

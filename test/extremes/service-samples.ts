@@ -103,6 +103,14 @@ export function serviceSamples(fixtures: Fixtures): Sample[] {
       {
         Runtime: 'container',
         ForceUpdate: 1,
+        Sidecars: [
+          {
+            Name: 'side',
+            ContainerSpec: { Image: 'busybox' },
+            Completion: 'allowed',
+            AwaitsMain: true,
+          },
+        ],
         Networks: ATTACHMENTS,
         LogDriver: { Name: 'json-file', Options: LOG_OPTIONS },
         RestartPolicy: { Condition: 'any', Delay: SECOND, MaxAttempts: 2, Window: SECOND },

@@ -23,6 +23,7 @@ export const NOT_IN_CREATE_BODY: Exemptions = {
   globalJob: 'read by the orchestrator',
   update: 'read by the orchestrator',
   rollback: 'read by the orchestrator',
+  'task.sidecars': 'created by worker/agent/container/sidecars.ts',
   'task.restart': 'read by the orchestrator',
   'task.forceUpdate': 'read by the orchestrator',
   'task.placement': 'read by the scheduler',
@@ -49,6 +50,7 @@ const API_ONLY = 'no flag: set through the API or the Docker CLI';
 
 export const NOT_IN_CLI: Exemptions = {
   networks: 'deprecated in favour of task.networks',
+  'task.sidecars': 'no flag: set through a Compose file or the API',
   'task.placement.platforms': "taken from the image's manifest",
   'task.resources.limits.generic': 'generic resources can only be reserved',
   'task.resources.reservations.generic.named': 'a service reserves a count, never a name',

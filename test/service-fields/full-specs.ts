@@ -136,6 +136,17 @@ const FULL: Required<Api.ServiceSpec> = {
     Networks: [network],
     LogDriver: { Name: 'json-file', Options: { tag: 'v' } },
     ForceUpdate: 1,
+    Sidecars: [
+      {
+        Name: 'v',
+        ContainerSpec: { Image: 'v' },
+        Resources: { Limits: { MemoryBytes: 1 } },
+        LogDriver: { Name: 'local' },
+        Completion: 'required',
+        AwaitsMain: true,
+        Awaits: ['v'],
+      },
+    ],
   },
   Mode: { Replicated: { Replicas: 2 } },
   UpdateConfig: UPDATE,

@@ -17,7 +17,8 @@ function nestedType({ resolvedType: type }: protobuf.Field): protobuf.Type | und
 /** The path of every field of a service spec, from the proto file: `task.container.image`, … */
 export function allFields(type = SPEC, prefix = ''): string[] {
   return type.fieldsArray.flatMap((field) => {
-    const nested = nestedType(field);
+    // A sidecar's messages go through the same code as those of the main container.
+    const nested = type.name === 'Sidecar' ? undefined : nestedType(field);
     return nested ? allFields(nested, `${prefix}${field.name}.`) : [prefix + field.name];
   });
 }

@@ -17,6 +17,8 @@ export interface Controller {
   shutdown(signal: AbortSignal): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */
   remove(): Promise<void>;
+  /** Why a pre-stop hook failed, which does not fail the task. */
+  stopWarning?(): string | undefined;
   /** True if no process of the task can have run. */
   neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { imageKey } from '../../common/docker/image-keys.ts';
 import { SwarmError } from '../../common/errors.ts';
+import { containersIn } from '../../common/task-containers.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ManagerConnection } from './connection.ts';
 
@@ -26,7 +27,7 @@ export async function neededImages(
   );
   // A task can be older than both specs of its service.
   const assigned = liveTasks().flatMap(({ spec }) =>
-    spec?.runtime?.$case === 'container' ? [imageKey(spec.runtime.container.image)] : [],
+    containersIn(spec).map(({ image }) => imageKey(image)),
   );
   const needed = new Set([...response.keys, ...assigned]);
   return keys.filter((key) => needed.has(key));

@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../common/async/abort.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Trigger } from '../../common/async/trigger.ts';
+import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import {
@@ -11,6 +12,7 @@ import {
 } from '../../proto/gen/swarm/logs.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { Container, EngineApi, LogLine, LogOptions } from '../engine/types.ts';
+import { sidecarOf } from './container/task-context.ts';
 
 /** The tasks of this node, and those to come. */
 export interface TaskSource {
@@ -79,11 +81,11 @@ export class TaskLogs {
     // What comes later is of no interest to a subscription that ends with what there is.
     const { options } = this.#subscription;
     if (this.#reading.size > 0 && !options?.follow) return;
-    const containers = new Map(this.#components.engine.list().map((c) => [c.taskId, c]));
-    for (const task of this.#components.tasks.tasks()) {
-      const container = containers.get(task.id);
-      if (!container || this.#reading.has(task.id) || !this.#selects(task)) continue;
-      this.#reading.add(task.id);
+    const tasks = new Map(this.#components.tasks.tasks().map((task) => [task.id, task]));
+    for (const container of this.#components.engine.list()) {
+      const task = tasks.get(container.taskId);
+      if (!task || this.#reading.has(container.id) || !this.#selects(task)) continue;
+      this.#reading.add(container.id);
       this.#active++;
       void this.#readTask(task, container, options, signal).finally(() => {
         this.#active--;
@@ -107,7 +109,11 @@ export class TaskLogs {
     const { engine, logger } = this.#components;
     let skip = Math.max(0, options?.tail ?? 0);
     try {
-      const details = engine.logDetails(container.id);
+      const sidecar = sidecarOf(container);
+      const details = {
+        ...engine.logDetails(container.id),
+        ...(sidecar && { [SIDECAR_LABEL]: sidecar }),
+      };
       for await (const line of engine.logs(container.id, engineOptions(options, signal))) {
         if (signal.aborted) return;
         if (skip-- > 0) continue;

@@ -120,7 +120,8 @@ export class TaskManager {
       this.#inFlight = undefined;
     }
     const { state, message } = outcome === 'complete' ? COMPLETED : step;
-    this.#enter(state, { message });
+    const err = withoutHiddenValues(this.#components.controller.stopWarning?.() ?? '');
+    this.#enter(state, { message, ...(state === TaskState.SHUTDOWN && { err }) });
   }
 
   #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
@@ -143,12 +144,15 @@ export class TaskManager {
 
   #refresh(message: string = this.#status.message): void {
     const { container } = this.#status;
-    const listening = container && this.#components.controller.status()?.container.listening;
-    if (message === this.#status.message && listening === container?.listening) return;
+    const { listening, sidecars } =
+      (container && this.#components.controller.status()?.container) ?? {};
+    const isSame =
+      listening === container?.listening && isDeepStrictEqual(sidecars, container?.sidecars);
+    if (message === this.#status.message && isSame) return;
     this.#status = {
       ...this.#status,
       message,
-      container: container && { ...container, listening },
+      container: container && { ...container, listening, ...(sidecars && { sidecars }) },
     };
     this.#components.report(this.#task.id, this.#status);
   }

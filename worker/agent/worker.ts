@@ -4,13 +4,12 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
-import { gracePeriodsOf } from '../../common/net/routed-ports.ts';
+import { longestTaskStopMs } from '../../common/task-containers.ts';
 import { isSameReport } from '../../common/task-status.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { Assigned } from './assigned.ts';
-import { stopTimeoutOf } from './container/create-body.ts';
 import { type Controller, TaskExitError } from './controller.ts';
 import { withHeldGrants } from './grants.ts';
 import { failureState } from './next-step.ts';
@@ -73,10 +72,8 @@ export class Worker {
     this.#isShuttingDown = true;
     const { clock } = this.#components;
     const stops = [...this.#managers.values()].flatMap((manager) => {
-      const runtime = manager.task.spec?.runtime;
-      if (runtime?.$case !== 'container') return [];
-      const timeoutMs =
-        gracePeriodsOf(manager.task) * stopTimeoutOf(runtime.container) * 1000 + SHUTDOWN_MARGIN_MS;
+      if (manager.task.spec?.runtime?.$case !== 'container') return [];
+      const timeoutMs = longestTaskStopMs(manager.task) + SHUTDOWN_MARGIN_MS;
       return [endsWithin(clock, timeoutMs, manager.shutDown())];
     });
     await Promise.all(stops);

@@ -26,6 +26,7 @@ import { type ProcessTable, processesByPs, processTable } from './container/proc
 import { stopForShutdown } from './container/shutdown.ts';
 import { statsSample } from './container/stats.ts';
 import { attach } from './exec/attach.ts';
+import { runHooks } from './exec/lifecycle-hooks.ts';
 import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
@@ -46,6 +47,7 @@ import type {
   ExecConfig,
   ExecInspect,
   ExecStartOptions,
+  HookRun,
   HostConfig,
   LogLine,
   LogOptions,
@@ -205,6 +207,18 @@ export class Engine implements EngineApi {
 
   serves(ref: string): Promise<boolean> {
     return this.#parts.health.serves(this.#entry(ref));
+  }
+
+  async admitTraffic(ref: string): Promise<void> {
+    return this.#parts.health.admit(this.#entry(ref));
+  }
+
+  async drain(ref: string, timeout: number): Promise<void> {
+    return this.#parts.lifecycle.drain(this.#entry(ref), timeout);
+  }
+
+  async runHooks(ref: string, run: HookRun): Promise<void> {
+    return runHooks(this.#parts, this.#entry(ref), run);
   }
 
   async stopContainer(

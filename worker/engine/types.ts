@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { HookPhase, LifecycleHook } from '../../common/docker/hooks.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
 import type { VolumePermit } from '../../proto/gen/swarm/volumes.ts';
@@ -56,6 +57,20 @@ export interface TaskContainerOptions {
   readonly files: readonly InjectedFile[];
   /** Gives the container an API socket at /var/run/docker.sock. */
   readonly hasApiSocket?: boolean;
+  /** The container gets no service traffic until `admitTraffic`. */
+  readonly holdsTraffic?: boolean;
+  /** Privileges of other processes in its network namespace: sidecars and hooks. */
+  readonly networkPeers?: readonly NetworkPrivileges[];
+}
+
+export type NetworkPrivileges = Pick<HostConfig, 'CapAdd' | 'CapDrop' | 'Privileged'>;
+
+export interface HookRun {
+  readonly phase: HookPhase;
+  readonly hooks: readonly LifecycleHook[];
+  /** For all hooks together. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
 }
 
 export type ContainerStatus =
@@ -289,6 +304,12 @@ export interface EngineApi {
    * listens, and with false after the timeout or if no port is expected.
    */
   serves(ref: string): Promise<boolean>;
+  /** Ends `holdsTraffic`; `serves` then tells when the traffic is enabled. */
+  admitTraffic(ref: string): Promise<void>;
+  /** The part of a stop before the signal: holds service traffic, and waits `timeout` seconds for requests. */
+  drain(ref: string, timeout: number): Promise<void>;
+  /** Runs the hooks that have not yet succeeded in this container, and throws at the first failure. */
+  runHooks(ref: string, run: HookRun): Promise<void>;
   /** Stop signal, then SIGKILL after the grace (seconds). False when it did not run. */
   stopContainer(ref: string, options?: { timeout?: number; signal?: string }): Promise<boolean>;
   restart(ref: string, options?: { timeout?: number; signal?: string }): Promise<void>;

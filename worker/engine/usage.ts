@@ -46,7 +46,9 @@ export function containerUsage(
   const group = cgroupUsage(read, cgroupOf(record), cgroupVersion);
   if (!group) return undefined;
   // What runs in the network of the host has no counters of its own.
-  const hasNetwork = ['container', 'joined'].includes(sandboxMode(hostConfig));
+  // A sidecar would count the traffic of its task twice.
+  const mode = sandboxMode(hostConfig);
+  const hasNetwork = mode === 'container' || (mode === 'joined' && !record.taskId);
   const { lo, ...devices } = deviceCounters(hasNetwork ? read(`/proc/${state.pid}/net/dev`) : '');
   const sum = (key: string) =>
     Object.values(devices).reduce((total, device) => total + (device[key] ?? 0), 0);

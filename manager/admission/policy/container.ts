@@ -1,5 +1,6 @@
 // The allow-list of a container spec.
 
+import { HOOK_PHASES } from '../../../common/docker/hooks.ts';
 import type { LabelledKind } from '../../../common/docker/labels.ts';
 import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
 import {
@@ -145,8 +146,11 @@ export const containerViolations: Rule<ContainerSpec> = function* (container, co
   for (const name of hostOptions(labels)) {
     // A label that an older release stored has no effect, and so does not grant the enabled option.
     const isEnabled = enabledOptions.includes(name);
-    for (const value of optionValues(labels, name))
-      yield privilege('option', [name, value, isEnabled], `it has the option ${name}=${value}`);
+    const isHook = HOOK_PHASES.some((phase) => phase === name);
+    for (const value of optionValues(labels, name)) {
+      const what = isHook ? `a privileged ${name} hook` : `the option ${name}=${value}`;
+      yield privilege('option', [name, value, isEnabled], `it has ${what}`);
+    }
   }
   for (const name of capabilityAdd) {
     const added = capabilityName(name);

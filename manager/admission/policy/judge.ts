@@ -1,6 +1,8 @@
 // The policy for deployers: a workload reaches neither a host nor another stack. Pure.
 
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { Route } from '../../../common/routes/route.ts';
+import { sidecarsIn, sidecarTaskSpec } from '../../../common/task-containers.ts';
 import type {
   ConfigSpec,
   ContainerSpec,
@@ -8,10 +10,12 @@ import type {
   NetworkSpec,
   SecretSpec,
   ServiceSpec,
+  Sidecar,
   TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver, PortConfig, ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
+import { qualifiedName } from '../../model/sidecars.ts';
 import { containerOf, withContainer } from '../../model/specs.ts';
 import { containerViolations, labelPrivileges } from './container.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
@@ -30,7 +34,7 @@ import {
   refusedIf,
   type Violation,
 } from './rules.ts';
-import { type Context, owns, type Scope } from './scope.ts';
+import { type Context, nameViolations, owns, type Scope } from './scope.ts';
 import { subnetViolations } from './subnets.ts';
 import { slotVolumeViolations } from './volumes.ts';
 
@@ -107,6 +111,8 @@ const task = fields<TaskSpec>({
   forceUpdate: harmless,
   networks: each(attachmentFields),
   logDriver,
+  // `needsOf` judges each as a container of its own.
+  sidecars: harmless,
   resourceReferences: refusedIf(({ length }) => length, 'it has resource references'),
 });
 
@@ -152,6 +158,23 @@ function* needsOf(scope: Scope, subject: Subject): Iterable<ContainerPrivilege |
   if (subject.kind !== 'service') return;
   for (const [index, step] of (subject.preStart ?? []).entries())
     yield* inContainer({ name, labels }, index + 1, stepViolations(context, subject, step));
+  for (const sidecar of sidecarsIn(subject.spec.task))
+    yield* inContainer(
+      { name, labels },
+      sidecar.name,
+      sidecarNeeds(context, subject.spec, sidecar),
+    );
+}
+
+function* sidecarNeeds(context: Context, spec: ServiceSpec, sidecar: Sidecar): Iterable<Violation> {
+  yield* task(sidecarTaskSpec(sidecar), context);
+  // Outside a stack it has no slot volumes.
+  if (!spec.annotations?.labels[STACK_LABEL]) return;
+  const name = qualifiedName(spec, sidecar.name);
+  yield* asPrivilege({ capability: 'slot volumes', value: name }, [
+    ...nameViolations(context, `its name ${name}`, name),
+    ...slotVolumeViolations(context, name),
+  ]);
 }
 
 function* specViolations(context: Context, subject: Subject): Iterable<Violation> {

@@ -6,7 +6,7 @@ import {
   LABEL_TABLE,
   type LabelledKind,
 } from '../../../common/docker/labels.ts';
-import { containerOf } from '../../model/specs.ts';
+import { containersIn } from '../../../common/task-containers.ts';
 import type { Context, Labels } from './scope.ts';
 
 /** Compose's `labels` and `deploy.labels` are easily confused. That is harmless, so it is not refused. */
@@ -59,7 +59,7 @@ function* storedLabels({ tx, name, stack }: Context): Iterable<string> {
   const steps = members.filter(({ stackStamp }) => stackStamp?.preStartOf === name);
   const containers = [...tx.find('service', { name }), ...steps]
     .flatMap(({ spec, previousSpec }) => [spec, previousSpec])
-    .flatMap((spec) => containerOf(spec) ?? []);
+    .flatMap((spec) => containersIn(spec?.task));
   for (const { labels, mounts } of containers) {
     for (const [key, value] of Object.entries(labels)) yield identity('container', key, value);
     const ofVolumes = mounts.flatMap((mount) => Object.entries(mount.volumeOptions?.labels ?? {}));

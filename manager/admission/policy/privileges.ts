@@ -6,8 +6,8 @@ import type { Labels } from './scope.ts';
 /** A privilege, and the container that has it. */
 export interface ContainerPrivilege extends Privilege {
   readonly service: string;
-  /** 0 for the main container, N for pre-start step N. */
-  readonly container: number;
+  /** 0 for the main container, N for pre-start step N, or a sidecar's name. */
+  readonly container: number | string;
 }
 
 /** A template that reads the service's labels changes its value with them. */
@@ -15,10 +15,11 @@ const LABEL_TEMPLATE = /\.Labels\b/;
 
 export function* inContainer(
   { name, labels }: { readonly name: string; readonly labels: Labels },
-  container: number,
+  container: number | string,
   violations: Iterable<Violation>,
 ): Iterable<ContainerPrivilege | string> {
-  const where = container > 0 ? `pre-start step ${container}: ` : '';
+  const kind = typeof container === 'string' ? 'sidecar' : 'pre-start step';
+  const where = container === 0 ? '' : `${kind} ${container}: `;
   for (const violation of violations) {
     if (typeof violation === 'string') {
       yield `${where}${violation}`;

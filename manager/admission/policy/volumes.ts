@@ -50,11 +50,17 @@ export function* volumeViolations(mount: Mount, context: Context): Iterable<stri
 }
 
 /** A service gets the slot volumes of its name without mounting them, also those of a removed service. */
-export function* slotVolumeViolations(context: Context): Iterable<string> {
+export function* slotVolumeViolations(
+  context: Context,
+  namedAfter = context.name,
+): Iterable<string> {
   const { tx, name } = context;
   const exists = tx.find('service', { name }).length > 0;
-  for (const { volume, stamp } of tx.find('claim', { slotVolumesOf: name })) {
-    if (exists && (!stamp || stamp.users.some(({ service }) => service === name))) continue;
+  for (const { volume, stamp } of tx.find('claim', { slotVolumesOf: namedAfter })) {
+    const isUser = stamp
+      ? stamp.users.some(({ service }) => service === name)
+      : namedAfter === name;
+    if (exists && isUser) continue;
     const access = findAccess(context, volume);
     if (access) yield* accessViolations(context, access, Mount.fromPartial({}));
   }

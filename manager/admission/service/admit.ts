@@ -25,6 +25,7 @@ import {
   refuseRemovedReferences,
   resolveReferences,
 } from './references.ts';
+import { sidecarNameConflicts } from './sidecars.ts';
 import { serviceViolations } from './spec.ts';
 import { withVolumeDefaults } from './volume-defaults.ts';
 
@@ -73,6 +74,9 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
     if (!stored) refuseTakenName(tx, 'service', { ...base, spec });
     check((one) => attachmentViolations(one, attachmentsOf(tx, one)));
   }
+
+  // A stack's plan orders the handover of a name itself.
+  if (write.source !== 'stack') check((one) => sidecarNameConflicts(tx, one));
 
   // Limits that depend on other objects.
   check((one) => footprintOverLimits(tx, one));

@@ -5,7 +5,7 @@ import { isIngressPort, toGossipPort } from '../../../common/net/published-ports
 import { ServiceGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
-import { containerOf } from '../../model/specs.ts';
+import { filesIn } from '../../model/specs.ts';
 import { footprintOf } from '../../store/footprint.ts';
 import { addTotals, totalsOf } from '../../store/service-totals.ts';
 import { fileBytes, serviceSpecBytes } from '../../store/sizes.ts';
@@ -90,7 +90,7 @@ function countRanges(ports: readonly PortConfig[]): number {
 }
 
 function referencedBytes(tx: ReadTx, spec: ServiceSpec): number {
-  const { secrets = [], configs = [] } = containerOf(spec) ?? {};
+  const { secrets, configs } = filesIn(spec.task);
   const files = new Set([
     ...secrets.map(({ secretId }) => tx.get('secret', secretId)?.spec),
     ...configs.map(({ configId }) => tx.get('config', configId)?.spec),

@@ -11,7 +11,7 @@ import {
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
 import { driverOf, isIngress, networkName, requireNetwork } from '../../model/networks.ts';
 import { removedReferences } from '../../model/references.ts';
-import { containerOf, nameOf, networksOf } from '../../model/specs.ts';
+import { filesIn, nameOf, networksOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
@@ -135,7 +135,7 @@ export function resolveReferences(tx: ReadTx, spec: ServiceSpec): ServiceSpec {
 }
 
 function requireReferences(tx: ReadTx, spec: ServiceSpec): void {
-  const { secrets = [], configs = [] } = containerOf(spec) ?? {};
+  const { secrets, configs } = filesIn(spec.task);
   const missing = (kind: 'secret' | 'config', names: readonly string[]) => {
     if (names.length === 0) return;
     throw invalid(`${kind}${names.length > 1 ? 's' : ''} not found: ${names.join(', ')}`);

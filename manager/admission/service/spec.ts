@@ -22,6 +22,7 @@ import { attempt, type Violations, violation } from '../violations.ts';
 import { validateCron } from './cron.ts';
 import { specOverLimits } from './limits.ts';
 import { networkModeViolations } from './options.ts';
+import { sidecarViolations } from './sidecars.ts';
 import { taskViolations } from './task.ts';
 import { templateViolations } from './templates.ts';
 import { volumePolicyViolations } from './volume-policy.ts';
@@ -35,6 +36,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   yield* taskViolations(spec.task);
   const container = containerOf(spec);
   if (container) yield* templateViolations(container, spec.annotations);
+  yield* sidecarViolations(spec);
   if (!spec.mode) {
     yield violation(invalid('the service has no mode: specify replicated, global or a job mode'));
   }

@@ -8,7 +8,7 @@ import { supportsLevel } from '../../model/cluster-level.ts';
 import { hasHostPorts, isGlobal, isJob, replicasOf } from '../../model/modes.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../../model/volumes/claim-lifecycle.ts';
 import { pinnedUsers } from '../../model/volumes/copy-state.ts';
-import { slotTargetsOf } from '../../model/volumes/learned-mounts.ts';
+import { sidecarTargetsOf, slotTargetsOf } from '../../model/volumes/learned-mounts.ts';
 import {
   dataMounts,
   dataName,
@@ -52,6 +52,7 @@ export function withVolumeDefaults(tx: ReadTx, write: Write): Service {
     mounts: [...rules].flatMap(([source, rule]) => (rule === undefined ? [] : [{ source, rule }])),
     pinsSlotVolumes: stored ? (stored.volumeDefaults?.pinsSlotVolumes ?? false) : isInStack,
     slotTargets: isInStack ? slotTargetsOf(tx, stepOf || name) : [],
+    sidecarTargets: isInStack ? sidecarTargetsOf(tx, service) : [],
     group: group ?? stored?.volumeDefaults?.group,
   };
   return { ...service, volumeDefaults };

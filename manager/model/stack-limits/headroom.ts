@@ -100,7 +100,7 @@ export function useRefusal(
   const { of, noun, flag, key } = MISSING_LIMITS[over];
   const names = [...changes]
     .filter(([, spec]) => specUse(tx, spec)[over] > 0)
-    .map(([name]) => name);
+    .map(([name, spec]) => (spec?.task?.sidecars ? `${name} and each of its sidecars` : name));
   return forbidden(
     `${state(of)}: a ${noun} limit is required for ${truncatedList(names, NAMED_SERVICES_MAX)}`,
     `Set ${flag}, or deploy.resources.limits.${key} in a Compose file.`,

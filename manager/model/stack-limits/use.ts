@@ -1,6 +1,7 @@
 // What services count for against their stack's limits.
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
@@ -64,9 +65,14 @@ export function specUse(tx: ReadTx, spec: ServiceSpec | undefined): StackUse {
 
 /** A reservation above the limit counts, since it keeps other stacks off the node. */
 export function taskUse(spec: TaskSpec | undefined): StackUse {
-  const { limits, reservations } = spec?.resources ?? {};
+  const containers = [spec, ...sidecarsIn(spec)].map((one) => containerUse(one?.resources));
+  return { ...sumUse(containers), replicas: 1 };
+}
+
+function containerUse(resources: TaskSpec['resources']): StackUse {
+  const { limits, reservations } = resources ?? {};
   return {
-    replicas: 1,
+    replicas: 0,
     nanoCpus: Math.max(0, limits?.nanoCpus ?? 0, reservations?.nanoCpus ?? 0),
     memoryBytes: Math.max(0, limits?.memoryBytes ?? 0, reservations?.memoryBytes ?? 0),
     withoutCpuLimit: limits?.nanoCpus ? 0 : 1,

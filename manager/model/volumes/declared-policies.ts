@@ -2,12 +2,12 @@
 import { hasHooks, parsePolicyLabels } from '../../../common/backups/policy.ts';
 import { hasPolicyLabels, withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { isSwarmError } from '../../../common/errors.ts';
-import { cleanPath } from '../../../common/volume-stamp.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ProtectionSpec } from '../../../proto/gen/swarm/protection.ts';
 import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { replicasOf } from '../modes.ts';
-import { containerOf, nameOf, withContainer } from '../specs.ts';
+import { mapContainers } from '../sidecars.ts';
+import { nameOf } from '../specs.ts';
 import {
   firstTask,
   type LocalVolume,
@@ -57,7 +57,7 @@ export function volumeOfMount(
   const task = { ...firstTask(service), slot };
   const name = stableName(mount, task);
   return localVolumesOf(service, task).find((volume) =>
-    mount.source ? volume.name === name : volume.target === cleanPath(mount.target),
+    mount.source ? volume.name === name : volume.mount === mount,
   );
 }
 
@@ -84,13 +84,13 @@ export function withoutMountPolicies(mount: Mount): Mount {
 /** Keeps empty options, which Compose gives every named volume: stored hashes cover them. */
 export function withoutPolicies(spec: ServiceSpec): ServiceSpec {
   if (!declaresPolicies({ spec })) return spec;
-  const mounts = (containerOf(spec)?.mounts ?? []).map((mount) => {
+  const stripped = (mount: Mount) => {
     const { source, volumeOptions: options } = mount;
     if (!options || !hasPolicyLabels(options.labels)) return mount;
     if (!source) return withoutMountPolicies(mount);
     return { ...mount, volumeOptions: { ...options, labels: withoutPolicyLabels(options.labels) } };
-  });
-  return withContainer(spec, { mounts });
+  };
+  return mapContainers(spec, ({ mounts }) => ({ mounts: mounts.map(stripped) }));
 }
 
 /** Hooks run in the service that declares them, so a label cannot reach another owner's tasks. */

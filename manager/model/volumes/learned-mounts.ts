@@ -1,14 +1,25 @@
 // What only a node can tell about a service's mounts. The service stores it, so that policies stay pure.
+
+import { isDeepStrictEqual } from 'node:util';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import { isBindName, slotVolumeName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { MountDefault_Rule as Rule, VolumeDefaults } from '../../../proto/gen/swarm/volumes.ts';
+import {
+  MountDefault_Rule as Rule,
+  type SidecarTarget,
+  VolumeDefaults,
+} from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { qualifiedName } from '../sidecars.ts';
 import { dataMounts, dataName, firstTask, ruleOf } from './local-volumes.ts';
 
 export function learnFromStamp(tx: WriteTx, claim: VolumeClaim): void {
   if (claim.stamp?.isRemote) learnRemote(tx, claim);
-  else learnSlotTarget(tx, claim);
+  else {
+    learnSlotTarget(tx, claim);
+    learnSidecarTarget(tx, claim);
+  }
 }
 
 /** The targets of a service's slot volumes. They outlive the service. */
@@ -17,6 +28,26 @@ export function slotTargetsOf(tx: ReadTx, service: string): string[] {
     .find('claim', { slotVolumesOf: service })
     .flatMap(({ stamp, isReleased }) => (stamp?.target && !isReleased ? [stamp.target] : []));
   return [...new Set(targets)].sort().slice(0, VOLUME_RECORD_LIMITS.slotVolumes.max);
+}
+
+/** Includes the sidecars of the previous spec, whose tasks may still run or return in a rollback. */
+export function sidecarTargetsOf(tx: ReadTx, { spec, previousSpec }: Service): SidecarTarget[] {
+  const names = [spec?.task, previousSpec?.task].flatMap(sidecarsIn).map(({ name }) => name);
+  return [...new Set(names)].flatMap((sidecar) =>
+    slotTargetsOf(tx, qualifiedName(spec, sidecar)).map((target) => ({ sidecar, target })),
+  );
+}
+
+function learnSidecarTarget(tx: WriteTx, { stamp, volume, isReleased }: VolumeClaim): void {
+  if (!stamp?.target || isReleased) return;
+  const { target, users } = stamp;
+  for (const user of users.filter((one) => slotVolumeName(one, target) !== volume)) {
+    const [service] = tx.find('service', { name: user.service });
+    if (!service) continue;
+    const sidecarTargets = sidecarTargetsOf(tx, service);
+    if (!isDeepStrictEqual(sidecarTargets, service.volumeDefaults?.sidecarTargets ?? []))
+      updateDefaults(tx, service, { sidecarTargets });
+  }
 }
 
 function learnSlotTarget(tx: WriteTx, { stamp, volume, isReleased }: VolumeClaim): void {

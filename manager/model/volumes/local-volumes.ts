@@ -14,12 +14,19 @@ import {
   type VolumePolicy,
 } from '../../../common/docker/volume-policy.ts';
 import { isSwarmError } from '../../../common/errors.ts';
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import { bindName, cleanPath, isBindName, slotVolumeName } from '../../../common/volume-stamp.ts';
 import type { Service, Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
-import { type Mount, Mount_MountType, type TaskSpec } from '../../../proto/gen/swarm/specs.ts';
+import {
+  type ContainerSpec,
+  type Mount,
+  Mount_MountType,
+  type TaskSpec,
+} from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
 import { MountDefault_Rule as Rule } from '../../../proto/gen/swarm/volumes.ts';
-import { containerIn } from '../specs.ts';
+import { qualifiedName } from '../sidecars.ts';
+import { containerIn, mountsIn } from '../specs.ts';
 
 /** Data that stays on one node, and which the slot's next task mounts too. */
 export interface LocalVolume {
@@ -31,6 +38,8 @@ export interface LocalVolume {
   readonly isPerNode: boolean;
   /** Set for a slot volume: the path of the anonymous or image volume that it keeps. */
   readonly target?: string;
+  /** The anonymous mount of a slot volume. Several containers of a task may have the same target. */
+  readonly mount?: Mount;
 }
 
 /** The parts of a task that decide its volumes. */
@@ -65,15 +74,41 @@ export function localVolumesOf(service: Service, task: SlotTask): LocalVolume[] 
 export function slotVolumesOf(service: Service, task: SlotTask): LocalVolume[] {
   const policy = slotVolumePolicy(service);
   if (policy === 'any') return [];
-  const mounts = mountsOf(task.spec);
-  const ofImage = (service.volumeDefaults?.slotTargets ?? []).filter(
-    (path) => !mounts.some(({ target }) => cleanPath(target) === path),
+  const { slotTargets = [], sidecarTargets = [] } = service.volumeDefaults ?? {};
+  const owner = ownerOf(service, task);
+  const ofSidecars = sidecarsIn(task.spec).flatMap(({ name, container }) =>
+    containerSlotVolumes(
+      container,
+      sidecarTargets.filter(({ sidecar }) => sidecar === name).map(({ target }) => target),
+      { ...owner, service: qualifiedName(service.spec, name) },
+      servicePolicy(service) ? policy : 'pin',
+    ),
   );
-  const anonymous = mounts.filter(isKeptAnonymous).map(({ target }) => cleanPath(target));
-  return [...anonymous, ...ofImage].map((target) => {
-    const name = slotVolumeName(ownerOf(service, task), target);
+  return [
+    ...containerSlotVolumes(containerIn(task.spec), slotTargets, owner, policy),
+    ...ofSidecars,
+  ];
+}
+
+function containerSlotVolumes(
+  container: ContainerSpec | undefined,
+  knownTargets: readonly string[],
+  namedAfter: VolumeOwner,
+  policy: LocalVolume['policy'],
+): LocalVolume[] {
+  const mounts = container?.mounts ?? [];
+  const volumeAt = (target: string) => {
+    const name = slotVolumeName(namedAfter, target);
     return { name, policy, isWritable: true, isPerNode: false, target };
-  });
+  };
+  return [
+    ...mounts
+      .filter(isKeptAnonymous)
+      .map((mount) => ({ ...volumeAt(cleanPath(mount.target)), mount })),
+    ...knownTargets
+      .filter((path) => !mounts.some(({ target }) => cleanPath(target) === path))
+      .map(volumeAt),
+  ];
 }
 
 /** `any` if the service's anonymous and image volumes are new for every task. */
@@ -119,12 +154,12 @@ export function hasOneSlot({ spec }: Service): boolean {
 }
 
 export function volumeMounts(spec: TaskSpec | undefined): Mount[] {
-  return mountsOf(spec).filter(({ type }) => type === Mount_MountType.VOLUME);
+  return mountsIn(spec).filter(({ type }) => type === Mount_MountType.VOLUME);
 }
 
 /** Named volumes, and writable binds that may hold data. */
 export function dataMounts(spec: TaskSpec | undefined): Mount[] {
-  return mountsOf(spec).filter(({ type, source, readonly }) =>
+  return mountsIn(spec).filter(({ type, source, readonly }) =>
     type === Mount_MountType.BIND
       ? !readonly && bindName(source) !== undefined
       : type === Mount_MountType.VOLUME && source !== '',
@@ -196,10 +231,6 @@ function isKeptAnonymous(mount: Mount): boolean {
   const { type, source, target, readonly } = mount;
   if (type !== Mount_MountType.VOLUME || source || readonly || target.includes('{{')) return false;
   return isOnNodeDisk(mount) && labelledPolicy(mount) !== 'any';
-}
-
-function mountsOf(spec: TaskSpec | undefined): readonly Mount[] {
-  return containerIn(spec)?.mounts ?? [];
 }
 
 /** Ignores an unknown value, which 0.1.0 may have stored. */

@@ -6,7 +6,7 @@ import {
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../../proto/gen/swarm/types.ts';
-import { containerOf } from '../specs.ts';
+import { mountsIn } from '../specs.ts';
 import { expandSource } from './local-volumes.ts';
 
 export interface NamedMount {
@@ -30,13 +30,13 @@ export function namedMounts(spec: ServiceSpec | undefined): readonly NamedMount[
   if (!spec) return [];
   const known = cache.get(spec);
   if (known) return known;
-  const mounts = containerMounts(containerOf(spec), spec.annotations);
+  const mounts = containerMounts({ mounts: mountsIn(spec.task) }, spec.annotations);
   cache.set(spec, mounts);
   return mounts;
 }
 
 export function containerMounts(
-  container: ContainerSpec | undefined,
+  container: Pick<ContainerSpec, 'mounts'> | undefined,
   service: ServiceNames | undefined,
 ): NamedMount[] {
   return (container?.mounts ?? [])

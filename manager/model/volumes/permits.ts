@@ -11,7 +11,7 @@ import { VolumePermit } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
 import { owningStackOfTask } from '../owners.ts';
-import { containerIn } from '../specs.ts';
+import { mountsIn } from '../specs.ts';
 import { taskName } from '../task-name.ts';
 import {
   accessOf,
@@ -59,7 +59,7 @@ export function coverUnlabelledCopies(tx: WriteTx, task: Task): void {
 }
 
 function taskMounts(tx: ReadTx, task: Task): TaskMount[] {
-  return containerMounts(containerIn(task.spec), task.serviceAnnotations).flatMap(
+  return containerMounts({ mounts: mountsIn(task.spec) }, task.serviceAnnotations).flatMap(
     ({ key, mount }) => {
       const stack = owningStackOfTask(tx, task) ?? '';
       const confinedIn = ({ mounts }: VolumeAccess) =>

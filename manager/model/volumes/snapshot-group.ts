@@ -201,7 +201,14 @@ function snapshotOptions(
       );
     }
     const { before, after, commandTimeoutMs } = snapshot;
-    const hook = { service, before, after, timeoutMs: commandTimeoutMs || DEFAULT_HOOK_TIMEOUT_MS };
+    const hasSidecars = tx.find('service', { name: service })[0]?.spec?.task?.sidecars;
+    const hook = {
+      service,
+      before,
+      after,
+      ...(hasSidecars && { volume: claim.volume }),
+      timeoutMs: commandTimeoutMs || DEFAULT_HOOK_TIMEOUT_MS,
+    };
     hooks.set(JSON.stringify(hook), hook);
   }
   const maxPauseMs = pauses.length > 0 ? Math.min(...pauses) : DEFAULT_MAX_PAUSE_MS;

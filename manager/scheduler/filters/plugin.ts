@@ -1,7 +1,8 @@
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import type { Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
 import type { PluginDescription } from '../../../proto/gen/swarm/types.ts';
-import { containerIn } from '../../model/specs.ts';
+import { mountsIn } from '../../model/specs.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** The node has the volume, network and log drivers of the task. */
@@ -25,7 +26,7 @@ export const pluginFilter: Filter = {
 
 function wantedPlugins(task: Task): PluginDescription[] {
   const wanted: PluginDescription[] = [];
-  for (const { type, volumeOptions } of containerIn(task.spec)?.mounts ?? []) {
+  for (const { type, volumeOptions } of mountsIn(task.spec)) {
     const name = volumeOptions?.driverConfig?.name ?? '';
     if (type === MountType.VOLUME && name && name !== 'local')
       wanted.push({ type: 'Volume', name });
@@ -34,8 +35,9 @@ function wantedPlugins(task: Task): PluginDescription[] {
     const name = network?.driverState?.name;
     if (name) wanted.push({ type: 'Network', name });
   }
-  const log = (task.spec?.logDriver ?? task.logDriver)?.name;
-  if (log && log !== 'none') wanted.push({ type: 'Log', name: log });
+  const ofSidecars = sidecarsIn(task.spec).map(({ logDriver }) => logDriver);
+  for (const log of [task.spec?.logDriver ?? task.logDriver, ...ofSidecars])
+    if (log?.name && log.name !== 'none') wanted.push({ type: 'Log', name: log.name });
   return wanted;
 }
 

@@ -1,3 +1,4 @@
+import { reservationsIn } from '../../model/sidecars.ts';
 import { findShortage } from '../resources.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
@@ -5,7 +6,7 @@ import { checkOf, type Filter, nodes } from './filter.ts';
 export const resourceFilter: Filter = {
   name: 'Resource',
   prepare(task) {
-    const wanted = task.spec?.resources?.reservations;
+    const wanted = reservationsIn(task.spec);
     if (!wanted) return undefined;
     if (!wanted.nanoCpus && !wanted.memoryBytes && wanted.generic.length === 0) return undefined;
     return checkOf(({ node, reserved }) =>

@@ -4,7 +4,7 @@ import {
   Mount_MountType as MountType,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Topology } from '../../../proto/gen/swarm/types.ts';
-import { containerIn } from '../../model/specs.ts';
+import { mountsIn } from '../../model/specs.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /** Each cluster volume that the task mounts can be used on the node. */
@@ -27,7 +27,7 @@ export const volumeFilter: Filter = {
 };
 
 function clusterSources({ spec }: Task): string[] {
-  const mounts = containerIn(spec)?.mounts ?? [];
+  const mounts = mountsIn(spec);
   return mounts.filter(({ type }) => type === MountType.CLUSTER).map(({ source }) => source);
 }
 

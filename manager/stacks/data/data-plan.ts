@@ -4,12 +4,12 @@ import type { Steps } from '../../../common/async/time-slices.ts';
 import type { DataOutcome } from '../../../common/docker/api-stack.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { bindName, cleanPath, isBindName } from '../../../common/volume-stamp.ts';
+import { bindName, isBindName } from '../../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
 import { isActive, isInvalid } from '../../model/nodes.ts';
-import { containerOf } from '../../model/specs.ts';
+import { mountsIn } from '../../model/specs.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import { dataName, isOnNodeDisk, type SlotTask } from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
@@ -63,8 +63,12 @@ function* serviceRows(tx: ReadTx, { name, slots }: SurveyedService): Steps<Stack
     { first: MountForecast; numbers: number[]; byNode: Map<string, VolumeClaim> }
   >();
   for (const slot of slots) {
+    // Several containers of a task may have the same target.
+    const seen = new Map<string, number>();
     for (const forecast of slotForecasts(tx, slot)) {
-      const key = `${forecast.outcome} ${forecast.target} ${forecast.note}`;
+      const nth = (seen.get(forecast.target) ?? 0) + 1;
+      seen.set(forecast.target, nth);
+      const key = `${nth} ${forecast.outcome} ${forecast.target} ${forecast.note}`;
       const row = rows.get(key) ?? { first: forecast, numbers: [] as number[], byNode: new Map() };
       rows.set(key, row);
       row.numbers.push(slot.task.slot);
@@ -87,10 +91,10 @@ function* serviceRows(tx: ReadTx, { name, slots }: SurveyedService): Steps<Stack
 }
 
 function* slotForecasts(tx: ReadTx, { task, volumes }: SurveyedSlot): Iterable<MountForecast> {
-  for (const mount of containerOf({ task: task.spec, networks: [] })?.mounts ?? []) {
+  for (const mount of mountsIn(task.spec)) {
     const { source, target, type, readonly } = mount;
     if (readonly || (type === Type.BIND && isBindName(source) && !bindName(source))) continue;
-    if (volumes.some(({ volume }) => volume.target === cleanPath(target))) continue;
+    if (volumes.some(({ volume }) => volume.mount === mount)) continue;
     const name = dataName(mount, task);
     const located = volumes.find(({ volume }) => volume.name === name);
     const forecast = located

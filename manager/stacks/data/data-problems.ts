@@ -8,7 +8,7 @@ import { bindName, isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { isGlobal } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
-import { containerOf, nameOf } from '../../model/specs.ts';
+import { mountsIn, nameOf } from '../../model/specs.ts';
 import { volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { mayRunAt, otherWriters } from '../../model/volumes/locate-volume.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
@@ -105,7 +105,7 @@ function duplicateWriters(tx: ReadTx, service: Service, { volumes }: SurveyedSlo
 /** A read-only bind ties a task to no node. */
 function strayReaders(service: Service, pinnedBinds: ReadonlySet<string>): Problem[] {
   if (isGlobal(service) || service.spec?.task?.placement?.constraints.length) return [];
-  return (containerOf(service.spec)?.mounts ?? [])
+  return mountsIn(service.spec?.task)
     .flatMap(({ source, readonly }) => (readonly ? (bindName(source) ?? []) : []))
     .filter((volume) => pinnedBinds.has(volume))
     .map((volume) => {

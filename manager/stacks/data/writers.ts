@@ -1,6 +1,7 @@
 // Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
 // remote volume as much as a local one.
 import { groupBy } from '../../../common/group-by.ts';
+import { containersIn } from '../../../common/task-containers.ts';
 import { bindName } from '../../../common/volume-stamp.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -8,7 +9,8 @@ import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { jobOutcome } from '../../model/jobs.ts';
 import { isJob } from '../../model/modes.ts';
 import { isDown } from '../../model/nodes.ts';
-import { containerOf, nameOf } from '../../model/specs.ts';
+import { qualifiedNames } from '../../model/sidecars.ts';
+import { mountsIn, nameOf } from '../../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
 import { isUpdating } from '../../model/update-config.ts';
 import { expandSource, firstTask } from '../../model/volumes/local-volumes.ts';
@@ -18,6 +20,8 @@ import type { ReadTx } from '../../store/types.ts';
 /** The tasks that may still write to `data`, although their service has given it up. */
 export type OutgoingWriters = (data: string) => Task[];
 
+const SLOT_DATA = 'the volumes of ';
+
 const ANY_NODE = {
   id: 'NODE',
   description: { hostname: 'NODE', platform: { architecture: 'ARCH', os: 'linux' } },
@@ -26,9 +30,14 @@ const ANY_NODE = {
 /** The names of the volumes and bind sources that `mounts` write to, as those of the first slot. */
 export function writtenData(
   spec: ServiceSpec | undefined,
-  mounts = containerOf(spec)?.mounts ?? [],
+  mounts = mountsIn(spec?.task),
 ): string[] {
   return mounts.filter(({ readonly }) => !readonly).flatMap((mount) => dataNames(spec, mount));
+}
+
+/** Stands for the slot volumes of each container, which follow its name between service and sidecar. */
+export function slotData(spec: ServiceSpec | undefined): string[] {
+  return qualifiedNames(spec).map((name) => `${SLOT_DATA}${name}`);
 }
 
 /** `writtenData` of a service and its pre-start steps. */
@@ -46,6 +55,11 @@ export function heldData(tx: ReadTx, service: Service): Set<string> {
     // The orchestrator rolls a failed update back.
     ...(isUpdating(service) ? writtenData(service.previousSpec) : []),
     ...tasks.flatMap(taskData),
+    ...slotData(service.spec),
+    ...(isUpdating(service) ? slotData(service.previousSpec) : []),
+    ...tasks.flatMap(({ spec: task }) =>
+      task?.sidecars && service.spec ? slotData({ ...service.spec, task }) : [],
+    ),
   ]);
 }
 
@@ -67,7 +81,8 @@ export function outgoingWriters(tx: ReadTx, stack: string): OutgoingWriters {
 
 /** Names the mount rather than `data`, which may come from driver options that a viewer must not see. */
 export function describeWritten({ spec, preStart }: StackService, data: string): string {
-  const mounts = [containerOf(spec) ?? [], preStart].flat().flatMap((one) => one.mounts);
+  if (data.startsWith(SLOT_DATA)) return data;
+  const mounts = [...containersIn(spec?.task), ...preStart].flatMap((one) => one.mounts);
   return describeData(mounts.find((mount) => dataNames(spec, mount).includes(data))?.source ?? '');
 }
 

@@ -9,7 +9,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
-import { describeWritten, heldData, wantedData, writtenData } from '../data/writers.ts';
+import { describeWritten, heldData, slotData, wantedData, writtenData } from '../data/writers.ts';
 import { preStartOf } from '../pre-start.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
 import { entryPortHolders } from '../routes.ts';
@@ -135,12 +135,16 @@ function* releasesOf(scope: Scope): Steps<Release[]> {
 function keptData({ deployed, fateOf }: Scope, holder: Service): string[] {
   const owner = preStartOf(holder);
   const name = owner ?? nameOf(holder.spec);
-  const dataOf = (wanted: StackService) => (owner ? wantedData(wanted) : writtenData(wanted.spec));
+  const dataOf = (wanted: StackService) => (owner ? wantedData(wanted) : allData(wanted.spec));
   const entry = deployed.get(name);
   if (entry) return dataOf(serviceOf(entry));
   const fate = fateOf(name);
   if (fate.kind !== 'skipped') return [];
-  return fate.wanted ? dataOf(fate.wanted) : writtenData(holder.spec);
+  return fate.wanted ? dataOf(fate.wanted) : allData(holder.spec);
+}
+
+function allData(spec: StackService['spec']): string[] {
+  return [...writtenData(spec), ...slotData(spec)];
 }
 
 function dataHoldersOf(
@@ -152,9 +156,9 @@ function dataHoldersOf(
   const service = serviceOf(entry);
   const name = nameOf(service.spec);
   const stored = findByName(tx, 'service', name);
-  const current = new Set(writtenData(stored?.spec));
+  const current = new Set(allData(stored?.spec));
   const runsSteps = !scope.isRollback && entry.preStartHash !== stored?.stackStamp?.preStartHash;
-  const wanted = runsSteps ? wantedData(service) : writtenData(service.spec);
+  const wanted = [...(runsSteps ? wantedData(service) : []), ...allData(service.spec)];
   const holders = new Set<Service>();
   for (const { data, holder } of wanted.flatMap((one) => releases.get(one) ?? [])) {
     const other = nameOf(holder.spec);

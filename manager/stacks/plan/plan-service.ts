@@ -11,7 +11,8 @@ import {
 import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { isDirty } from '../../model/dirty.ts';
 import { isJob } from '../../model/modes.ts';
-import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
+import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
+import { nameOf } from '../../model/specs.ts';
 import { isRunnable } from '../../model/tasks.ts';
 import { isUpdatePaused } from '../../model/update-config.ts';
 import { policyMounts, withoutPolicies } from '../../model/volumes/declared-policies.ts';
@@ -116,10 +117,7 @@ function replacing(
 ): Pick<StackEntry, 'service' | 'replacedIds'> {
   const service = serviceOf(entry);
   const merged = mergedSpec(service, current.spec);
-  const spec = withContainer(
-    { ...merged, task: service.spec?.task },
-    { pullOptions: containerOf(merged)?.pullOptions },
-  );
+  const spec = withCredentialsOf({ ...merged, task: service.spec?.task }, merged);
   return {
     service: { ...service, spec },
     replacedIds: [...new Set([...entry.replacedIds, current.id])],
@@ -190,8 +188,4 @@ export function replacesTasks(tx: ReadTx, current: Service, spec: ServiceSpec): 
   return (tasks.length > 0 ? tasks : [unplaced]).some((task) =>
     isDirty(updated, task, tx.get('node', task.nodeId)),
   );
-}
-
-export function withoutCredentials(spec: ServiceSpec): ServiceSpec {
-  return withContainer(spec, { pullOptions: undefined });
 }

@@ -17,7 +17,8 @@ import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
 import { isSameMessage } from '../../model/same-message.ts';
-import { containerOf, nameOf, withContainer } from '../../model/specs.ts';
+import { containerNamed, mapContainers, qualifiedNames } from '../../model/sidecars.ts';
+import { nameOf } from '../../model/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
@@ -91,11 +92,13 @@ export function* planDeploy(
     ...all.services.map((service) => [nameOf(service.spec), service] as const),
   ]);
   const listedNetworks = new Set(all.networks.map(nameOf));
+  // A service that becomes a sidecar is still in the file, so it makes way without --prune.
+  const absorbed = new Set(services.flatMap(({ spec }) => qualifiedNames(spec).slice(1)));
   const others: Others = {
     fateOf: (name) =>
       listed.has(name)
         ? { kind: 'skipped', wanted: listed.get(name) }
-        : { kind: prune ? 'pruned' : 'orphaned' },
+        : { kind: prune || absorbed.has(name) ? 'pruned' : 'orphaned' },
     keepsNetwork: (name) => !prune || listedNetworks.has(name),
   };
   const warnings = yield* planObjects(context, content, others);
@@ -117,14 +120,14 @@ export function* planRollback(
   const entries = restored.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
-    const current = containerOf(findByName(context.tx, 'service', nameOf(service.spec))?.spec);
-    const fields =
-      current?.image === containerOf(service.spec)?.image && current?.pullOptions
-        ? { pullOptions: undefined }
-        : {};
+    const stored = findByName(context.tx, 'service', nameOf(service.spec))?.spec;
+    const fields = ({ image }: ContainerSpec, sidecar: string) => {
+      const current = containerNamed(stored, sidecar);
+      return current?.image === image && current.pullOptions ? { pullOptions: undefined } : {};
+    };
     return {
       ...entry,
-      service: { ...service, spec: service.spec && withContainer(service.spec, fields) },
+      service: { ...service, spec: service.spec && mapContainers(service.spec, fields) },
     };
   });
   const content: ContentDraft = {
@@ -203,12 +206,8 @@ function resolveService(
     mapFiles(container, (kind, name) => ({ id: '', name: versions.resolve(kind, name) }));
   const routed = withPlannedRoutes(tx, service.spec as ServiceSpec, versions);
   const named = byName(tx, routed);
-  const container = containerOf(named);
   const current = findByName(tx, 'service', nameOf(named))?.spec;
-  const spec = withResolvedImage(
-    withContainer(named, container ? versioned(container) : {}),
-    current,
-  );
+  const spec = withResolvedImage(mapContainers(named, versioned), current);
   return { ...service, spec, preStart: service.preStart.map(versioned) };
 }
 

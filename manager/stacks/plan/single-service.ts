@@ -5,11 +5,12 @@ import { required } from '../../admission/required.ts';
 import { serviceWarnings } from '../../admission/stored-problems.ts';
 import type { ControlContext } from '../../admission/write.ts';
 import { isJob } from '../../model/modes.ts';
+import { withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
 import { writeCreation, writeUpdate } from '../../services/operations.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { byName } from '../specs.ts';
-import { changeOf, replacesTasks, withoutCredentials } from './plan-service.ts';
+import { changeOf, replacesTasks } from './plan-service.ts';
 
 /** Rehearses a service's creation or update in a draft. Throws what that request would throw. */
 export async function planServiceWrite(

@@ -8,6 +8,8 @@ import { formatLine, type LineFlags, parseLine, TaskPrefixes } from '../../logs/
 import { toTimestamp } from '../../options/parse.ts';
 
 export interface LogsFlags extends LineFlags {
+  /** Sidecar names, and `MAIN_CONTAINER`. Default: all. */
+  containers?: readonly string[] | undefined;
   follow?: boolean;
   raw?: boolean;
   since?: string;
@@ -50,6 +52,7 @@ export async function logs(context: Context, name: string, flags: LogsFlags): Pr
   if (source.tty && !flags.raw) throw new CliError('tty service logs only supported with --raw');
   const answer = await context.api.stream('GET', source.path, {
     query: {
+      containers: flags.containers?.join(','),
       stdout: 1,
       stderr: 1,
       details: flags.raw && !flags.details ? undefined : 1,

@@ -10,6 +10,7 @@ import { findStack, stackPath, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
 import { warnOfSeedConflicts } from '../../stack/seeding.ts';
+import { requireSidecarSupport } from '../../stack/sidecar-support.ts';
 
 interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly force?: boolean;
@@ -71,6 +72,7 @@ async function deploy(
   const send = async (prepared: PreparedStack, options = applyOptions(flags)) => {
     if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
       await requireRouteSupport(context);
+    await requireSidecarSupport(context, prepared.Spec);
     const body: StackDeployRequest = {
       ...prepared,
       ...options,

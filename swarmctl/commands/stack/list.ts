@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { PRE_START_LABEL, type StackObject } from '../../../common/docker/api-stack.ts';
+import { MAIN_CONTAINER } from '../../../common/docker/sidecars.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
@@ -10,7 +11,7 @@ import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../out
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
-import { requireMember } from '../../stack/members.ts';
+import { allMembers, requireMember } from '../../stack/members.ts';
 import {
   addLeadingProjectOptions,
   addProjectOptions,
@@ -101,12 +102,16 @@ async function list(context: Context, flags: ListOptions & Filtered): Promise<vo
 async function select(context: Context, words: readonly string[], flags: ProjectFlags) {
   const { stack, rest } = await splitStack(context, words, flags);
   const isAll = rest.length === 0;
-  const members = isAll ? stack.Services : rest.map((word) => requireMember(stack, word));
+  const members = isAll ? allMembers(stack) : rest.map((word) => requireMember(stack, word));
   const services = (await stackServices(context, stack.Name)).filter(({ Spec }) => {
     const owner = Spec.Labels?.[PRE_START_LABEL] ?? Spec.Name;
     return isAll || members.some(({ Name }) => Name === owner);
   });
-  return { stack, members, services, isAll };
+  const containersOf = (id: string | undefined) => {
+    const named = isAll ? [] : members.filter(({ ID, Sidecars }) => ID === id && Sidecars);
+    return named.length > 0 ? named.map(({ Sidecar }) => Sidecar ?? MAIN_CONTAINER) : undefined;
+  };
+  return { stack, members, services, isAll, containersOf };
 }
 
 async function ps(
@@ -114,14 +119,14 @@ async function ps(
   words: readonly string[],
   flags: TaskListFlags & Filtered & ProjectFlags & { readonly services?: boolean },
 ): Promise<void> {
-  const { stack, members, services, isAll } = await select(context, words, flags);
+  const { stack, members, services, isAll, containersOf } = await select(context, words, flags);
   if (flags.services) {
     if (flags.filter.length > 0) throw new CliError('--services and --filter conflict: omit one');
-    for (const { Key } of members) print(context, Key);
+    for (const { Key, Sidecar } of members) print(context, Sidecar ?? Key);
     return;
   }
   const scope = isAll ? [stackFilter(stack.Name)] : services.map(({ ID }) => `service=${ID}`);
-  if (scope.length > 0) await printTasks(context, [...flags.filter, ...scope], flags);
+  if (scope.length > 0) await printTasks(context, [...flags.filter, ...scope], flags, containersOf);
   if (!flags.quiet) printServiceWarnings(context, services);
 }
 
@@ -130,9 +135,12 @@ async function printLogs(
   words: readonly string[],
   flags: LogsFlags & ProjectFlags,
 ): Promise<void> {
-  const { services } = await select(context, words, flags);
+  const { services, containersOf } = await select(context, words, flags);
+  const containers = new Map(services.map(({ ID, Spec }) => [Spec.Name, containersOf(ID)]));
   const names = services.map(({ Spec }) => Spec.Name).sort(naturalCompare);
   const show = (some: readonly string[]) =>
-    forEachName(context, some, (service) => logs(context, service, flags));
+    forEachName(context, some, (service) =>
+      logs(context, service, { ...flags, containers: containers.get(service) }),
+    );
   await (flags.follow ? Promise.all(names.map((service) => show([service]))) : show(names));
 }

@@ -1,6 +1,9 @@
 /** Narrows a project to the active profiles and the named services. */
+
+import { groupBy } from '../../../common/group-by.ts';
 import { ComposeError } from '../compose-error.ts';
 import type { Project, Service } from '../project.ts';
+import { joinedService } from '../sidecars.ts';
 import { RESOURCE_KINDS, referencesOf } from './normalize.ts';
 import { suggestion } from './tree.ts';
 
@@ -29,11 +32,13 @@ export function enabledServices(
   return filtered(all, (_name, service) => isEnabled(service));
 }
 
-/** The named services and all that they depend on; every service if none is named. */
+/** The named services, their sidecars and all that they depend on; every service if none is named. */
 export function selectedServices(enabled: Services, named: readonly string[]): Services {
   if (named.length === 0) return enabled;
   const selected = new Set(named);
+  const sidecars = groupBy(Object.keys(enabled), (name) => joinedService(enabled[name]));
   for (const name of selected) {
+    for (const sidecar of sidecars.get(name) ?? []) selected.add(sidecar);
     for (const other of Object.keys(enabled[name]?.depends_on ?? {})) {
       if (Object.hasOwn(enabled, other)) selected.add(other);
     }

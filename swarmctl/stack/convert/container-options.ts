@@ -5,6 +5,7 @@ import type { ServiceOptionName } from '../../../common/docker/service-options.t
 import type { BlkioLimit, DeviceRequest, Mapping, Service } from '../../compose/project.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';
+import { nonEmpty } from './values.ts';
 
 const SCALARS = {
   cgroup: 'cgroupns',
@@ -55,6 +56,8 @@ function* settings({ service, report }: ServiceScope): Iterable<Setting> {
   }
   const { annotations = {}, blkio_config: blkio = {}, devices = [], network_mode } = service;
   if (network_mode === 'none') yield ['network-mode', ['none'], report.at('network_mode')];
+  yield ['post-start', [hooksValue(service.post_start)], report.at('post_start')];
+  yield ['pre-stop', [hooksValue(service.pre_stop)], report.at('pre_stop')];
   yield [
     'annotation',
     Object.entries(annotations).map((pair) => pair.join('=')),
@@ -82,6 +85,21 @@ function* settings({ service, report }: ServiceScope): Iterable<Setting> {
       (one, index) => [one, reserved.at(index)] as const,
     ),
   ]);
+}
+
+function hooksValue(hooks: Service['post_start'] = []): string | undefined {
+  const list = hooks.map(({ command, user, privileged, working_dir, environment = {} }) => ({
+    command,
+    user: user || undefined,
+    privileged: privileged || undefined,
+    working_dir: working_dir || undefined,
+    environment: nonEmpty(
+      Object.entries(environment)
+        .flatMap(([name, value]) => (value === null ? [] : `${name}=${value}`))
+        .sort(),
+    ),
+  }));
+  return list.length > 0 ? JSON.stringify(list) : undefined;
 }
 
 function* gpuSettings(requests: readonly (readonly [DeviceRequest, Report])[]): Iterable<Setting> {

@@ -20,6 +20,8 @@ export const EXTENSION_OPTIONS = {
     cron: `makes the service a cron job: a schedule, or a mapping of ${[...CRON_KEYS.keys()].map((key) => `\`${key}\``).join(', ')}`,
     rebalance: '`auto` rebalances the service when a node joins or returns; default `manual`',
     dns_include_unready: '`true` lists unready tasks in `tasks.SERVICE`',
+    post_start_timeout:
+      'the time that all `post_start` hooks of a container may take; default `2m`',
     api_socket:
       'gives the tasks an [API socket](../guides/api-sockets.md): a role, or `ROLE:STACK,…`',
   },

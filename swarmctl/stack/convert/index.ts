@@ -11,6 +11,8 @@ import { Report } from './report.ts';
 import { checkTopLevelRoutes } from './routes.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
 import { convertService } from './service.ts';
+import { groupSidecars } from './sidecar-groups.ts';
+import { foldSidecars } from './sidecars.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
 import { sortedBy } from './values.ts';
 import { checkTopLevelPolicies } from './volume-policies.ts';
@@ -54,7 +56,18 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   const builds = scopes.flatMap((scope) =>
     scope.service.build && !options.skipsBuilds ? [convertBuild(scope, scope.service.build)] : [],
   );
-  return { spec, builds, deferred: stack.deferred, warnings: report.finish() };
+  const sidecars = groupSidecars(stack, scopes);
+  const fold: Conversion['fold'] = (services) => foldSidecars(services, sidecars);
+  // For its warnings and refusals: the result that counts needs pinned images.
+  fold(spec.Services);
+  return {
+    spec,
+    builds,
+    fold,
+    mainKeys: sidecars.mainKeys,
+    deferred: stack.deferred,
+    warnings: report.finish(),
+  };
 }
 
 function withoutBuilds(project: Project): Project {

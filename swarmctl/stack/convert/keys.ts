@@ -31,6 +31,7 @@ const refuse = rule('refused');
 const under = (parent: string, keys: string): string => keys.replace(/\S+/g, `${parent}.$&`);
 
 const UPDATE = 'parallelism delay failure_action monitor max_failure_ratio order';
+const HOOK = 'command user privileged working_dir environment';
 const GPU = 'capabilities count device_ids driver';
 const FILE_REFERENCE = 'source target uid gid mode';
 const THROTTLES = 'read_bps read_iops write_bps write_iops'.replace(
@@ -77,8 +78,11 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         "runs once before the service's tasks are created or replaced",
       ),
       warn('pre_start[].per_replica', 'ignored: the step runs once for the whole service'),
-      warn('post_start', 'not run: use `pre_start`, or do it in the entrypoint'),
-      warn('pre_stop', 'not run: the task leaves the load balancers and then gets `stop_signal`'),
+      honour(
+        under('post_start[]', HOOK),
+        '[hooks](../guides/sidecars.md#hooks) that run in each container before its task gets traffic',
+      ),
+      honour(under('pre_stop[]', HOOK), 'hooks that run after draining, before the stop signal'),
       honour('restart', 'the restart policy, unless `deploy.restart_policy` is set'),
       honour('scale', 'the number of replicas'),
       honour('platform', 'restricts the nodes, and is the platform of the build'),
@@ -136,7 +140,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       warn('external_links', 'ignored: join the network of that service, and use its name'),
       honour(
         'network_mode',
-        '`host`, `bridge`, `none` or a network; `service:` and `container:` are refused',
+        '`host`, `bridge`, `none`, a network, or `service:NAME` for a [sidecar](../guides/sidecars.md); `container:` is refused',
       ),
       honour(under('networks.*', 'aliases driver_opts interface_name'), 'as in Compose'),
       honour('networks.*.ipv4_address', "the service's VIP"),

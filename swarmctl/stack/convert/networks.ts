@@ -43,12 +43,12 @@ export class Networks {
 
   #attachByMode(scope: ServiceScope, mode: string): NetworkAttachmentConfig[] {
     const report = scope.report.at('network_mode');
-    if (/^(service|container):/.test(mode)) {
-      report.refuse('tasks cannot share a network namespace: put both services on one network');
+    if (mode.startsWith('container:')) {
+      report.refuse('a task cannot join a container by its name: use `service:NAME`');
       return [];
     }
-    // `none` is a container option.
-    if (mode === 'none') return [];
+    // `none` is a container option, and a sidecar has the networks of its main service.
+    if (mode === 'none' || mode.startsWith('service:')) return [];
     return [this.#attachment(scope, mode, mode === 'default' ? 'bridge' : mode, {})];
   }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../common/docker/api-stack.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { withOption } from '../../../common/docker/service-option-labels.ts';
+import type { ServiceOptionName } from '../../../common/docker/service-options.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
 import type { Mapping } from '../../compose/project.ts';
 import { convertContainer, convertPreStart } from './container.ts';
@@ -87,7 +88,10 @@ function extensionLabels({ service, report }: ServiceScope): {
   const at = report.at(EXTENSION);
   const rebalance = at.at('rebalance').oneOf(options.rebalance, ['auto', 'manual']);
   const includesUnready = booleanOption(options.dns_include_unready, at.at('dns_include_unready'));
-  const socket = options.api_socket === undefined ? [] : [`${options.api_socket}`];
+  const option = (key: keyof typeof options, name: ServiceOptionName) =>
+    at
+      .at(key)
+      .attempt(() => withOption({}, name, options[key] === undefined ? [] : [`${options[key]}`]));
   return {
     serviceLabels: {
       ...cronLabels(options.cron, at.at('cron')),
@@ -95,7 +99,8 @@ function extensionLabels({ service, report }: ServiceScope): {
     },
     containerLabels: {
       ...(includesUnready && { [INCLUDE_UNREADY_LABEL]: 'true' }),
-      ...at.at('api_socket').attempt(() => withOption({}, 'api-socket', socket)),
+      ...option('api_socket', 'api-socket'),
+      ...option('post_start_timeout', 'post-start-timeout'),
     },
   };
 }

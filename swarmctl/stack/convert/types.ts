@@ -16,7 +16,12 @@ export interface ConvertOptions {
 }
 
 export interface Conversion {
+  /** Sidecars are still services of their own. */
   readonly spec: StackSpec;
+  /** Moves the sidecars among the services of `spec` into their main services. */
+  readonly fold: (services: StackSpec['Services']) => StackSpec['Services'];
+  /** The key of each sidecar's main service. */
+  readonly mainKeys: ReadonlyMap<string, string>;
   readonly builds: readonly ServiceBuild[];
   /** The names of the services that get a volume for a relative bind only once they are `replaced`. */
   readonly deferred: ReadonlySet<string>;

@@ -1,3 +1,5 @@
+import { sidecarContainerName } from '../../../common/docker/sidecars.ts';
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import { type ReadTx, taskName } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerIdentity } from './engines.ts';
@@ -10,5 +12,8 @@ export function taskOfContainer(
   { name, labels }: Omit<ContainerIdentity, 'id'>,
 ): Task | undefined {
   const task = tx.get('task', labels[TASK_ID_LABEL] ?? '');
-  return task && taskName(task) === name ? task : undefined;
+  if (!task) return undefined;
+  const main = taskName(task);
+  const sidecars = sidecarsIn(task.spec).map((one) => sidecarContainerName(main, one.name));
+  return [main, ...sidecars].includes(name) ? task : undefined;
 }

@@ -35,6 +35,8 @@ export interface ServiceUpdate {
   readonly spec: ServiceSpec;
   /** The stored spec whose registry credentials `spec` has; absent if the client sent its own. */
   readonly credentialsFrom?: ServiceSpec | undefined;
+  /** The client sent no sidecars, so `spec` has the stored ones, with their hidden values. */
+  readonly keepsSidecars?: boolean;
 }
 
 /**
@@ -43,14 +45,16 @@ export interface ServiceUpdate {
  */
 export function intendedSpec(
   { caller, node }: Access,
-  { current, version, spec, credentialsFrom }: ServiceUpdate,
+  { current, version, spec, credentialsFrom, keepsSidecars }: ServiceUpdate,
 ): ServiceSpec {
   const stored = current.spec as ServiceSpec;
   const name = stored.annotations?.name;
   // The result derives from `current`, so it must not replace a later spec.
   if (version > (current.meta?.version?.index ?? 0)) throw outOfSequence();
   const mayDeploy = isAllowed(caller, 'deploy', owningStack('service', current));
-  const [changed] = changedFields(stored, spec, !mayDeploy);
+  const [changed] = changedFields(stored, spec, !mayDeploy).filter(
+    (path) => !(keepsSidecars && path.startsWith('TaskTemplate.Sidecars[')),
+  );
   const leaks = credentialViolations(spec, credentialsFrom);
   if (changed !== undefined) {
     if (!mayDeploy) throw lacksRight(caller, 'deploy', `change ${changed} of service ${name}`);

@@ -1,9 +1,9 @@
 // Nodes below feature level 3 report no volumes, so the leader's policy cannot see them.
 
 import type { FastifyRequest } from 'fastify';
+import { containersIn } from '../../../common/task-containers.ts';
 import {
   containerMounts,
-  containerOf,
   contentOf,
   findStack,
   hasOlderNodes,
@@ -73,7 +73,7 @@ export function restoredWorkloads(
 }
 
 function mountsVolume({ spec, preStart = [] }: Workload): boolean {
-  return [containerOf(spec), ...preStart].some(
+  return [...containersIn(spec?.task), ...preStart].some(
     (one) => containerMounts(one, spec?.annotations).length > 0,
   );
 }

@@ -8,10 +8,11 @@ import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { POLICY_FIELD, ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
+import { isHookLabel } from '../../../common/docker/hooks.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
 import { routeTexts } from '../../../common/routes/label.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
-import { containerOf, withoutPolicies } from '../../../manager/index.ts';
+import { mountsIn, withoutPolicies } from '../../../manager/index.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { serviceSpecToApi } from './service-spec.ts';
@@ -19,7 +20,7 @@ import { serviceSpecToApi } from './service-spec.ts';
 const VALUE_LENGTH = 200;
 /** Fields whose values may be credentials. */
 const SENSITIVE =
-  /^TaskTemplate\.(ContainerSpec\.Env|LogDriver\.Options|ContainerSpec\.Mounts\[.*\]\.VolumeOptions\.DriverConfig\.Options)\./s;
+  /^TaskTemplate\.(Sidecars\[.*\]\.)?(ContainerSpec\.Env|LogDriver\.Options|ContainerSpec\.Mounts\[.*\]\.VolumeOptions\.DriverConfig\.Options)\./s;
 /** The fields that the orchestrator compares. */
 const OF_TASKS = /^(TaskTemplate|EndpointSpec)\./;
 
@@ -118,7 +119,7 @@ function policySettings(
   spec: ServiceSpec | undefined,
 ): Map<string, { value: string; shown: string }> {
   return new Map(
-    (containerOf(spec)?.mounts ?? []).flatMap(({ source, target, volumeOptions }) =>
+    mountsIn(spec?.task).flatMap(({ source, target, volumeOptions }) =>
       Object.entries(onlyPolicyLabels(volumeOptions?.labels)).map(
         ([key, value]) =>
           [
@@ -131,7 +132,7 @@ function policySettings(
 }
 
 function display(path: string, value: unknown): string {
-  if (SENSITIVE.test(path)) return HIDDEN;
+  if (SENSITIVE.test(path) || isHookLabel(path)) return HIDDEN;
   if (typeof value === 'number' && isDurationField(path)) return `${value / 1e9}s`;
   return abbreviate(typeof value === 'string' ? value : JSON.stringify(value), VALUE_LENGTH);
 }

@@ -4,13 +4,13 @@ import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { containerOf, withContainer } from '../../../manager/index.ts';
+import { mapContainers } from '../../../manager/index.ts';
 import type {
   DeployStackRequest,
   RollbackStackRequest,
   StackOptions,
 } from '../../../proto/gen/swarm/control.ts';
-import type { NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { NetworkSpec, PullOptions } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackDependency_Condition as Condition,
   type StackService,
@@ -86,7 +86,10 @@ function serviceFromApi(json: JsonReader): StackService {
   const spec = json.object('Spec');
   if (!spec) throw invalid(`service ${key} has no Spec`);
   checkPortCount(spec);
-  const converted = withCredentials(serviceSpecFromApi(spec), json.string('RegistryAuth'));
+  const ofSidecars = new Map(Object.entries(json.stringMap('SidecarRegistryAuth')));
+  const converted = mapContainers(serviceSpecFromApi(spec), (_, sidecar) => ({
+    pullOptions: pullOptionsOf(sidecar ? ofSidecars.get(sidecar) : json.string('RegistryAuth')),
+  }));
   const hasReplicas =
     spec.object('Mode')?.object('Replicated')?.optionalCount('Replicas') !== undefined;
   return {
@@ -103,13 +106,13 @@ function serviceFromApi(json: JsonReader): StackService {
   };
 }
 
-function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
-  if (registryAuth === '' || !containerOf(spec)) return spec;
+function pullOptionsOf(registryAuth: string | undefined): PullOptions | undefined {
+  if (!registryAuth) return undefined;
   checkLimit(REQUEST_LIMITS.registryAuth, 'RegistryAuth', registryAuth.length);
   if (!decodeAuthHeader(registryAuth, 'RegistryAuth')) {
     throw invalid('invalid RegistryAuth: expected a base64-encoded JSON object');
   }
-  return withContainer(spec, { pullOptions: { registryAuth } });
+  return { registryAuth };
 }
 
 function networkFromApi(json: JsonReader): NetworkSpec {

@@ -1,10 +1,14 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
 import {
+  Sidecar_Completion as Completion,
   RestartPolicy_RestartCondition as Condition,
   type NetworkAttachmentConfig,
   Placement,
   type RestartPolicy,
+  type Sidecar,
   type TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements, type Resources } from '../../../proto/gen/swarm/types.ts';
@@ -16,28 +20,55 @@ import {
   genericResourcesFromApi,
 } from './common.ts';
 import { containerSpecFromApi } from './container-spec-from-api.ts';
-import { restartConditions } from './task-spec-to-api.ts';
+import { completions, restartConditions } from './task-spec-to-api.ts';
 
 /** Throws SWM_NOT_IMPLEMENTED for runtimes other than containers. */
 export function taskSpecFromApi(json: JsonReader): Complete<TaskSpec> {
   checkRuntime(json);
-  const container = json.object('ContainerSpec');
-  const resources = json.object('Resources');
+  const { container, resources, logDriver } = containerFromApi(json);
   const restart = json.object('RestartPolicy');
   const placement = json.object('Placement');
-  const pids = resources?.object('Limits')?.integer('Pids') ?? 0;
   return {
-    runtime: container && {
-      $case: 'container',
-      container: containerSpecFromApi(container, Math.max(pids, 0)),
-    },
-    resources: resources && unlessEmpty(ResourceRequirements, resourcesFromApi(resources)),
+    runtime: container && { $case: 'container', container },
+    resources,
     restart: restart && restartFromApi(restart),
     placement: placement && unlessEmpty(Placement, placementFromApi(placement)),
-    logDriver: driverFromApi(json.object('LogDriver')),
+    logDriver,
     networks: json.objects('Networks').map(attachmentConfigFromApi),
     forceUpdate: json.count('ForceUpdate'),
     resourceReferences: [],
+    sidecars: sidecarsFromApi(json.objects('Sidecars')),
+  };
+}
+
+function sidecarsFromApi(list: readonly JsonReader[]): TaskSpec['sidecars'] {
+  checkLimit(CLUSTER_LIMITS.sidecars, 'TaskTemplate.Sidecars', list.length);
+  return list.length > 0 ? { items: list.map(sidecarFromApi) } : undefined;
+}
+
+function sidecarFromApi(json: JsonReader): Complete<Sidecar> {
+  const shared = ['Networks', 'Placement', 'RestartPolicy', 'Sidecars'].find((key) =>
+    json.has(key),
+  );
+  if (shared) throw invalid(`a sidecar cannot have ${shared}: it shares those of its task`);
+  return {
+    name: json.string('Name'),
+    ...containerFromApi(json),
+    completion: completions.fromField(json, 'Completion', Completion.NEVER),
+    awaitsMain: json.boolean('AwaitsMain'),
+    awaits: json.strings('Awaits'),
+  };
+}
+
+/** The fields that a task template and a sidecar have in common. */
+function containerFromApi(json: JsonReader) {
+  const container = json.object('ContainerSpec');
+  const resources = json.object('Resources');
+  const pids = resources?.object('Limits')?.integer('Pids') ?? 0;
+  return {
+    container: container && containerSpecFromApi(container, Math.max(pids, 0)),
+    resources: resources && unlessEmpty(ResourceRequirements, resourcesFromApi(resources)),
+    logDriver: driverFromApi(json.object('LogDriver')),
   };
 }
 

@@ -1,12 +1,15 @@
 import type * as Api from '../../../common/docker/api-types.ts';
+import { sidecarsIn, sidecarTaskSpec } from '../../../common/task-containers.ts';
 import { containerIn } from '../../../manager/index.ts';
-import type {
-  NetworkAttachmentConfig,
-  Placement,
-  RestartPolicy,
-  TaskSpec,
+import {
+  Sidecar_Completion as Completion,
+  RestartPolicy_RestartCondition as Condition,
+  type NetworkAttachmentConfig,
+  type Placement,
+  type RestartPolicy,
+  type Sidecar,
+  type TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
 import type { Resources } from '../../../proto/gen/swarm/types.ts';
 import {
   driverToApi,
@@ -26,6 +29,12 @@ export const restartConditions = words({
   any: Condition.ANY,
 });
 
+export const completions = words({
+  never: Completion.NEVER,
+  allowed: Completion.ALLOWED,
+  required: Completion.REQUIRED,
+});
+
 export function taskSpecToApi(spec: TaskSpec): Api.TaskTemplate {
   return {
     ...runtimeToApi(spec),
@@ -36,6 +45,20 @@ export function taskSpecToApi(spec: TaskSpec): Api.TaskTemplate {
     ...optional('LogDriver', driverToApi(spec.logDriver)),
     ForceUpdate: spec.forceUpdate,
     Runtime: runtimeOf(spec),
+    ...nonEmptyList('Sidecars', sidecarsIn(spec).map(sidecarToApi)),
+  };
+}
+
+function sidecarToApi(sidecar: Sidecar): Api.Sidecar {
+  const { name, container, logDriver, completion, awaitsMain, awaits } = sidecar;
+  return {
+    Name: name,
+    ...optional('ContainerSpec', container && containerSpecToApi(container)),
+    ...optional('Resources', resourcesToApi(sidecarTaskSpec(sidecar))),
+    ...optional('LogDriver', driverToApi(logDriver)),
+    ...(completion !== Completion.NEVER && { Completion: completions.toWord(completion) }),
+    ...(awaitsMain && { AwaitsMain: true }),
+    ...nonEmptyList('Awaits', awaits),
   };
 }
 

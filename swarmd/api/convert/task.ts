@@ -88,6 +88,14 @@ function statusToApi(status: TaskStatus | undefined) {
         PID: container.pid,
         ExitCode: container.exitCode,
         ...optional('Ready', container.ready),
+        ...optional(
+          'Sidecars',
+          container.sidecars?.items.map(({ name, containerId, exitCode, hasExited }) => ({
+            Name: name,
+            ContainerID: containerId,
+            ...(hasExited && { ExitCode: exitCode }),
+          })),
+        ),
       },
     ),
     PortStatus: nonEmptyList('Ports', status?.portStatus?.ports.map(portToApi) ?? []),

@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
 import { frame } from '../../../common/docker/multiplex.ts';
+import { MAIN_CONTAINER, SIDECAR_LABEL } from '../../../common/docker/sidecars.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import { containerIn, type ManagerApi } from '../../../manager/index.ts';
 import {
@@ -14,6 +15,7 @@ import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ById } from '../http/params.ts';
+import { Query } from '../http/query.ts';
 import { clientSignal, logReply } from '../http/stream-reply.ts';
 import { lookUp } from '../lookup.ts';
 
@@ -50,8 +52,14 @@ async function sendLogs(
   const options = optionsOf(query);
   const tty = containerIn(spec)?.tty ?? false;
   const messages = manager.subscribeLogs({ selector, options }, clientSignal(reply));
-  const output = lines(messages, query, tty);
+  const names = new Query(request).string('containers');
+  const output = lines(names ? ofContainers(messages, names.split(',')) : messages, query, tty);
   await logReply(reply, tty, tty ? endingInWarning(output) : output);
+}
+
+async function* ofContainers(messages: AsyncIterable<LogMessage>, names: readonly string[]) {
+  for await (const message of messages)
+    if (names.includes(message.attrs[SIDECAR_LABEL] ?? MAIN_CONTAINER)) yield message;
 }
 
 /** A TTY's stream has no error frames, so its last line names the nodes whose logs are missing. */

@@ -4,15 +4,20 @@ import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { isIngressPort, portText } from '../../../common/net/published-ports.ts';
+import { containersIn } from '../../../common/task-containers.ts';
 import {
   containerOf,
   foreignWarnings,
+  imageOf,
   isFrozen,
   type ManagerApi,
+  mapContainers,
   type ReadTx,
+  registryOf,
   serviceChanges,
   serviceWarnings,
   withContainer,
+  withKeptCredentials,
 } from '../../../manager/index.ts';
 import {
   type PlanServiceRequest,
@@ -147,7 +152,7 @@ async function readCreation(
     : { ...spec, annotations: { ...annotations!, name: generatedName(random) } };
   if (named !== spec) annotate(request, { Object: named.annotations?.name });
   const registryAuth = registryAuthHeader(request);
-  const complete = registryAuth ? withContainer(named, { pullOptions: { registryAuth } }) : named;
+  const complete = registryAuth ? withRegistryAuth(named, registryAuth) : named;
   await checkUnreportedVolumes(request, `create service ${named.annotations?.name}`, () => [
     { spec: complete },
   ]);
@@ -176,16 +181,24 @@ async function readUpdate(
   const credentialsFrom = registryAuth
     ? undefined
     : credentialsSource(current, query.string('registryAuthFrom'));
-  const pullOptions = registryAuth ? { registryAuth } : containerOf(credentialsFrom)?.pullOptions;
-  const sent = withContainer(spec, { pullOptions });
+  // Docker clients drop the field.
+  const keepsSidecars = !json.object('TaskTemplate')?.has('Sidecars');
+  const whole =
+    keepsSidecars && spec.task
+      ? { ...spec, task: { ...spec.task, sidecars: current.spec?.task?.sidecars } }
+      : spec;
+  const kept = withKeptCredentials(whole, credentialsFrom ?? current.spec);
+  const sent = registryAuth
+    ? withRegistryAuth(kept, registryAuth)
+    : withContainer(kept, { pullOptions: containerOf(credentialsFrom)?.pullOptions });
   const access = restrictedAccess(request);
   const complete =
     access && !rollback
-      ? intendedSpec(access, { current, version, spec: sent, credentialsFrom })
+      ? intendedSpec(access, { current, version, spec: sent, credentialsFrom, keepsSidecars })
       : sent;
   await checkUnreportedVolumes(request, `update service ${spec.annotations?.name}`, () => {
     if (rollback) return [{ spec: current.previousSpec, held: current.spec }];
-    return isDeepStrictEqual(containerOf(complete), containerOf(current.spec))
+    return isDeepStrictEqual(containersIn(complete.task), containersIn(current.spec?.task))
       ? []
       : [{ spec: complete }];
   });
@@ -201,6 +214,14 @@ async function readUpdate(
     rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
   };
   return { update, current, notes: { inUse, warnings } };
+}
+
+/** The header has the credentials for the registry of the main container. */
+function withRegistryAuth(spec: ServiceSpec, registryAuth: string): ServiceSpec {
+  const registry = registryOf(imageOf(spec.task));
+  return mapContainers(spec, ({ image }) =>
+    registryOf(image) === registry ? { pullOptions: { registryAuth } } : {},
+  );
 }
 
 /** Asked before the spec is stored: afterwards, the listener may be swarmd's own. */

@@ -1,3 +1,4 @@
+import { withoutHookLabels } from '../../../common/docker/hooks.ts';
 import { containerIn } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
@@ -42,7 +43,7 @@ export function lostContainer(task: Task, name: string, node: ClusterNode) {
     Command: [...(runtime?.command ?? []), ...(runtime?.args ?? [])].join(' '),
     Created: Math.floor((task.meta?.createdAt?.getTime() ?? 0) / 1_000),
     Ports: [],
-    Labels: runtime?.labels ?? {},
+    Labels: withoutHookLabels(runtime?.labels ?? {}),
     State: 'running',
     Status: 'Host Down',
     HostConfig: { NetworkMode: 'bridge' },

@@ -202,7 +202,7 @@ test('bad values are refused with the cause', () => {
       /expected replicated, global, replicated-job or global-job, not "globl"/,
     'deploy: { endpoint_mode: dnsrr }, ports: ["80:80"]': /requires a VIP/,
     'ports: ["80:1", "80:2"]': /80\/tcp is already published for port 1/,
-    'network_mode: "container:a"': /cannot share a network namespace/,
+    'network_mode: "container:a"': /cannot join a container/,
     'pid: "container:a"': /web\.pid: .*host/,
     'memswap_limit: 1g': /requires a memory limit/,
     'tmpfs: ["/run:fast"]': /unknown tmpfs option fast/,

@@ -95,6 +95,13 @@ export const SAMPLES: readonly object[] = [
   }),
   web({ healthcheck: { disable: true }, restart: 'always', scale: 2, platform: 'linux/arm64' }),
   withDb({ depends_on: { db: { condition: 'service_healthy', required: false, restart: true } } }),
+  ...['post_start', 'pre_stop'].map((key) =>
+    web({
+      [key]: [
+        { command: 'a', user: 'c', privileged: true, working_dir: '/d', environment: { E: 'f' } },
+      ],
+    }),
+  ),
   web({
     pre_start: [
       {
@@ -302,6 +309,8 @@ export const SAMPLES: readonly object[] = [
 
 /** Other values for keys that cannot be left out. */
 export const ALTERNATIVES: Readonly<Record<string, unknown>> = {
+  'services.*.post_start[].command': 'other',
+  'services.*.pre_stop[].command': 'other',
   'include[].path': 'other-part.yaml',
   'services.*.image': 'other',
   'services.*.env_file[].path': 'tag.env',

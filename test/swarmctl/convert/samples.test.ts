@@ -27,8 +27,8 @@ test('the samples convert into services that a manager accepts', { skip }, () =>
   for (const name of readdirSync(SAMPLES).filter((name) => name !== 'LICENSE')) {
     const file = readdirSync(`${SAMPLES}/${name}`).find((one) => one.startsWith('compose.'));
     try {
-      const { spec } = convert(readFileSync(`${SAMPLES}/${name}/${file}`, 'utf8'), { files });
-      for (const { Spec } of spec.Services) {
+      const { spec, fold } = convert(readFileSync(`${SAMPLES}/${name}/${file}`, 'utf8'), { files });
+      for (const { Spec } of fold(spec.Services)) {
         const json = JSON.stringify(Spec).replace(/"(Secret|Config)Name"/g, '"$1ID":"id",$&');
         refuseNew(serviceViolations(serviceSpecFromApi(new JsonReader(JSON.parse(json)))));
       }

@@ -113,6 +113,12 @@ export class FakeEngine implements EngineApi {
 
   async checkStart(): Promise<void> {}
 
+  async admitTraffic(): Promise<void> {}
+
+  async drain(): Promise<void> {}
+
+  async runHooks(): Promise<void> {}
+
   async serves(): Promise<boolean> {
     return false;
   }

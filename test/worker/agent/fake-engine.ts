@@ -52,6 +52,7 @@ export class FakeEngine {
   images: Record<string, FakeImage> = {};
   /** What standalone containers have. */
   attachments: ContainerAttachment[] = [];
+  hook = async (): Promise<void> => {};
   startError: Error | undefined;
   /** The call that waits for a hung mount until it is cancelled. */
   hangsIn: 'create' | 'start' | undefined;
@@ -77,6 +78,12 @@ export class FakeEngine {
       checkStart: async () => undefined,
       startContainer: async (id, signal) =>
         this.hangsIn === 'start' ? hang(signal) : this.#start(id),
+      admitTraffic: async (id) => void this.calls.push(`admit ${this.#get(id).config.Image}`),
+      drain: async (id) => void this.calls.push(`drain ${this.#get(id).config.Image}`),
+      runHooks: (id, { phase }) => {
+        this.calls.push(`${phase} ${this.#get(id).config.Image}`);
+        return this.hook();
+      },
       serves: async () => false,
       stopContainer: async (id, options) => this.#stop(id, options?.timeout),
       remove: async (id) => this.#remove(id),

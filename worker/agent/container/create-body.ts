@@ -1,9 +1,11 @@
-import { durationMs, durationNs } from '../../../common/docker/duration.ts';
+import { durationNs } from '../../../common/docker/duration.ts';
+import { withoutHookLabels } from '../../../common/docker/hooks.ts';
 import { mergeSettings, optionSettings } from '../../../common/docker/service-option-labels.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
 import { append } from '../../../common/group-by.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
+import { stopGraceMs } from '../../../common/task-containers.ts';
 import { splitOnce } from '../../../common/text.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -24,11 +26,9 @@ import { isPredefined } from './endpoints.ts';
 import { mountConfig } from './mounts.ts';
 import { systemLabels } from './task-context.ts';
 
-const DEFAULT_GRACE_MS = 10_000;
-
 /** The task's stop grace period in whole seconds. */
-export function stopTimeoutOf({ stopGracePeriod }: ContainerSpec): number {
-  const seconds = Math.ceil(durationMs(stopGracePeriod, DEFAULT_GRACE_MS) / 1000);
+export function stopTimeoutOf(spec: ContainerSpec): number {
+  const seconds = Math.ceil(stopGraceMs(spec) / 1000);
   return Math.min(seconds, ENGINE_LIMITS.duration.max);
 }
 
@@ -48,7 +48,8 @@ export function createBody(
     Hostname: expandTemplate(spec.hostname, scope),
     ...(Domainname ? { Domainname } : {}),
     Env: environment(task, spec, scope),
-    Labels: { ...spec.labels, ...systemLabels(task) },
+    // Every role reads a container's labels, and hooks may hold credentials.
+    Labels: { ...withoutHookLabels(spec.labels), ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: [...spec.command] } : {}),
     ...(spec.args.length > 0 ? { Cmd: [...spec.args] } : {}),
     ...(spec.user ? { User: spec.user } : {}),

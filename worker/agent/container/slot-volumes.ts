@@ -2,11 +2,14 @@
 
 import { bindName, cleanPath, SCRATCH_PATH, slotVolumeName } from '../../../common/data-names.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { sidecarServiceName } from '../../../common/docker/sidecars.ts';
 import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
+import { sidecarsIn } from '../../../common/task-containers.ts';
 import type { Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { Container, MountPoint, StampUse } from '../../engine/types.ts';
+import { sidecarOf } from './task-context.ts';
 
 export function ownerOf({ volumePlacement, serviceAnnotations, slot }: Task): VolumeOwner {
   return volumePlacement?.owner ?? { service: serviceAnnotations?.name ?? '', slot };
@@ -29,36 +32,46 @@ export function predatesSlotVolumes({
 }
 
 /** By target: the slot volumes for those of a container's anonymous volumes that are kept. */
-export function slotVolumesFor(task: Task, targets: readonly string[]): Map<string, string> {
+export function slotVolumesFor(
+  task: Task,
+  targets: readonly string[],
+  sidecar = '',
+): Map<string, string> {
   const { volumes = [], keepsImageVolumes = false } = task.volumePlacement ?? {};
   const isOlder = predatesSlotVolumes(task);
+  const nameAt = (target: string, of = sidecar) => slotVolumeName(namedAfter(task, of), target);
+  const holderOf = (name: string, target: string) =>
+    sidecarsIn(task.spec).find((one) => nameAt(target, one.name) === name)?.name ?? '';
   const names = new Map(
-    volumes.filter(({ target }) => target).map(({ name, target }) => [target, name]),
+    volumes
+      .filter(({ name, target }) => target && holderOf(name, target) === sidecar)
+      .map(({ name, target }) => [target, name]),
   );
   for (const target of targets.toSorted()) {
     if (names.has(target) || names.size >= VOLUME_RECORD_LIMITS.slotVolumes.max) continue;
-    const mount = mountsOf(task).find((one) => cleanPath(one.target) === target);
+    const mount = mountsOf(task, sidecar).find((one) => cleanPath(one.target) === target);
     const isKept = mount
       ? isOlder && isPlainWritable(mount)
       : (isOlder || keepsImageVolumes) && !SCRATCH_PATH.test(target);
-    if (isKept) names.set(target, slotVolumeName(ownerOf(task), target));
+    if (isKept) names.set(target, nameAt(target));
   }
   return names;
 }
 
 /** The volumes and bind sources whose stamps list the task's slot once its container has started. */
-export function usesOf(task: Task, { mounts }: Container): StampUse[] {
+export function usesOf(task: Task, container: Container): StampUse[] {
+  const sidecar = sidecarOf(container);
   const { required = [], volumes = [] } = task.volumePlacement ?? {};
   const { service, slot } = ownerOf(task);
   const uses = new Map<string, StampUse>();
-  for (const mount of mounts) {
+  for (const mount of container.mounts) {
     const name = dataName(mount);
     if (name === undefined) continue;
     // A templated path may differ for every task.
-    const isLiteral = () => mountsOf(task).some(({ source }) => bindName(source) === name);
+    const isLiteral = () => mountsOf(task, sidecar).some(({ source }) => bindName(source) === name);
     if (mount.type === 'bind' && !(mount.readWrite && isLiteral())) continue;
-    const isOfTask = name.includes(task.id) && !isNamedLiterally(task, name);
-    const isOfSlot = name === slotVolumeName({ service, slot }, mount.destination);
+    const isOfTask = name.includes(task.id) && !isNamedLiterally(mountsOf(task, sidecar), name);
+    const isOfSlot = name === slotVolumeName(namedAfter(task, sidecar), mount.destination);
     uses.set(name, {
       name,
       user:
@@ -80,8 +93,8 @@ function dataName({ anonymous, name, source, type }: MountPoint): string | undef
   return type === 'volume' && !anonymous ? name : undefined;
 }
 
-function isNamedLiterally(task: Task, name: string): boolean {
-  return mountsOf(task).some(({ source }) => cleanPath(source) === name);
+function isNamedLiterally(mounts: readonly Mount[], name: string): boolean {
+  return mounts.some(({ source }) => cleanPath(source) === name);
 }
 
 function isPlainWritable({ readonly, volumeOptions }: Mount): boolean {
@@ -89,6 +102,14 @@ function isPlainWritable({ readonly, volumeOptions }: Mount): boolean {
   return Object.keys(volumeOptions?.driverConfig?.options ?? {}).length === 0;
 }
 
-function mountsOf({ spec }: Task): readonly Mount[] {
+function namedAfter(task: Task, sidecar: string): VolumeOwner {
+  const owner = ownerOf(task);
+  const stack = task.serviceAnnotations?.labels[STACK_LABEL] ?? '';
+  return sidecar ? { ...owner, service: sidecarServiceName(stack, sidecar) } : owner;
+}
+
+function mountsOf({ spec }: Task, sidecar: string): readonly Mount[] {
+  if (sidecar)
+    return sidecarsIn(spec).find(({ name }) => name === sidecar)?.container?.mounts ?? [];
   return spec?.runtime?.$case === 'container' ? spec.runtime.container.mounts : [];
 }

@@ -69,12 +69,12 @@ export class TaskVolumes {
     }
   }
 
-  /** For the creation of the task's container. */
-  slotVolumes(task: Task): SlotVolumes {
+  /** For the creation of one of the task's containers. */
+  slotVolumes(task: Task, sidecar = ''): SlotVolumes {
     return {
       labels: stackLabels(task),
       namesFor: (targets) => {
-        const names = slotVolumesFor(task, targets);
+        const names = slotVolumesFor(task, targets, sidecar);
         if (!predatesSlotVolumes(task)) return names;
         // Older managers do not know these volumes, and may overlap a task with its predecessor.
         return new Map([...names].filter(([, name]) => this.#isVacant(name)));

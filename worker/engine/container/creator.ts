@@ -23,7 +23,7 @@ import type { ContainerLogs } from '../logs/container-logs.ts';
 import { resolveLogConfig } from '../logs/settings.ts';
 import { checkName, generateName } from '../names.ts';
 import { requestedNetworks } from '../network/plan.ts';
-import type { Sandboxes } from '../network/sandboxes.ts';
+import { mayConfigureNetwork, type Sandboxes } from '../network/sandboxes.ts';
 import { splitSeeds } from '../seed/seeds.ts';
 import type { ContainerCreateBody, EngineApi, HostConfig } from '../types.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
@@ -245,6 +245,8 @@ export class Creator {
       ...(seeds.length > 0 && { seeds }),
       taskId: task?.taskId ?? '',
       taskEndpoints: task?.endpoints ?? [],
+      ...(task?.holdsTraffic && { holdsTraffic: true }),
+      ...(task?.networkPeers?.some(mayConfigureNetwork) && { peerConfiguresNetwork: true }),
       state: newState,
       healthLog: [],
       failingStreak: 0,

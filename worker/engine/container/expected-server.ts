@@ -12,7 +12,7 @@ export interface ExpectedServer {
 /** A published or routed port is an explicit statement that the service listens there. */
 const PUBLISHED_TIMEOUT_MS = 10_000;
 /** An exposed port is only a hint: the container may run something else. */
-const EXPOSED_TIMEOUT_MS = 2_000;
+export const EXPOSED_TIMEOUT_MS = 2_000;
 
 /** Undefined if the container is not behind a load balancer or has no TCP port. */
 export function expectedServer(

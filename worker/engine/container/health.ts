@@ -59,6 +59,13 @@ export class HealthChecks {
     this.start(entry);
   }
 
+  /** See EngineApi.admitTraffic. Even a healthy container waits for a listener, which may be a sidecar. */
+  async admit(entry: ContainerEntry): Promise<void> {
+    if (!entry.record.holdsTraffic) return;
+    await this.#parts.table.note(entry, { holdsTraffic: false });
+    if (this.#parts.netdriver.sandbox(entry.id)) await this.#enableWhenReady(entry);
+  }
+
   /** See EngineApi.serves. */
   serves(entry: ContainerEntry): Promise<boolean> {
     return this.#listening.get(entry) ?? Promise.resolve(false);
@@ -97,6 +104,7 @@ export class HealthChecks {
    * Enables traffic immediately or once the container listens; the start does not wait for that.
    */
   async #enableWhenReady(entry: ContainerEntry): Promise<void> {
+    if (!servesTraffic(entry)) return;
     const server = expectedServer(entry.record);
     if (!server) return this.#enable(entry);
     const listening = this.#whenListening(entry, server).catch((err: unknown) => {
@@ -216,5 +224,6 @@ export class HealthChecks {
 
 /** Whether the container is a service task behind a load balancer. */
 export function servesTraffic(entry: ContainerEntry): boolean {
-  return entry.record.taskEndpoints.some(({ service }) => service !== undefined);
+  const { holdsTraffic, taskEndpoints } = entry.record;
+  return !holdsTraffic && taskEndpoints.some(({ service }) => service !== undefined);
 }

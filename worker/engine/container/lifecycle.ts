@@ -122,6 +122,15 @@ export class Lifecycle {
     });
   }
 
+  /** See `EngineApi.drain`. */
+  drain(entry: ContainerEntry, timeout: number): Promise<void> {
+    return entry.lock.run(async () => {
+      if (!entry.active) return;
+      await this.#quiesce(entry, gracePeriodMs(entry, timeout));
+      await this.#parts.table.note(entry, { holdsTraffic: true });
+    });
+  }
+
   /** Unlike `stop`, leaves the restart policy in force for the next boot. */
   async stopForShutdown(entry: ContainerEntry): Promise<void> {
     entry.cancelRestart();
@@ -295,11 +304,8 @@ export class Lifecycle {
     const { clock, events } = this.#parts;
     const { run } = entry;
     if (!run || !entry.active) return false;
-    if (servesTraffic(entry)) await this.#drain(entry);
-    await this.#parts.pauses.thaw(entry);
     const grace = gracePeriodMs(entry, timeout);
-    // Many servers exit at once on the signal. They still get the whole grace period after it.
-    if (servesTraffic(entry)) await this.#drainRequests(entry, grace);
+    await this.#quiesce(entry, grace);
     await this.#signal(entry, number);
     if (!(await entry.frozenTime.endsWithin(clock, grace, run.over)))
       await this.#killAndWait(entry);
@@ -307,6 +313,13 @@ export class Lifecycle {
     if (entry.cancelRestart()) await this.#markExited(entry);
     events.container('stop', entry.record);
     return true;
+  }
+
+  async #quiesce(entry: ContainerEntry, graceMs: number): Promise<void> {
+    if (servesTraffic(entry)) await this.#drain(entry);
+    await this.#parts.pauses.thaw(entry);
+    // Many servers exit at once on the signal. They still get the whole grace period after it.
+    if (servesTraffic(entry)) await this.#drainRequests(entry, graceMs);
   }
 
   /** A full disk must not prevent a stop: this container may be the one filling it. */

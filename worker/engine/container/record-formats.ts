@@ -3,7 +3,7 @@ import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { endpointShape, sandboxShape } from '../../../netdriver/index.ts';
 import { seedShape } from '../seed/seeds.ts';
 import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
-import type { ContainerRecord, InjectedPath, SwarmAttachment } from './record.ts';
+import type { ContainerRecord, HookProgress, InjectedPath, SwarmAttachment } from './record.ts';
 import { migrateFirstRelease } from './record-migrations.ts';
 
 const state = is.object<ContainerState>({
@@ -68,6 +68,11 @@ export const CONTAINER_FORMAT = new StoredFormat({
     seeds: is.optional(is.listOf(seedShape)),
     taskId: is.string,
     taskEndpoints: is.listOf(endpointShape),
+    holdsTraffic: is.optional(is.boolean),
+    peerConfiguresNetwork: is.optional(is.boolean),
+    hookProgress: is.optional(
+      is.object<HookProgress>({ phase: is.string, succeeded: is.number, pid: is.number }),
+    ),
     state,
     healthLog: is.listOf(probe),
     failingStreak: is.number,

@@ -26,6 +26,14 @@ export interface SwarmAttachment {
   readonly address: string;
 }
 
+export interface HookProgress {
+  readonly phase: string;
+  /** How many hooks of the phase have succeeded. */
+  readonly succeeded: number;
+  /** Of the hook that is running, or 0. */
+  readonly pid: number;
+}
+
 /** A container's persistent state, as stored in the database. Immutable: updates replace it. */
 export interface ContainerRecord {
   readonly id: string;
@@ -43,6 +51,11 @@ export interface ContainerRecord {
   readonly seeds?: readonly Seed[];
   readonly taskId: string;
   readonly taskEndpoints: readonly EndpointConfig[];
+  /** Set while the agent keeps service traffic away: until its task is ready, and once it is drained. */
+  readonly holdsTraffic?: boolean;
+  /** A sidecar or a hook has CAP_NET_ADMIN in this container's network namespace. */
+  readonly peerConfiguresNetwork?: boolean;
+  readonly hookProgress?: HookProgress;
   readonly state: ContainerState;
   readonly healthLog: readonly HealthResult[];
   readonly failingStreak: number;

@@ -50,6 +50,15 @@ interface Exec {
   launched: Promise<unknown>;
 }
 
+interface ProbeInit {
+  readonly timeoutMs: number;
+  readonly maxBytes: number;
+  readonly isHook?: boolean;
+  readonly config?: Pick<ExecConfig, 'Env' | 'User' | 'WorkingDir' | 'Privileged'>;
+  readonly onStart?: (pid: number) => Promise<void>;
+  readonly signal: AbortSignal;
+}
+
 export interface ExecsComponents {
   readonly clock: Clock;
   readonly random: Random;
@@ -160,15 +169,16 @@ export class Execs {
   }
 
   /**
-   * Runs a health check to completion and returns its first `maxBytes` of output. A snapshot hook returns
+   * Runs a health check to completion and returns its first `maxBytes` of output. A hook returns
    * the last ones, and its timeout also kills its children, which would go on writing.
    */
   async probe(
     entry: ContainerEntry,
     args: readonly string[],
-    init: { timeoutMs: number; maxBytes: number; isHook?: boolean; signal: AbortSignal },
+    init: ProbeInit,
   ): Promise<{ exitCode: number; output: string; timedOut: boolean }> {
-    const exec = this.#add(entry, { Cmd: [...args] }, []);
+    const user = init.config?.User ? await this.#user(entry, init.config.User) : undefined;
+    const exec = this.#add(entry, { ...init.config, Cmd: [...args] }, [], user);
     exec.state = 'running';
     let output: Buffer = Buffer.alloc(0);
     exec.output.add({
@@ -184,6 +194,7 @@ export class Execs {
     });
     try {
       const { ended } = await this.#launch(entry, exec);
+      await init.onStart?.(exec.pid);
       const { clock } = this.#parts;
       const timedOut = !(await entry.frozenTime.endsWithin(
         clock,

@@ -286,7 +286,7 @@ export class Sandboxes {
       },
       extraHosts: host.ExtraHosts ?? [],
       sysctls: mode === 'host' ? {} : { ...UNPRIVILEGED_SYSCTLS, ...Object.fromEntries(own) },
-      configuresNetwork: mayConfigureNetwork(host),
+      configuresNetwork: record.peerConfiguresNetwork ?? mayConfigureNetwork(host),
       filesDir: this.filesDir(record),
     };
   }
@@ -297,7 +297,7 @@ async function hostsOfHost(): Promise<string> {
   return text.endsWith('\n') ? text : `${text}\n`;
 }
 
-function mayConfigureNetwork({ CapAdd, CapDrop, Privileged = false }: HostConfig): boolean {
+export function mayConfigureNetwork({ CapAdd, CapDrop, Privileged = false }: HostConfig): boolean {
   const available = capabilitiesIn(~0n);
   const init = { add: CapAdd ?? [], drop: CapDrop ?? [], privileged: Privileged, available };
   return capabilities(init).includes('CAP_NET_ADMIN');

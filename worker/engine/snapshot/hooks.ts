@@ -28,6 +28,7 @@ export async function withHooks(
   action: () => Promise<void>,
 ): Promise<void> {
   const afters: (() => Promise<void>)[] = [];
+  const begun = new Set<string>();
   const forward = async () => {
     for (const hook of request.hooks) {
       signal.throwIfAborted();
@@ -38,6 +39,10 @@ export async function withHooks(
         parts.logger.debug({ service }, 'skipping snapshot hooks: no task is running');
         continue;
       }
+      // Several volumes of one container may declare the same hooks.
+      const key = JSON.stringify([containerId, hook.before, hook.after, timeoutMs]);
+      if (begun.has(key)) continue;
+      begun.add(key);
       const after = { containerId, service, timeoutMs, command: hook.after };
       const remove = await parts.journal.add({ after });
       afters.unshift(() => runAfter(parts, after).finally(remove));
@@ -54,18 +59,21 @@ export async function runAfter(parts: HookComponents, call: HookCall): Promise<v
   await runHook(parts, 'after', call, new AbortController().signal);
 }
 
-/** The oldest task of the service that mounts one of the volumes. */
+/** The oldest container of the service that mounts one of the volumes. */
 function taskOf(
   table: ContainerTable,
-  { service }: SnapshotHook,
+  { service, volume }: SnapshotHook,
   { volumes }: SnapshotRequest,
 ): ContainerEntry | undefined {
+  const names = volume ? [volume] : volumes.map(({ name }) => name);
+  const writes = ({ record }: ContainerEntry) =>
+    Number(record.mounts.some(({ name, readWrite }) => readWrite && name === volume));
   return table
     .all()
     .filter(({ active, record }) => active && record.taskId !== '')
     .filter(({ record }) => record.config.Labels?.[SERVICE_LABEL] === service)
-    .filter(({ record }) => volumes.some(({ name }) => volumesOf(record).includes(name)))
-    .sort((a, b) => a.record.createdAt - b.record.createdAt)[0];
+    .filter(({ record }) => names.some((name) => volumesOf(record).includes(name)))
+    .sort((a, b) => writes(b) - writes(a) || a.record.createdAt - b.record.createdAt)[0];
 }
 
 async function runHook(

@@ -2,6 +2,7 @@
 import { isAllowed, type Right } from '../../../../common/access.ts';
 import { HOOK_LABELS } from '../../../../common/backups/policy-labels.ts';
 import { HIDDEN, withoutHiddenValues } from '../../../../common/docker/hidden-values.ts';
+import { isHookLabel } from '../../../../common/docker/hooks.ts';
 import { withoutCheckOutput } from '../../../../common/docker/task-errors.ts';
 import type { Rule } from './table.ts';
 
@@ -13,11 +14,8 @@ export const urlCredentials: Rule = everyText((url) => url.replace(/\/\/[^/]*@/,
 export const execCommand: Rule = everyText((text) =>
   text.replace(/^(exec_\w+): .*/s, `$1: ${HIDDEN}`),
 );
-export const snapshotHooks: Rule = (labels) =>
-  labels &&
-  Object.fromEntries(
-    Object.entries(labels).map(([key, value]) => [key, HOOK_LABELS.includes(key) ? HIDDEN : value]),
-  );
+export const snapshotHooks: Rule = labelValues((key) => HOOK_LABELS.includes(key));
+export const lifecycleHooks: Rule = labelValues(isHookLabel);
 
 const quotedValues = everyText(withoutHiddenValues);
 const checkOutput = unless('logs', everyText(withoutCheckOutput));
@@ -33,6 +31,14 @@ export function unless(right: Right, rule: Rule): Rule {
     const applies = stack !== null || right !== 'deploy';
     return applies && isAllowed(caller, right, stack ?? undefined) ? value : rule(value, reader);
   };
+}
+
+function labelValues(isHidden: (key: string) => boolean): Rule {
+  return (labels) =>
+    labels &&
+    Object.fromEntries(
+      Object.entries(labels).map(([key, value]) => [key, isHidden(key) ? HIDDEN : value]),
+    );
 }
 
 function everyText(edit: (text: string) => string): Rule {

@@ -1,7 +1,7 @@
 // The fields of a service spec, and parts that other tables share.
 // Values that may be credentials are for the owner's deployers.
 import type { ServiceSpec } from '../../../../common/docker/api-types.ts';
-import { envValues, hide, snapshotHooks, unless } from './rules.ts';
+import { envValues, hide, lifecycleHooks, snapshotHooks, unless } from './rules.ts';
 import { fieldsOf } from './table.ts';
 
 export const env = unless('deploy', envValues);
@@ -33,12 +33,12 @@ const attachment = 'Target Aliases DriverOpts';
 const fileTarget = 'Name UID GID Mode';
 const updateConfig = 'Parallelism Delay FailureAction Monitor MaxFailureRatio Order';
 
-export const taskSpec = {
-  $: 'ForceUpdate Runtime',
+const container = {
   ContainerSpec: {
-    $: `Image Labels Command Args Hostname Dir User Groups Init StopSignal TTY OpenStdin ReadOnly
+    $: `Image Command Args Hostname Dir User Groups Init StopSignal TTY OpenStdin ReadOnly
       StopGracePeriod Hosts Isolation Sysctls CapabilityAdd CapabilityDrop OomScoreAdj`,
     Env: env,
+    Labels: unless('deploy', lifecycleHooks),
     Mounts: mount,
     Privileges: {
       $: 'NoNewPrivileges',
@@ -53,8 +53,15 @@ export const taskSpec = {
     Configs: { $: 'ConfigID ConfigName Runtime', File: fileTarget },
     Ulimits: 'Name Soft Hard',
   },
-  NetworkAttachmentSpec: 'ContainerID',
   Resources: { $: 'SwapBytes MemorySwappiness', Limits: resources, Reservations: resources },
+  LogDriver: driver,
+} as const;
+
+export const taskSpec = {
+  $: 'ForceUpdate Runtime',
+  ...container,
+  Sidecars: { $: 'Name Completion AwaitsMain Awaits', ...container },
+  NetworkAttachmentSpec: 'ContainerID',
   RestartPolicy: 'Condition Delay MaxAttempts Window',
   Placement: {
     $: 'Constraints MaxReplicas',
@@ -62,7 +69,6 @@ export const taskSpec = {
     Platforms: 'Architecture OS',
   },
   Networks: attachment,
-  LogDriver: driver,
 } as const;
 
 export const serviceSpec = fieldsOf<ServiceSpec>()({

@@ -60,7 +60,10 @@ export const WORKLOAD_FIELDS = {
       $: 'Timestamp State',
       Message: message,
       Err: message,
-      ContainerStatus: 'ContainerID PID ExitCode Ready',
+      ContainerStatus: {
+        $: 'ContainerID PID ExitCode Ready',
+        Sidecars: 'Name ContainerID ExitCode',
+      },
       PortStatus: { Ports: port },
     },
     JobIteration: 'Index',
@@ -98,7 +101,7 @@ export const WORKLOAD_FIELDS = {
     Services: {
       [STACK]: (service: { ID?: string }, reader: Reader) =>
         service.ID ? stackOfStored('service')(service, reader) : reader.stack,
-      $: 'Key Name ID State UpToDate Desired FailedTask',
+      $: 'Key Name ID State UpToDate Desired FailedTask Sidecars',
       Message: message,
       Warning: message,
     },

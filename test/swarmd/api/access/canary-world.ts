@@ -15,7 +15,7 @@ import { Stack, Stack_State, StackRevision_State } from '../../../../proto/gen/s
 import { TaskState, UpdateStatus_UpdateState } from '../../../../proto/gen/swarm/types.ts';
 import { NODE_ID } from '../bench.ts';
 import { addRoutes } from '../route-fixture.ts';
-import { CANARY, serviceSpec, type World, world } from './world.ts';
+import { CANARY, serviceSpec, upgradeNodes, type World, world } from './world.ts';
 
 const Env = [`KEY=${CANARY}`];
 const Options = { type: CANARY, device: `:/${CANARY}`, o: `addr=${CANARY}` };
@@ -32,6 +32,7 @@ const HOOKED = {
 /** A world with a canary in each sensitive field of stack `a`, and `error` wherever a release stored one. */
 export async function canaryWorld(t: TestContext, error: string) {
   const base = await world(t);
+  await upgradeNodes(base.manager);
   await requestCanaries(base);
   await storeCanaries(base, error);
   await reportCanaries(t, base, error);
@@ -41,7 +42,10 @@ export async function canaryWorld(t: TestContext, error: string) {
 
 async function requestCanaries({ manager, root, workload }: World): Promise<void> {
   const LogDriver = { Name: 'json-file', Options: { tag: CANARY } };
-  await workload(serviceSpec('a', 'db', { Mounts }, { LogDriver }));
+  const Labels = { 'swarm.container.pre-stop': `echo ${CANARY}` };
+  const ContainerSpec = { Image: 'proxy', Env: [`KEY=${CANARY}`], Labels, Mounts };
+  const Sidecars = [{ Name: 'proxy', ContainerSpec, LogDriver }];
+  await workload(serviceSpec('a', 'db', { Mounts, Labels }, { LogDriver, Sidecars }));
   const db = {
     Key: 'db',
     Spec: serviceSpec('a', 'db', { Env: [`NEW=${CANARY}`] }),

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Caller, SHARED_LABEL } from '../../../../common/access.ts';
 import { User } from '../../../../proto/gen/swarm/users.ts';
 import { labelsOf } from '../../../manager/owners/bench.ts';
-import { inStack, serviceSpec, user, world } from './world.ts';
+import { inStack, serviceSpec, upgradeNodes, user, world } from './world.ts';
 
 const ADMIN = undefined;
 const A = user('deployer');
@@ -12,12 +12,7 @@ const UNSCOPED = { ...A, Stacks: undefined };
 
 test('ownership', async (t) => {
   const { send, actAs, root, manager } = await world(t);
-  await manager.control.store.update((tx) => {
-    for (const node of [...tx.all('node')]) {
-      const description = node.description && { ...node.description, featureLevel: 3 };
-      tx.update('node', { ...node, description });
-    }
-  });
+  await upgradeNodes(manager);
   const call = async (who: Caller | undefined, route: string, body?: object) => {
     const [method = '', path = ''] = route.split(' ');
     actAs(who);

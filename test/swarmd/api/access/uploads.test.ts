@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { uploadRepository } from '../../../../common/docker/uploaded-images.ts';
-import { serviceSpec, user, world } from './world.ts';
+import { serviceSpec, upgradeNodes, user, world } from './world.ts';
 
 test("a deployer names its own stack's uploads, and learns no diff ID", async (t) => {
   const { actAs, manager, send } = await world(t);
@@ -18,12 +18,7 @@ test("a deployer names its own stack's uploads, and learns no diff ID", async (t
   for (const owner of ['b', 'A'])
     assert.match((await create(owner)).text, /permission denied.*was uploaded for stack/);
   assert.match((await create('a')).text, /an uploaded image requires feature level 3/);
-  await manager.control.store.update((tx) => {
-    for (const node of [...tx.all('node')]) {
-      const description = node.description && { ...node.description, featureLevel: 3 };
-      tx.update('node', { ...node, description });
-    }
-  });
+  await upgradeNodes(manager);
   assert.equal((await create('a')).status, 201);
   assert.notEqual((await layers())?.[0], diffId);
 });

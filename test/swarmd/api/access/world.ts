@@ -145,3 +145,15 @@ export async function world(t: TestContext) {
     },
   };
 }
+
+/** The nodes of a world start at an older feature level. */
+export async function upgradeNodes({
+  control,
+}: Awaited<ReturnType<typeof world>>['manager']): Promise<void> {
+  await control.store.update((tx) => {
+    for (const node of [...tx.all('node')]) {
+      const description = node.description && { ...node.description, featureLevel: 3 };
+      tx.update('node', { ...node, description });
+    }
+  });
+}
