@@ -142,7 +142,11 @@ export class Agent implements AgentApi {
       remotes: this.#remotes,
       localManager: () => init.localManager?.(),
     });
-    this.#reporter = new Reporter({ ...components, isStarting: () => this.#worker.isStarting });
+    this.#reporter = new Reporter({
+      ...components,
+      isStarting: () => this.#worker.isStarting,
+      awaitsHandover: (taskId) => this.#worker.awaitsHandover(taskId),
+    });
     this.#puller = new ImagePuller({ images: engine.images, clock, logger });
     this.#poller = new PortPoller(clock);
     this.#devices = new ReservedDevices(engine);

@@ -10,6 +10,8 @@ export interface ReporterComponents {
   readonly logger: Logger;
   /** Whether any task of this node is STARTING. */
   readonly isStarting: () => boolean;
+  /** Whether the managers wait for this task to be READY before they stop its predecessor. */
+  readonly awaitsHandover: (taskId: string) => boolean;
 }
 
 /** Statuses sent in one request. */
@@ -42,8 +44,9 @@ export class Reporter {
     const pending = this.#pending.get(taskId);
     if (pending && pending.state > status.state) return;
     this.#pending.set(taskId, status);
-    const { clock, isStarting } = this.#components;
-    if (status.state < TaskState.RUNNING) {
+    const { awaitsHandover, clock, isStarting } = this.#components;
+    const isAwaited = status.state === TaskState.READY && awaitsHandover(taskId);
+    if (status.state < TaskState.RUNNING && !isAwaited) {
       this.#passing ??= clock.setTimer(PASSING_MS, () => this.#due.fire());
     } else if (status.state === TaskState.RUNNING && isStarting()) {
       this.#burst ??= clock.setTimer(BURST_MS, () => this.#due.fire());

@@ -100,6 +100,11 @@ export class Worker {
       .map(({ task }) => task);
   }
 
+  awaitsHandover(taskId: string): boolean {
+    const task = this.#managers.get(taskId)?.task;
+    return task?.desiredState === TaskState.READY && Boolean(task.standby || task.replaces);
+  }
+
   /** Whether any task is STARTING. */
   get isStarting(): boolean {
     for (const { status } of this.#managers.values()) {

@@ -9,7 +9,12 @@ async function setUp(t: TestContext, { failures = 0 } = {}) {
   const clock = new VirtualClock();
   const states = new Map<string, TaskState>();
   const isStarting = () => [...states.values()].includes(TaskState.STARTING);
-  const reporter = new Reporter({ clock, logger: silentLogger, isStarting });
+  const reporter = new Reporter({
+    clock,
+    logger: silentLogger,
+    isStarting,
+    awaitsHandover: (id) => id === 'standby',
+  });
   const sent: (TaskState | undefined)[][] = [];
   const session = new AbortController();
   const running = reporter.run(async (updates) => {
@@ -76,4 +81,13 @@ test('statuses that do not fit in one request follow in the next', async (t) => 
     sent.map(({ length }) => length),
     [1_000, 1_000, 500],
   );
+});
+
+test('READY is sent at once only if a rolling update waits for it', async (t) => {
+  const { add, clock, sent } = await setUp(t);
+  for (const id of ['a', 'standby']) {
+    add(id, TaskState.READY);
+    await clock.advance(10);
+  }
+  assert.deepEqual(sent, [[TaskState.READY, TaskState.READY]]);
 });
