@@ -14,6 +14,9 @@ import { isIndexType, type Platform } from './types.ts';
 const REGISTRY_TIMEOUT_MS = 1_000;
 /** The same with `asksRegistryFirst`. */
 const REGISTRY_FIRST_TIMEOUT_MS = 15_000;
+/** As `stack deploy` tags the images that it builds. */
+const BUILD_TAG = /^[0-9a-f]{12}$/;
+const BUILT_REPOSITORIES_MAX = 10_000;
 
 export interface ImageSourceInit {
   readonly repository: Repository | undefined;
@@ -28,6 +31,8 @@ export interface ImageSourceComponents {
   readonly clock: Clock;
   readonly content: ContentStore;
   readonly exchange?: Exchange | undefined;
+  /** Repositories whose last image with a build's tag came from a peer, and not from the registry. */
+  readonly builtRepositories: Set<string>;
 }
 
 /**
@@ -57,7 +62,7 @@ export class ImageSource {
   }
 
   /** The manifest or index that the reference stands for. Throws what the registry says. */
-  async top({ digest, tag }: Reference): Promise<FetchedManifest> {
+  async top({ digest, domain, path, tag }: Reference): Promise<FetchedManifest> {
     if (!this.#repository) {
       if (digest) return this.manifest(digest);
       throw new SwarmError('SWM_NOT_FOUND', `No such image: sha256:${tag}`, {
@@ -66,11 +71,26 @@ export class ImageSource {
     }
     const asked = this.#repository.manifest(digest ?? tag ?? 'latest');
     if (!digest) return asked;
+    const { builtRepositories } = this.#parts;
+    const name = `${domain}/${path}`;
+    const mayBeBuilt = !this.#asksRegistryFirst && BUILD_TAG.test(tag ?? '');
+    // Each node of a rollout would wait for the registry again. Its answer still corrects the guess.
+    asked.then(
+      () => builtRepositories.delete(name),
+      () => {},
+    );
+    const early = mayBeBuilt && builtRepositories.has(name) && (await this.#held(digest));
+    if (early) {
+      this.#repository = undefined;
+      return early;
+    }
     const ms = this.#asksRegistryFirst ? REGISTRY_FIRST_TIMEOUT_MS : REGISTRY_TIMEOUT_MS;
     const isFinal = (error: unknown) => this.#asksRegistryFirst && isRefusal(error);
     if (await endsWithin(this.#parts.clock, ms, asked).catch(isFinal)) return asked;
     const held = await this.#held(digest);
     if (held) this.#repository = undefined;
+    if (held && mayBeBuilt && builtRepositories.size < BUILT_REPOSITORIES_MAX)
+      builtRepositories.add(name);
     return held ?? asked.catch((error) => withExchangeReason(error, this.#exchangeReason));
   }
 

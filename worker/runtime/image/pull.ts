@@ -90,6 +90,7 @@ export class Puller {
   readonly #hosts: RegistryHostInit;
   readonly #backoff: Backoff;
   readonly #fetcher: BlobFetcher;
+  readonly #builtRepositories = new Set<string>();
   readonly #leases: PullLeases;
   readonly #shared = new SharedWork<PullEvent, StoredImage>({
     replayed: (event) => !('pullState' in event) && event.progress === undefined,
@@ -190,7 +191,10 @@ export class Puller {
     const isUpload = reference.domain === UPLOADS_DOMAIN && reference.digest !== undefined;
     const repository =
       isUpload || isIdAsName(reference) ? undefined : this.#open(reference, auth, signal);
-    const source = new ImageSource(this.#parts, { repository, asksRegistryFirst });
+    const source = new ImageSource(
+      { ...this.#parts, builtRepositories: this.#builtRepositories },
+      { repository, asksRegistryFirst },
+    );
     const name = canonicalName(reference);
     const before = await images.get(name);
     const top = await source.top(reference);

@@ -105,7 +105,7 @@ describe('members of a swarm give each other images', { skip: skipReason }, () =
     await eventually(() => assert.equal(registry.readers, 0));
     await collectGarbage();
     const source = new ImageSource(
-      { clock: systemClock, content: a.content },
+      { clock: systemClock, content: a.content, builtRepositories: new Set() },
       { repository: undefined },
     );
     await assert.rejects(source.manifest(registry.digest), /is missing/, 'half an image is none');
