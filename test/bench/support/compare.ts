@@ -21,6 +21,7 @@ export interface Comparison {
   readonly schedule?: typeof alternate;
   /** Why the peer cannot do this here. */
   readonly peerCannot?: string | undefined;
+  readonly peerHasRegistry?: boolean;
   readonly references?: readonly (() => Promise<Reference>)[];
 }
 
@@ -52,11 +53,19 @@ export async function compare(comparison: Comparison): Promise<void> {
   }
 }
 
-function swarmsOf({ managers, peerCannot }: Comparison): (() => Promise<SwarmUnderTest>)[] {
+function swarmsOf({
+  managers,
+  peerCannot,
+  peerHasRegistry,
+}: Comparison): (() => Promise<SwarmUnderTest>)[] {
   const [ours, ...baseline] = (BASELINE ? [OURS, BASELINE] : [OURS]).map(
     (build) => () => upOurs(build, managers, HOSTS - managers),
   );
   if (peerCannot) console.log(peerCannot);
   const withoutPeer = !WITH_PEERS || peerCannot;
-  return [ours!, ...(withoutPeer ? [] : [() => upPeer(managers, HOSTS - managers)]), ...baseline];
+  return [
+    ours!,
+    ...(withoutPeer ? [] : [() => upPeer(managers, HOSTS - managers, peerHasRegistry)]),
+    ...baseline,
+  ];
 }

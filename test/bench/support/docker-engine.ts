@@ -26,3 +26,14 @@ export async function fetchDocker(): Promise<DockerEngine> {
   await copyFile(new URL('dockerd.sh', import.meta.url), daemon);
   return { cli: `${DIRECTORY}/usr/bin/docker`, daemon };
 }
+
+/** The same for buildx. Resolves with the directory of the plugin. */
+export async function fetchBuildx(): Promise<string> {
+  const directory = `${DIRECTORY}-buildx`;
+  const marker = `${directory}/.unpacked`;
+  if (!existsSync(marker)) {
+    await run(FETCH, SUITE, 'unpack', directory, 'docker-buildx');
+    await writeFile(marker, '');
+  }
+  return `${directory}/usr/libexec/docker/cli-plugins`;
+}

@@ -8,7 +8,11 @@ import type { SwarmUnderTest } from './swarm.ts';
 const IMAGE = 'bench:latest';
 
 /** A Docker Swarm in a lab of `cluster.sh` like ours. */
-export async function upPeer(managers: number, workers: number): Promise<SwarmUnderTest> {
+export async function upPeer(
+  managers: number,
+  workers: number,
+  registry = false,
+): Promise<SwarmUnderTest> {
   const { cli, daemon } = await fetchDocker();
   const lab = await Lab.up({
     name: `${LAB_NAME}-docker`,
@@ -16,7 +20,7 @@ export async function upPeer(managers: number, workers: number): Promise<SwarmUn
     workers,
     daemon,
     swarm: false,
-    registry: false,
+    registry,
   });
   const swarm = swarmIn(lab, { name: 'Docker Swarm', isDocker: true, cli: [cli], image: IMAGE });
   try {
