@@ -154,6 +154,7 @@ export { stackVolumes } from './stacks/data/data-survey.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
+export { storedData } from './stacks/stored-data.ts';
 export { withStackLabel } from './stacks/validate.ts';
 export type {
   KeepRequest,

@@ -184,6 +184,10 @@ const PROGRAM: Table = {
     },
   },
   'secret config': () => import('./commands/secret.ts'),
+  builder: {
+    description: 'Manage the build cache of this node',
+    commands: { prune: () => import('./commands/image/builder-prune.ts') },
+  },
   system: {
     description: 'Inspect this node and its daemon',
     commands: {

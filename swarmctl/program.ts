@@ -110,7 +110,8 @@ const HELP_GROUPS: Readonly<Record<string, string>> = {
   'Container commands:':
     'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
     'pause unpause rename update wait commit diff export volume',
-  'Image commands:': 'image images build pull push rmi tag history load save import login logout',
+  'Image commands:':
+    'image images build builder pull push rmi tag history load save import login logout',
   'System commands:': 'context why alert webhook dashboard info version events audit system',
 };
 

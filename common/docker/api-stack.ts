@@ -76,6 +76,8 @@ export interface StackFile {
   readonly Labels?: StringMap;
   /** Base64. */
   readonly Data: string;
+  /** Instead of `Data`: the `fileDigest` of a version that the stack stores. */
+  readonly DataDigest?: string;
   readonly Templating?: Driver;
 }
 

@@ -12,6 +12,8 @@ export interface UploadUsage {
   /** Why no further image is accepted. */
   readonly Refusal?: string;
   readonly Architecture: string;
+  /** Those of the query's `layer` digests that the stack has uploaded before. */
+  readonly Layers?: readonly string[];
 }
 
 /** The response of `POST /stacks/{name}/uploads`. */

@@ -79,6 +79,33 @@ export const BUILD_LIMITS = {
   },
   option: { subject: 'one build option', max: 120 * KIB, unit: 'bytes' },
   options: { subject: 'all options of a build, as JSON', max: MIB, unit: 'bytes' },
+  secrets: { subject: 'secrets of a build', max: 100 },
+  secret: { subject: 'one build secret', max: 511_999, unit: 'bytes' },
+  contexts: { subject: 'additional contexts of a build', max: 32 },
+  inputs: {
+    subject: 'Dockerfile, secrets and page lists of a build, as JSON',
+    max: 8 * MIB,
+    unit: 'bytes',
+  },
+} as const satisfies LimitTable;
+
+/** The [context cache](../internals/build-contexts.md) of a node. A main context with more entries is sent whole. */
+export const CONTEXT_LIMITS = {
+  entries: {
+    subject: 'files and directories of a cached context',
+    max: 500_000,
+    hint: 'List unneeded files in `.dockerignore`.',
+  },
+  paths: { subject: 'all their paths and link targets', max: 128 * MIB, unit: 'characters' },
+  page: { subject: 'page of a manifest', max: 256 * KIB, unit: 'bytes' },
+  pages: { subject: 'pages of the manifests of a build', max: 32_768 },
+  missing: { subject: 'missing blobs in one response', max: 20_000 },
+  trees: { subject: 'contexts that are kept as directories', max: 64 },
+  cache: {
+    subject: 'disk space of the cache after a build; at most a tenth of the file system',
+    max: 10 * GIB,
+    unit: 'bytes',
+  },
 } as const satisfies LimitTable;
 
 const UNUSED_UPLOADS_HINT =

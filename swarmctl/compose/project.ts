@@ -97,6 +97,8 @@ export interface LoadedProject {
   files: string[];
   /** Services that are defined, but in no active profile or not selected. */
   disabledServices: Record<string, Service>;
+  /** Includes those of the disabled services. */
+  readonly buildSecretFiles: readonly string[];
   /** The variable that a secret or config takes its content from, also one of an included project. */
   resourceVariable(kind: 'secrets' | 'configs', key: string): string | undefined;
 }

@@ -1,5 +1,5 @@
-import { type BigIntStats, createReadStream } from 'node:fs';
-import { lstat, readdir, readlink, stat } from 'node:fs/promises';
+import { type BigIntStats, createReadStream, lstatSync, readdirSync } from 'node:fs';
+import { lstat, readlink, stat } from 'node:fs/promises';
 import { join, posix, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import {
@@ -12,7 +12,7 @@ import {
   statEntry,
   typeOf,
 } from '../../common/tar/entry.ts';
-import { endMarker, packBytes, packEntry } from '../../common/tar/writer.ts';
+import { endMarker, packEntry } from '../../common/tar/writer.ts';
 import { fileMode, linkTarget } from '../platform/files.ts';
 import { IS_WINDOWS } from '../platform/paths.ts';
 import { loadCapabilities } from './capabilities.ts';
@@ -26,29 +26,32 @@ export interface PackOptions {
   readonly keepOwner: boolean;
   /** What to leave out of `path`, by the path below it: `itself` is a directory with content that may stay. */
   readonly omits?: (path: string) => 'whole' | 'itself' | undefined;
-  /** Replaces every modification time, so that equal content gives an equal archive. */
-  readonly mtime?: Date | undefined;
-  /** Files to append: their text by name. */
-  readonly extra?: Readonly<Record<string, string>>;
 }
 
 /** A tar of `path` and all below it. */
 export function packTree(path: string, options: PackOptions): Readable {
-  return Readable.from(packAll(encodeUtf8(IS_WINDOWS ? resolve(path) : path), options), {
-    objectMode: false,
-  });
+  return Readable.from(packAll(path, options), { objectMode: false });
 }
 
-async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffer> {
+async function* packAll(root: string, options: PackOptions): AsyncGenerator<Buffer> {
+  for await (const { entry, path } of treeEntries(root, options)) {
+    // A file that grows meanwhile is truncated to the size in its header.
+    yield* packEntry(entry, () => createReadStream(bytesOf(path), { end: entry.size - 1 }));
+  }
+  yield endMarker();
+}
+
+/** The entries of that tar, each with the path of its file as bytes. */
+export async function* treeEntries(
+  root: string,
+  options: PackOptions,
+): AsyncGenerator<{ entry: Entry; path: string }> {
+  const top = encodeUtf8(IS_WINDOWS ? resolve(root) : root);
   const capabilities = await loadCapabilities();
   const links = new HardLinks();
   const topName = encodeUtf8(options.name);
   const first = await (options.followLink ? stat : lstat)(bytesOf(top), { bigint: true });
-  const mtimeMs = (stats: BigIntStats) => Number(options.mtime ?? stats.mtimeMs);
-  for await (const { path, below, stats } of walk(
-    { path: top, below: '', stats: first },
-    options,
-  )) {
+  for (const { path, below, stats } of walk({ path: top, below: '', stats: first }, options)) {
     const type = typeOf(stats);
     if (!type) continue;
     const name = below ? `${topName}/${below}` : topName;
@@ -57,17 +60,12 @@ async function* packAll(top: string, options: PackOptions): AsyncGenerator<Buffe
       ...statEntry(name, firstName ? 'link' : type, stats),
       ...(options.keepOwner ? {} : { uid: 0, gid: 0 }),
       mode: fileMode(stats.mode),
-      mtime: mtimeOf(mtimeMs(stats)),
+      mtime: mtimeOf(stats.mtimeMs),
       target: firstName ?? (type === 'symlink' ? await readLink(path) : ''),
       xattrs: (type === 'file' && capabilities?.read(path)) || [],
     };
-    // A file that grows meanwhile is truncated to the size in its header.
-    yield* packEntry(entry, () => createReadStream(bytesOf(path), { end: entry.size - 1 }));
+    yield { entry, path };
   }
-  for (const [name, text] of Object.entries(options.extra ?? {})) {
-    yield packBytes(`${topName}/${encodeUtf8(name)}`, text, { mtimeMs: mtimeMs(first) });
-  }
-  yield endMarker();
 }
 
 async function readLink(path: string): Promise<string> {
@@ -82,13 +80,14 @@ interface Item {
   readonly stats: BigIntStats;
 }
 
-async function* walk(item: Item, options: PackOptions): AsyncGenerator<Item> {
+/** Synchronous calls are several times faster for many small files. */
+function* walk(item: Item, options: PackOptions): Generator<Item> {
   const omitted = item.below === '' ? undefined : options.omits?.(decodeUtf8(item.below));
   if (!omitted) yield item;
   if (omitted === 'whole' || !item.stats.isDirectory()) return;
-  for (const name of (await readdir(bytesOf(item.path), 'latin1')).sort()) {
+  for (const name of readdirSync(bytesOf(item.path), 'latin1').sort()) {
     const path = join(item.path, name);
-    const stats = await lstat(bytesOf(path), { bigint: true });
+    const stats = lstatSync(bytesOf(path), { bigint: true });
     yield* walk({ path, below: posix.join(item.below, name), stats }, options);
   }
 }

@@ -1,44 +1,94 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { Dockerignore } from '../../common/dockerfile/dockerignore.ts';
+import { type BuildInputs, CONTEXT_INCOMPLETE } from '../../common/build/build-inputs.ts';
 import { errorMessage } from '../../common/errors.ts';
-import { BUILD_LIMITS } from '../../common/limits/image.ts';
-import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
+import { CONTEXT_LIMITS } from '../../common/limits/image.ts';
 import { CliError } from '../cli-error.ts';
 import type { Query } from '../client.ts';
 import type { Context } from '../context.ts';
-import { type PackOptions, packTree } from '../copy/pack-tree.ts';
 import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
-import { IS_WINDOWS, isOutside, relativePosix, toPosix } from '../platform/paths.ts';
+import type { BuildSecret } from './build-sources.ts';
+import { type ContextSnapshot, packMembers } from './context-snapshot.ts';
+import { ContextUpload, gzipped, postChunks } from './context-upload.ts';
 import { registryConfig } from './registry-auth.ts';
 
-export interface BuildContext {
-  /** Its path in `tar`; undefined for the default. */
-  readonly dockerfile: string | undefined;
-  readonly tar: Readable;
+export interface BuildRequest {
+  /** Builds with one key have similar contexts. */
+  readonly key: string;
+  readonly main:
+    | ContextSnapshot
+    | { readonly dockerfile: string | undefined; readonly tar: Readable };
+  /** Additional contexts, by name. */
+  readonly directories: ReadonlyMap<string, ContextSnapshot>;
+  readonly images: BuildInputs['Images'];
+  readonly secrets: readonly BuildSecret[];
+  readonly query: Query;
+  readonly compress?: boolean | undefined;
 }
 
-export interface ContextOptions {
-  /** A path in the context, or the text of a Dockerfile that is not part of it. */
-  readonly dockerfile: string | { readonly text: string } | undefined;
-  /** Default: the context's `.dockerignore`. */
-  readonly ignoreFile?: string | undefined;
-  readonly mtime?: Date | undefined;
-}
+const ATTEMPTS = 3;
 
-const IGNORE_FILE = '.dockerignore';
-const ADDED_DOCKERFILE = '.dockerfile.swarmctl';
-
-/** Builds on the node. Without `progress`, only errors are reported. Resolves with the image ID. */
+/**
+ * Builds on the node. Without `progress`, only errors are reported. Resolves with the image ID.
+ * Throws ContextChanged.
+ */
 export async function sendBuild(
   context: Context,
-  { dockerfile, tar }: BuildContext,
-  query: Query,
+  request: BuildRequest,
   progress: ProgressTarget | undefined,
 ): Promise<string | undefined> {
+  const { api } = context;
+  const { compress = !api.host.startsWith('unix:'), directories, images, main, secrets } = request;
+  const upload = new ContextUpload();
+  const inputs = inputsOf(request, upload);
+  const needsInputs = directories.size + Object.keys(images).length + secrets.length > 0;
+  for (let attempt = 1; ; attempt++) {
+    const hasCache = (needsInputs || inputs.Context) && (await upload.send(api, compress));
+    if (needsInputs && !hasCache) {
+      throw new CliError(
+        `build secrets and additional contexts need swarmd 0.3.0: upgrade the node at ${api.host}`,
+      );
+    }
+    try {
+      return await postBuild(context, request, hasCache ? inputs : undefined, progress);
+    } catch (error) {
+      // The cache was pruned since the upload, or is damaged. An archive on stdin cannot be sent again.
+      const canRepeat = attempt < ATTEMPTS && !('tar' in main);
+      if (!canRepeat || !errorMessage(error).includes(CONTEXT_INCOMPLETE)) throw error;
+    }
+  }
+}
+
+function inputsOf(
+  { directories, images, key, main, secrets }: BuildRequest,
+  upload: ContextUpload,
+): BuildInputs {
+  const cached = (snapshot: ContextSnapshot) => ({ Key: key, Pages: upload.add(snapshot) });
+  const isCached = 'entries' in main && main.entries.length <= CONTEXT_LIMITS.entries.max;
+  return {
+    ...(isCached && { Context: { ...cached(main), Dockerfile: main.dockerfileText } }),
+    Directories: Object.fromEntries([...directories].map(([name, one]) => [name, cached(one)])),
+    Images: images,
+    Secrets: Object.fromEntries(secrets.map(({ data, id }) => [id, data.toString('base64')])),
+  };
+}
+
+async function postBuild(
+  context: Context,
+  { compress, main, query }: BuildRequest,
+  inputs: BuildInputs | undefined,
+  progress: ProgressTarget | undefined,
+): Promise<string | undefined> {
+  const json = inputs && Buffer.from(JSON.stringify(inputs));
+  async function* body(): AsyncGenerator<Buffer> {
+    if (json) yield json;
+    // An archive on stdin may be compressed already.
+    if ('tar' in main) yield* main.tar;
+    else if (!inputs?.Context)
+      yield* compress ? gzipped(packMembers(main.members)) : packMembers(main.members);
+  }
   const headers = { 'X-Registry-Config': await registryConfig(context) };
-  const answer = await context.api.upload('POST', '/build', tar, { ...query, dockerfile }, headers);
+  const options = { ...query, dockerfile: main.dockerfile, inputs: json?.length };
+  const answer = await postChunks(context.api, '/build', body(), options, headers);
   let id: string | undefined;
   await showProgress(answer, progress, ({ aux, stream }) => {
     if (aux && 'ID' in aux) id = String(aux.ID);
@@ -46,55 +96,4 @@ export async function sendBuild(
     else if (query['q'] && stream) id = stream.trim();
   });
   return id;
-}
-
-/** Undefined if `file` is outside `directory`. */
-export function pathInContext(directory: string, file: string): string | undefined {
-  const path = relativePosix(directory, file);
-  return isOutside(path) ? undefined : path;
-}
-
-export function packContext(directory: string, options: ContextOptions): BuildContext {
-  const { dockerfile, ignoreFile = join(directory, IGNORE_FILE), mtime } = options;
-  const { rules, text } = readIgnoreFile(ignoreFile);
-  const common = { name: '.', followLink: true, keepOwner: false, mtime };
-  if (typeof dockerfile !== 'object') {
-    const names = dockerfile ? [dockerfile] : ['Dockerfile', 'dockerfile'];
-    const ignored = ignoredBy(rules, [IGNORE_FILE, ...names]);
-    // The node parses this file too, and would take Windows separators for escapes.
-    const own = IS_WINDOWS ? readIgnoreFile(join(directory, IGNORE_FILE)).text : '';
-    const extra: Record<string, string> = own ? { [IGNORE_FILE]: own } : {};
-    const omits = (path: string) => (own && path === IGNORE_FILE ? 'whole' : ignored(path));
-    return { dockerfile, tar: packTree(directory, { ...common, omits, extra }) };
-  }
-  // Listing both files as ignored makes the node remove them before the first step.
-  const extra = {
-    [ADDED_DOCKERFILE]: dockerfile.text,
-    [IGNORE_FILE]: [text, ADDED_DOCKERFILE, IGNORE_FILE, ''].join('\n'),
-  };
-  const ignored = ignoredBy(rules, []);
-  const omits = (path: string) => (path === IGNORE_FILE ? 'whole' : ignored(path));
-  return { dockerfile: ADDED_DOCKERFILE, tar: packTree(directory, { ...common, omits, extra }) };
-}
-
-/** Applies the rules, except to the files that the build itself needs. */
-function ignoredBy(
-  rules: Dockerignore,
-  needed: readonly string[],
-): NonNullable<PackOptions['omits']> {
-  return (path) => {
-    if (needed.includes(path) || !rules.ignores(path)) return undefined;
-    const hasNeeded = needed.some((one) => one.startsWith(`${path}/`));
-    return hasNeeded || rules.mayKeepBelow(path) ? 'itself' : 'whole';
-  };
-}
-
-function readIgnoreFile(path: string): { rules: Dockerignore; text: string } {
-  try {
-    const text = existsSync(path) ? readTextFile(path, BUILD_LIMITS.dockerfile, LINE_COMMENTS) : '';
-    // On Windows a backslash is a separator, as for Docker, and not an escape.
-    return { rules: new Dockerignore(toPosix(text)), text: toPosix(text) };
-  } catch (error) {
-    throw new CliError(`cannot read ${path}: ${errorMessage(error)}`);
-  }
 }

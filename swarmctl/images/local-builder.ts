@@ -10,6 +10,7 @@ import { CliError } from '../cli-error.ts';
 import type { Query } from '../client.ts';
 import type { Context } from '../context.ts';
 import { withoutStyles } from '../output/text-output.ts';
+import type { BuildSecret } from './build-sources.ts';
 
 /** In order of preference. */
 export const BUILDERS = ['docker', 'podman', 'buildah'] as const;
@@ -27,8 +28,9 @@ export interface LocalBuild {
   readonly query: Query;
   /** The image's name in the builder's store. */
   readonly tag: string;
-  /** The file that gets the image, in the format of `docker save`. */
-  readonly archive: string;
+  /** `NAME=DIRECTORY` or `NAME=docker-image://IMAGE`. */
+  readonly contexts: readonly string[];
+  readonly secrets: readonly BuildSecret[];
 }
 
 const PROBE_TIMEOUT_MS = 30_000;
@@ -61,14 +63,33 @@ export async function buildLocally(
   build: LocalBuild,
   output: Context['out'] | undefined,
 ): Promise<void> {
-  const { archive, tag } = build;
+  const env = { ...builder.env };
+  // No copy is written, which an interrupted deploy would leave behind.
+  const secrets = build.secrets.map(({ data, file, id }, index) => {
+    if (file && /[,"]/.test(file))
+      throw new CliError(
+        `${builder.name} cannot read secret ${id}: its path has a comma or a quote`,
+      );
+    if (file) return `id=${id},type=file,src=${file}`;
+    const variable = `SWARMCTL_BUILD_SECRET_${index}`;
+    env[variable] = data.toString();
+    return `id=${id},env=${variable}`;
+  });
+  await run({ ...builder, env }, buildArguments(builder.name, build, secrets), output);
+}
+
+/** Writes the image to `archive`, in the format of `docker save`. */
+export async function saveLocally(
+  builder: LocalBuilder,
+  tag: string,
+  archive: string,
+): Promise<void> {
   const save = {
     docker: ['save', `--output=${archive}`, tag],
     podman: ['save', '--format=docker-archive', `--output=${archive}`, tag],
     // Its default authfile, $DOCKER_CONFIG/config.json, would have to exist.
     buildah: ['push', '--authfile=', tag, `docker-archive:${archive}`],
   };
-  await run(builder, buildArguments(builder.name, build), output);
   await run(builder, save[builder.name], undefined);
 }
 
@@ -84,7 +105,11 @@ async function probe({ env, name }: LocalBuilder, args: readonly string[]): Prom
   return (await promisify(execFile)(name, args, { env, timeout: PROBE_TIMEOUT_MS })).stdout.trim();
 }
 
-function buildArguments(name: BuilderName, build: LocalBuild): string[] {
+function buildArguments(
+  name: BuilderName,
+  build: LocalBuild,
+  secrets: readonly string[],
+): string[] {
   const { directory, dockerfile, query, tag } = build;
   const isDocker = name === 'docker';
   const parsed = <T>(key: string): T => JSON.parse(String(query[key] ?? '[]'));
@@ -93,6 +118,8 @@ function buildArguments(name: BuilderName, build: LocalBuild): string[] {
     file: dockerfile,
     tag,
     'build-arg': pairs('buildargs'),
+    'build-context': build.contexts,
+    secret: secrets,
     label: pairs('labels'),
     // podman and buildah refuse a tag here.
     'cache-from': parsed<string[]>('cachefrom').map((image) =>

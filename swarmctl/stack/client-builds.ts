@@ -1,21 +1,26 @@
 // A builder on a node runs as root, so only admins may use it. Other users build here and upload.
-import { createReadStream } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream';
-import { json } from 'node:stream/consumers';
-import { constants, createGzip } from 'node:zlib';
+import { Readable } from 'node:stream';
 import type { Caller } from '../../common/access.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
-import type { UploadedImage, UploadUsage } from '../../common/docker/uploaded-images.ts';
+import type { UploadUsage } from '../../common/docker/uploaded-images.ts';
+import { withPortableSecretMounts } from '../../common/dockerfile/secret-mounts.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
 import { type Context, describeError, print } from '../context.ts';
 import { unpackTree } from '../copy/unpack-tree.ts';
-import { type BuilderName, buildLocally, findBuilder } from '../images/local-builder.ts';
+import { type ContextSnapshot, packMembers } from '../images/context-snapshot.ts';
+import { uploadImage } from '../images/image-upload.ts';
+import {
+  type BuilderName,
+  buildLocally,
+  findBuilder,
+  saveLocally,
+} from '../images/local-builder.ts';
 import { stackPath } from './api.ts';
-import { contextOf, type ImageBuilder } from './built-images.ts';
+import { type ImageBuilder, imageContexts, type PlannedBuild } from './built-images.ts';
 
 const LOCAL_REPOSITORY = 'localhost/swarmctl-build';
 
@@ -46,40 +51,68 @@ export async function clientBuilder(
     usage.Architecture === (process.arch === 'x64' ? 'amd64' : process.arch);
   const platform = isNative ? undefined : `linux/${usage.Architecture}`;
 
-  return async ({ build, tag }) => {
-    if (!options.quiet) print(context, `Building ${build.key} with ${builder.name}`);
-    const temporary = await mkdtemp(join(tmpdir(), 'swarmctl-build-'));
-    try {
-      const [directory, archive] = [join(temporary, 'context'), join(temporary, 'image.tar')];
-      // Builders differ in the ignore files that they read. The copy has only the hashed files.
-      const { dockerfile = 'Dockerfile', tar } = contextOf(build);
-      await unpackTree(tar, directory, { keepOwner: false, within: temporary });
-      const local = {
-        directory,
-        archive,
-        dockerfile: join(directory, dockerfile),
-        query: { platform, ...build.query },
-        tag: `${LOCAL_REPOSITORY}:${splitReference(tag).tag}`,
-      };
-      await buildLocally(builder, local, options.quiet ? undefined : context.out);
-      if (!options.quiet) print(context, `Uploading ${build.key}`);
-      const { Digest, Platform } = await upload(context, path, archive);
-      return { image: `${tag}@${Digest}`, platforms: [Platform] };
-    } finally {
-      await rm(temporary, { recursive: true, force: true }).catch((error: unknown) =>
-        context.err.write(`WARNING: cannot remove ${temporary}: ${describeError(error)}\n`),
+  const build = async (planned: PlannedBuild, temporary: string) => {
+    const { key, query, secrets } = planned.build;
+    if (query['pull'] && planned.services.size > 0) {
+      throw new CliError(
+        `with "pull", ${builder.name} would look for a service: context in a registry: remove "pull"`,
       );
     }
+    if (!options.quiet) print(context, `Building ${key} with ${builder.name}`);
+    // Builders differ in the ignore files that they read. A copy has only the hashed files.
+    const copy = async ({ members }: ContextSnapshot, name: string) => {
+      const tar = Readable.from(packMembers(members), { objectMode: false });
+      await unpackTree(tar, join(temporary, name), { keepOwner: false, within: temporary });
+      return join(temporary, name);
+    };
+    const directory = await copy(planned.main, 'context');
+    const contexts = Object.entries(imageContexts(planned, localTag)).map(
+      ([name, { Image }]) => `${name}=docker-image://${Image}`,
+    );
+    for (const [name, snapshot] of planned.directories)
+      contexts.push(`${name}=${await copy(snapshot, `context-${contexts.length}`)}`);
+    const dockerfile = join(temporary, 'Dockerfile');
+    const { dockerfileText: text, hidden } = planned.main;
+    await writeFile(dockerfile, builder.name === 'docker' ? text : withPortableSecretMounts(text));
+    await writeFile(
+      `${dockerfile}.dockerignore`,
+      ['# The copy is filtered already.', ...hidden, ''].join('\n'),
+    );
+    const local = {
+      directory,
+      dockerfile,
+      contexts,
+      secrets,
+      query: { platform, ...query },
+      tag: localTag(planned),
+    };
+    await buildLocally(builder, local, options.quiet ? undefined : context.out);
+  };
+  const publish = async (planned: PlannedBuild, temporary: string) => {
+    const archive = join(temporary, 'image.tar');
+    await saveLocally(builder, localTag(planned), archive);
+    if (!options.quiet) print(context, `Uploading ${planned.build.key}`);
+    const { Digest, Platform } = await uploadImage(context.api, path, archive);
+    return { image: `${planned.tag}@${Digest}`, platforms: [Platform] };
+  };
+  return {
+    build: (planned) => inTemporaryDirectory(context, (temporary) => build(planned, temporary)),
+    publish: (planned) => inTemporaryDirectory(context, (temporary) => publish(planned, temporary)),
   };
 }
 
-async function upload({ api }: Context, path: string, archive: string): Promise<UploadedImage> {
-  const gzip = createGzip({ level: constants.Z_BEST_SPEED });
-  // A read error destroys `gzip`, which fails the request.
-  pipeline(createReadStream(archive), gzip, () => {});
+const localTag = ({ tag }: PlannedBuild) => `${LOCAL_REPOSITORY}:${splitReference(tag).tag}`;
+
+async function inTemporaryDirectory<T>(
+  context: Context,
+  action: (directory: string) => Promise<T>,
+): Promise<T> {
+  const temporary = await mkdtemp(join(tmpdir(), 'swarmctl-build-'));
   try {
-    return (await json(await api.upload('POST', path, gzip))) as UploadedImage;
+    return await action(temporary);
   } finally {
-    gzip.destroy();
+    await rm(temporary, { recursive: true, force: true }).catch((error: unknown) =>
+      context.err.write(`WARNING: cannot remove ${temporary}: ${describeError(error)}\n`),
+    );
   }
 }

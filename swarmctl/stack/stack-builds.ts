@@ -3,6 +3,7 @@ import { uploadRepository } from '../../common/docker/uploaded-images.ts';
 import { CliError } from '../cli-error.ts';
 import type { Project } from '../compose/project.ts';
 import { type Context, print } from '../context.ts';
+import { untilStable } from '../images/context-snapshot.ts';
 import type { BuilderName } from '../images/local-builder.ts';
 import {
   needsBuild,
@@ -46,9 +47,17 @@ export async function planStackBuilds(
   const repository = uploads ? uploadRepository(project.name) : undefined;
   // The hash in an upload's tag is a deployer's claim, which an admin's deploy does not rely on.
   const force = flags.build || (asAdmin && uploads);
+  const plans = new Map<string, PlannedBuild>();
+  const plan = async (key: string): Promise<PlannedBuild> => {
+    const build = builds.find((one) => one.key === key) as ServiceBuild;
+    const planned =
+      plans.get(key) ?? (await planBuild(build, deployed.get(key), { force, plan, repository }));
+    plans.set(key, planned);
+    return planned;
+  };
   const pending: PlannedBuild[] = [];
   for (const build of selected) {
-    const planned = await planBuild(build, deployed.get(build.key), { force, repository });
+    const planned = await plan(build.key);
     // The policy must judge a forced build as a change of image.
     const current = uploads && planned.isForced ? undefined : upToDateImage(planned);
     images.set(
@@ -63,6 +72,13 @@ export async function planStackBuilds(
     const builder = uploads
       ? await clientBuilder(context, project.name, flags)
       : nodeBuilder(context, flags);
+    const done = new Set<string>();
+    const build = (key: string) =>
+      untilStable(async (isRetry) => {
+        // A tag must stand for the files that were built.
+        if (isRetry) plans.clear();
+        return runBuild(builder, await plan(key), done);
+      });
     for (const planned of pending) {
       const { key } = planned.build;
       if (uploads && project.services[key]?.build?.tags?.length)
@@ -70,7 +86,7 @@ export async function planStackBuilds(
           `WARNING: build.tags of ${key} is ignored: an uploaded image has no tags\n`,
         );
       if (flags.dryRun) print(context, `Would build ${key} as ${planned.tag}`);
-      else images.set(key, await runBuild(builder, planned));
+      else images.set(key, await build(key));
     }
   };
   return { images, run };

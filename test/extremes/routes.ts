@@ -34,7 +34,7 @@ export const OTHER_ROUTES = {
     ),
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
-    ...['/webhooks/:id/test', '/certificates/:name/renew'],
+    ...['/webhooks/:id/test', '/certificates/:name/renew', '/stacks/:name/files'],
     ...['/backups/create', '/backup-runs/:id/cancel', '/backup-targets/:id/verify'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],
@@ -68,6 +68,7 @@ export const OTHER_ROUTES = {
   ],
   'take an archive': [
     '/containers/:name/archive',
+    '/build/context',
     '/images/load',
     '/stacks/:name/uploads',
     '/swarm/recover',

@@ -12,6 +12,7 @@ import { run } from './run.ts';
 const dir = mkdtempSync(join(tmpdir(), 'image-'));
 after(() => rmSync(dir, { recursive: true }));
 
+writeFileSync(join(dir, 'Dockerfile'), 'FROM scratch');
 const ID = `sha256:${'1'.repeat(64)}`;
 const DIGEST = `sha256:${'d'.repeat(64)}`;
 const image = {
@@ -243,7 +244,7 @@ test('load sends a file, save writes one, import sends standard input', async ()
 
     await run(engine, ['save', '-o', join(dir, 'out.tar'), 'a', 'b']);
     assert.equal(readFileSync(join(dir, 'out.tar'), 'utf8'), 'saved');
-    assert.deepEqual(readdirSync(dir).sort(), ['in.tar', 'out.tar']);
+    assert.deepEqual(readdirSync(dir).sort(), ['Dockerfile', 'in.tar', 'out.tar']);
     assert.equal((await run(engine, ['save', 'a'])).stdout, 'saved');
 
     const args = ['import', '-c', 'CMD sh', '-m', 'note', '-', 'x:1'];
@@ -270,7 +271,7 @@ test('build matches a UTF-16 .dockerignore by case, and always sends the Dockerf
     const args = ['build', '-f', join(folder, 'ci/Dockerfile')];
     await run(engine, [...args, folder], { env: { DOCKER_CONFIG: folder } });
     const names: string[] = [];
-    for await (const entry of Readable.from([engine.requests[0]?.body]).pipe(extract())) {
+    for await (const entry of Readable.from([engine.requests[1]?.body]).pipe(extract())) {
       names.push(entry.header.name);
       entry.resume();
     }
@@ -288,7 +289,7 @@ test('build matches a UTF-16 .dockerignore by case, and always sends the Dockerf
   }
 });
 
-test('build sends a folder, and what is to be done with it', async () => {
+test('build sends an archive and its options to a daemon without a context cache', async () => {
   const engine = await FakeEngine.start();
   const folder = mkdtempSync(join(dir, 'context-'));
   for (const name of ['big/skipped', 'big/kept', 'b.log']) {
@@ -305,7 +306,7 @@ test('build sends a folder, and what is to be done with it', async () => {
     const args = ['build', ...flags, '-f', join(folder, 'Other'), folder];
     const built = await run(engine, args, { env: { DOCKER_CONFIG: dir, HOME: '/me' } });
     assert.deepEqual(built, { code: 0, stdout: 'STEP 1\n', stderr: '' });
-    const [{ body, headers, query } = assert.fail()] = engine.requests;
+    const [, { body, headers, query } = assert.fail()] = engine.requests;
     assert.deepEqual(query, {
       t: 'a:1',
       dockerfile: 'Other',

@@ -1,15 +1,18 @@
 import { lstat, rm, stat, writeFile } from 'node:fs/promises';
-import { pipeline } from 'node:stream';
-import { createGzip } from 'node:zlib';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import type { ImageContext } from '../../../common/build/build-inputs.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
-import { type BuildContext, packContext, pathInContext, sendBuild } from '../../images/build.ts';
+import { type BuildRequest, sendBuild } from '../../images/build.ts';
 import {
   addBuildLimitFlags,
   type BuildLimitFlags,
   buildLimitsQuery,
 } from '../../images/build-limits.ts';
+import { parseAdditionalContext, readSecretFlag } from '../../images/build-sources.ts';
+import { pathInContext } from '../../images/context-files.ts';
+import { type ContextSnapshot, takeSnapshot, untilStable } from '../../images/context-snapshot.ts';
 import { ignoreFlag, refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectCsv, toMap } from '../../options/parse.ts';
@@ -18,6 +21,7 @@ import { progressTarget } from '../../output/json-progress.ts';
 interface BuildFlags extends BuildLimitFlags {
   readonly addHost: string[];
   readonly buildArg: string[];
+  readonly buildContext: string[];
   readonly cache: boolean;
   readonly cacheFrom: string[];
   readonly compress?: boolean;
@@ -28,13 +32,14 @@ interface BuildFlags extends BuildLimitFlags {
   readonly platform?: string;
   readonly pull?: boolean;
   readonly quiet?: boolean;
+  readonly secret: string[];
   readonly tag: string[];
   readonly target?: string;
 }
 
 /** Where buildx is installed, `docker build` has these flags too. */
 const BUILDX_FLAGS = [
-  ...'allow annotation attest build-context builder cache-to call metadata-file no-cache-filter secret ssh'
+  ...'allow annotation attest builder cache-to call metadata-file no-cache-filter ssh'
     .split(' ')
     .map((name) => `--${name} <value>`),
   '-o, --output <value>',
@@ -54,6 +59,18 @@ export function register(parent: Command, context: Context): void {
       'path of the Dockerfile (default: Dockerfile in the build context)',
     )
     .option('--build-arg <name[=value]>', 'set a build argument (ARG)', collect, [])
+    .option(
+      '--secret <spec>',
+      'secret for RUN --mount=type=secret: id=ID,src=FILE or id=ID,env=VARIABLE',
+      collect,
+      [],
+    )
+    .option(
+      '--build-context <name=source>',
+      'additional build context: a directory or docker-image://IMAGE',
+      collect,
+      [],
+    )
     .option('--target <stage>', 'build stage to stop at')
     .option('--label <key[=value]>', 'set a label on the image', collect, [])
     .option('--no-cache', 'ignore the build cache')
@@ -116,25 +133,69 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
   // A failed build must not leave the ID of an earlier one.
   if (flags.iidfile && (await lstat(flags.iidfile).catch(() => undefined))?.isFile())
     await rm(flags.iidfile);
-  const { dockerfile, tar: plain } = await buildContext(context, directory, flags.file);
-  // An archive on stdin may be compressed already. Errors reach the upload through the gzip stream.
-  const tar = flags.compress && directory !== '-' ? pipeline(plain, createGzip(), () => {}) : plain;
-  const id = await sendBuild(context, { dockerfile, tar }, query, progressTarget(context));
+  const secrets = flags.secret.map((flag) => readSecretFlag(flag, context.env));
+  const secretFiles = secrets.flatMap(({ file }) => file ?? []);
+  const id = await untilStable(async () => {
+    const additional = await additionalContexts(flags.buildContext, secretFiles);
+    const main = await mainContext(context, directory, flags.file, secretFiles);
+    const request = {
+      ...additional,
+      key: resolve(directory),
+      main,
+      secrets,
+      query,
+      compress: flags.compress,
+    };
+    return sendBuild(context, request, progressTarget(context));
+  });
   if (!flags.iidfile) return;
   if (!id) throw new CliError(`cannot write ${flags.iidfile}: the daemon sent no image ID`);
   await writeFile(flags.iidfile, id);
 }
 
-async function buildContext(
+async function mainContext(
   context: Context,
   directory: string,
   file: string | undefined,
-): Promise<BuildContext> {
+  secretFiles: readonly string[],
+): Promise<BuildRequest['main']> {
   if (directory === '-') {
     if (context.input.isTTY)
       throw new CliError('expected a tar archive on stdin, but stdin is a terminal');
     return { dockerfile: file, tar: context.input };
   }
+  await checkDirectory(directory);
+  // As in docker, --file is relative to the working directory, not to the build context.
+  const dockerfile = file && pathInContext(directory, file);
+  if (file && dockerfile === undefined) {
+    throw new CliError(`the Dockerfile ${file} must be inside the build context ${directory}`);
+  }
+  return takeSnapshot(directory, { dockerfile: dockerfile || undefined, secretFiles });
+}
+
+async function additionalContexts(
+  flags: readonly string[],
+  secretFiles: readonly string[],
+): Promise<Pick<BuildRequest, 'directories' | 'images'>> {
+  const directories = new Map<string, ContextSnapshot>();
+  const images: Record<string, ImageContext> = {};
+  for (const [name, value] of Object.entries(toMap(flags))) {
+    const context = value ? parseAdditionalContext(name, value) : undefined;
+    if (context?.kind === 'image') {
+      images[name] = { Image: context.source };
+    } else if (context?.kind === 'directory') {
+      await checkDirectory(value);
+      directories.set(name, await takeSnapshot(value, { dockerfile: false, secretFiles }));
+    } else {
+      throw new CliError(
+        `invalid --build-context ${name}: use NAME=DIRECTORY or NAME=docker-image://IMAGE`,
+      );
+    }
+  }
+  return { directories, images };
+}
+
+async function checkDirectory(directory: string): Promise<void> {
   const isDirectory = await stat(directory).then(
     (stats) => stats.isDirectory(),
     (error: NodeJS.ErrnoException) => {
@@ -143,10 +204,4 @@ async function buildContext(
     },
   );
   if (!isDirectory) throw new CliError(`cannot build from ${directory}: no such directory`);
-  // As in docker, --file is relative to the working directory, not to the build context.
-  const dockerfile = file && pathInContext(directory, file);
-  if (file && dockerfile === undefined) {
-    throw new CliError(`the Dockerfile ${file} must be inside the build context ${directory}`);
-  }
-  return packContext(directory, { dockerfile });
 }

@@ -1,13 +1,14 @@
 import { type Command, Option } from 'commander';
-import type { StackDeployRequest, StackPlan } from '../../../common/docker/api-stack.ts';
+import type { StackDeployRequest } from '../../../common/docker/api-stack.ts';
 import { CliError } from '../../cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
 import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
 import { hasRoutes, requireRouteSupport } from '../../service/routes.ts';
-import { findStack, stackPath, stackServices } from '../../stack/api.ts';
+import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import { postDeploy } from '../../stack/post-deploy.ts';
 import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
 import { warnOfSeedConflicts } from '../../stack/seeding.ts';
 import { requireSidecarSupport } from '../../stack/sidecar-support.ts';
@@ -81,7 +82,7 @@ async function deploy(
       ...(flags.prune && { Prune: true }),
       ...(flags.rollbackOnFailure && { RollbackOnFailure: true }),
     };
-    return context.api.post<StackPlan>(stackPath(name, 'deploy'), { body });
+    return postDeploy(context.api, name, body);
   };
   const deployed = new Map(services.map(({ Spec }) => [Spec.Name, Spec]));
   const prepared = await prepareStack(context, loaded, deployed, flags, (draft) =>

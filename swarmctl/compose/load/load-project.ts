@@ -79,6 +79,9 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
     directory,
     files,
     disabledServices: otherServices(whole.services, project.services),
+    buildSecretFiles: Object.values(whole.services)
+      .flatMap(({ build }) => build?.secrets ?? [])
+      .flatMap(({ source }) => whole.secrets?.[source]?.file ?? []),
     resourceVariable: (kind, key) => {
       const variable = child(child(child(tree, kind), key), 'environment');
       if (!variable) return undefined;

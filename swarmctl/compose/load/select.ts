@@ -32,12 +32,19 @@ export function enabledServices(
   return filtered(all, (_name, service) => isEnabled(service));
 }
 
+/** The services whose images are additional contexts of this one's build. */
+export function buildDependencies(service: Service | undefined): string[] {
+  const contexts = Object.values(service?.build?.additional_contexts ?? {});
+  return contexts.flatMap((context) => /^service:(.*)/.exec(context)?.[1] ?? []);
+}
+
 /** The named services, their sidecars and all that they depend on; every service if none is named. */
 export function selectedServices(enabled: Services, named: readonly string[]): Services {
   if (named.length === 0) return enabled;
   const selected = new Set(named);
   const sidecars = groupBy(Object.keys(enabled), (name) => joinedService(enabled[name]));
   for (const name of selected) {
+    for (const other of buildDependencies(enabled[name])) selected.add(other);
     for (const sidecar of sidecars.get(name) ?? []) selected.add(sidecar);
     for (const other of Object.keys(enabled[name]?.depends_on ?? {})) {
       if (Object.hasOwn(enabled, other)) selected.add(other);

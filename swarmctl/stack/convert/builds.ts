@@ -1,13 +1,22 @@
 import { isAbsolute, resolve } from 'node:path';
 import { compact } from '../../../common/compact.ts';
-import type { Build } from '../../compose/project.ts';
+import { CliError } from '../../cli-error.ts';
+import { buildDependencies } from '../../compose/load/select.ts';
+import type { Build, Project } from '../../compose/project.ts';
+import {
+  type AdditionalContext,
+  type BuildSecret,
+  checkSecret,
+  parseAdditionalContext,
+} from '../../images/build-sources.ts';
 import { parseHost } from '../../options/container-values.ts';
 import { ulimits } from './container.ts';
 import { warnOfCrlfScripts } from './crlf-scripts.ts';
+import { dataOf } from './files.ts';
 import { normalizedImage, writtenImage } from './images.ts';
 import type { ServiceScope } from './scope.ts';
 import type { ServiceBuild } from './types.ts';
-import { nonEmpty } from './values.ts';
+import { nonEmpty, sortedBy } from './values.ts';
 
 export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
   const report = scope.report.at('build');
@@ -42,7 +51,60 @@ export function convertBuild(scope: ServiceScope, build: Build): ServiceBuild {
     shmsize: build.shm_size,
     ulimits: json(ulimits(build.ulimits)),
   });
-  return { key: scope.key, image, context, dockerfile: text ? { text } : { path }, query };
+  return {
+    key: scope.key,
+    image,
+    context,
+    dockerfile: text ? { text } : { path },
+    query,
+    contexts: additionalContexts(scope, build),
+    secrets: secrets(scope, build),
+    secretFiles: scope.stack.loaded.buildSecretFiles,
+  };
+}
+
+function additionalContexts(
+  { key, report, stack }: ServiceScope,
+  build: Build,
+): AdditionalContext[] {
+  return sortedBy(Object.entries(build.additional_contexts ?? {}), ([name]) => name).flatMap(
+    ([name, value]) => {
+      const convert = () => {
+        const context = parseAdditionalContext(name, value);
+        const { kind, source } = context;
+        if (kind === 'directory' && stack.files.stat(source)?.kind !== 'directory')
+          throw new CliError(`${source} is not a directory`);
+        if (kind === 'service' && withBuildDependencies(stack.project, source).has(key))
+          throw new CliError(`cycle of build contexts: the build of ${source} needs ${key}`);
+        return context;
+      };
+      return report.at('build', 'additional_contexts', name).attempt(convert) ?? [];
+    },
+  );
+}
+
+function withBuildDependencies({ services }: Project, key: string): Set<string> {
+  const keys = new Set([key]);
+  for (const one of keys) {
+    for (const other of buildDependencies(services[one])) keys.add(other);
+  }
+  return keys;
+}
+
+function secrets({ report: parent, stack }: ServiceScope, build: Build): BuildSecret[] {
+  return (build.secrets ?? []).flatMap(({ source, target }, index) => {
+    const report = parent.at('build', 'secrets', index);
+    const declared = stack.project.secrets?.[source];
+    if (!declared || declared.external) {
+      report.refuse(
+        `a build cannot read the external secret ${source}: give it "file" or "environment"`,
+      );
+      return [];
+    }
+    const data = dataOf(stack, 'secrets', source, declared, stack.report.at('secrets', source));
+    const id = target?.replace(/^\/run\/secrets\//, '') || source;
+    return (data && report.attempt(() => checkSecret({ id, data, file: declared.file }))) ?? [];
+  });
 }
 
 function json(value: object | undefined): string | undefined {

@@ -5,9 +5,10 @@ import type { FileTarget } from '../../../common/docker/api-service-spec.ts';
 import type { StackFile } from '../../../common/docker/api-stack.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { referencesOf } from '../../compose/load/normalize.ts';
 import type { Config } from '../../compose/project.ts';
 import type { Report } from './report.ts';
-import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
+import { definedServices, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 
 export type FileKind = 'secrets' | 'configs';
 
@@ -26,8 +27,9 @@ export const DATA_LIMITS = {
 const DEFAULT_MODE = 0o444;
 
 export function addDeclaredFiles(stack: StackScope, kind: FileKind): void {
+  const skipped = kind === 'secrets' ? buildOnlySecrets(stack) : undefined;
   for (const [key, declared] of Object.entries<Config>(stack.project[kind] ?? {})) {
-    if (declared.external) continue;
+    if (declared.external || skipped?.has(key)) continue;
     const report = stack.report.at(kind, key);
     const driver = report.at('template_driver').oneOf(declared.template_driver, ['golang']);
     const data = dataOf(stack, kind, key, declared, report);
@@ -44,13 +46,23 @@ export function addDeclaredFiles(stack: StackScope, kind: FileKind): void {
   }
 }
 
+/** These are not stored in the swarm. */
+function buildOnlySecrets(stack: StackScope): Set<string> {
+  const references = definedServices(stack)
+    .flatMap(referencesOf)
+    .filter(({ kind }) => kind === 'secrets');
+  const keys = new Set(references.map(({ key }) => key));
+  for (const { key, path } of references) if (path[0] !== 'build') keys.delete(key);
+  return keys;
+}
+
 /** Swarm refuses empty data, so an empty file is a template that expands to nothing. */
 export function payload(data: Buffer): Pick<StackFile, 'Data' | 'Templating'> {
   if (data.length > 0) return { Data: data.toString('base64') };
   return { Data: btoa('{{""}}'), Templating: { Name: 'golang' } };
 }
 
-function dataOf(
+export function dataOf(
   { files, loaded }: StackScope,
   kind: FileKind,
   key: string,

@@ -223,7 +223,16 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       warn('provenance sbom', 'ignored: the image has no attestations'),
       warn('privileged entitlements', 'ignored: build steps run unprivileged'),
       warn('isolation', WINDOWS),
-      refuse('secrets ssh additional_contexts', BUILDKIT),
+      honour(
+        'secrets[].source secrets[].target',
+        'a [build secret](../guides/builds.md#secrets) from `file` or `environment`; `target` is its ID',
+      ),
+      warn('secrets[].uid secrets[].gid secrets[].mode', 'ignored: set it in `RUN --mount`'),
+      honour(
+        'additional_contexts',
+        'a directory, `docker-image://IMAGE` or `service:NAME`; a URL is refused',
+      ),
+      refuse('ssh', BUILDKIT),
     ],
   },
   {

@@ -1,5 +1,6 @@
 import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
 import type { StackSpec } from '../../../common/docker/api-stack.ts';
+import type { AdditionalContext, BuildSecret } from '../../images/build-sources.ts';
 
 export interface ConvertOptions {
   readonly files: FileAccess;
@@ -38,6 +39,10 @@ export interface ServiceBuild {
   readonly context: string;
   /** An absolute path, which may lie outside the context, or the text of `dockerfile_inline`. */
   readonly dockerfile: { readonly path: string } | { readonly text: string };
+  readonly contexts: readonly AdditionalContext[];
+  readonly secrets: readonly BuildSecret[];
+  /** The files of all build secrets of the project, since services may share a context. */
+  readonly secretFiles: readonly string[];
   /** The query of `POST /build` except `dockerfile`. `t` starts with `image`. */
   readonly query: Readonly<Record<string, string | number | string[] | undefined>>;
 }

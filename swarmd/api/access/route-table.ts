@@ -99,6 +99,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks/{id}/limits': ['read', 'stack.inspect-limits', { redact: 'limits' }],
   'POST /stacks/{id}/limits': ['admin', 'stack.set-limits'],
   'DELETE /stacks/{id}/limits': ['admin', 'stack.remove-limits'],
+  'POST /stacks/{id}/files': ['deploy', 'stack.match-files', { isSafe: true }],
   'GET /stacks/{id}/uploads': ['deploy', 'stack.upload-usage'],
   'POST /stacks/{id}/uploads': ['deploy', 'stack.upload'],
   'DELETE /stacks/{id}': ['deploy', 'stack.remove'],
@@ -226,6 +227,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /images/{id}': ['admin', 'image.remove'],
 
   'POST /build': ['admin', 'build.run'],
+  'POST /build/context': ['admin', 'build.upload-context'],
   'POST /build/prune': ['admin', 'build.prune'],
   'POST /grpc': ['admin', 'build.grpc'],
   'POST /session': ['admin', 'build.session'],

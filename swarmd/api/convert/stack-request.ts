@@ -1,6 +1,7 @@
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { decodeAuthHeader } from '../../../common/docker/registry-auth.ts';
-import { invalid } from '../../../common/errors.ts';
+import { FILE_NOT_STORED, fileDigest } from '../../../common/docker/stack-file-digests.ts';
+import { conflict, invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -28,10 +29,18 @@ const conditions = words({
   completed: Condition.COMPLETED,
 });
 
-/** Decodes the whole request, yielding after each object. Nothing else reads its body. */
+export function hasDataDigests(json: JsonReader): boolean {
+  const spec = json.object('Spec');
+  return ['Secrets', 'Configs'].some((key) =>
+    spec?.objects(key).some((one) => one.has('DataDigest')),
+  );
+}
+
+/** Decodes the whole request, yielding after each object. Takes the data of digests out of `stored`. */
 export function* deployRequestFromApi(
   name: string,
   json: JsonReader,
+  stored = new Map<string, Buffer>(),
 ): Generator<void, DeployStackRequest, void> {
   const spec = json.object('Spec');
   if (!spec) throw invalid('a deploy requires a Spec');
@@ -46,14 +55,29 @@ export function* deployRequestFromApi(
     }
     return converted;
   }
+  const dataOf = (kind: 'secret' | 'config', file: JsonReader) => {
+    const [digest, fileName] = [file.string('DataDigest'), file.string('Name')];
+    if (!digest) return undefined;
+    const data = stored.get(digest);
+    // Once only, or a small request could expand without bound.
+    stored.delete(digest);
+    if (data && fileDigest(kind, fileName, data) === digest) return { data };
+    throw conflict(`${kind} ${fileName}: ${FILE_NOT_STORED}`, 'Send its Data.');
+  };
   return {
     name,
     options: optionsFromApi(json),
     model: {
       services: yield* each(spec.objects('Services'), serviceFromApi),
       networks: yield* each(spec.objects('Networks'), networkFromApi),
-      secrets: yield* each(spec.objects('Secrets'), secretSpecFromApi),
-      configs: yield* each(spec.objects('Configs'), configSpecFromApi),
+      secrets: yield* each(spec.objects('Secrets'), (file) => ({
+        ...secretSpecFromApi(file),
+        ...dataOf('secret', file),
+      })),
+      configs: yield* each(spec.objects('Configs'), (file) => ({
+        ...configSpecFromApi(file),
+        ...dataOf('config', file),
+      })),
     },
     only: json.strings('Only'),
     keep: json.strings('Keep'),

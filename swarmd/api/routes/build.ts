@@ -1,6 +1,8 @@
 import type { FastifyRequest } from 'fastify';
+import type { MissingBlobs } from '../../../common/build/build-inputs.ts';
 import { invalid } from '../../../common/errors.ts';
 import type { RouteGroup } from '../components.ts';
+import { readBuildInputs } from '../convert/build-inputs.ts';
 import { buildOptionsFromApi } from '../convert/build-options.ts';
 import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
@@ -24,6 +26,7 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
     warnOfIgnoredFields(reply, 'POST /build');
     const quiet = query.flag('q');
     const options = { ...buildOptionsFromApi(query), auth: registryConfig(request) };
+    const { inputs, tar } = await readBuildInputs(request.raw, query.integer('inputs'));
     const signal = clientSignal(reply);
     return progressReply(reply, async (emit) => {
       const progress = quiet ? () => {} : emit;
@@ -33,13 +36,18 @@ export const buildRoutes: RouteGroup = (app, { clock, node }) => {
       if (options.network === 'none' && options.extraHosts.length > 0) {
         progress({ stream: 'extrahosts is ignored: steps without a network get no /etc/hosts\n' });
       }
-      const { id, names } = await builder.build(request.raw, options, { progress, signal });
+      const { id, names } = await builder.build(tar, options, { inputs, progress, signal });
       if (quiet) return emit({ stream: `${id}\n` });
       emit({ aux: { ID: id } });
       emit({ stream: `Successfully built ${id.replace('sha256:', '').slice(0, 12)}\n` });
       for (const name of names) emit({ stream: `Successfully tagged ${name}\n` });
     });
   });
+
+  app.post(
+    '/build/context',
+    async ({ raw }): Promise<MissingBlobs> => ({ Missing: await builder.receiveContext(raw) }),
+  );
 
   // The upgrade succeeds even without buildkitd. If it failed, buildx would build in a container,
   // keep the image there, and exit with 0.

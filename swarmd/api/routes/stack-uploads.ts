@@ -7,6 +7,7 @@ import { validateStackName } from '../../../manager/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
 import type { ByName } from '../http/params.ts';
+import { Query } from '../http/query.ts';
 
 /** Images that a client has built for a stack. The stack need not exist yet. */
 export const stackUploadRoutes: RouteGroup = (app, { node }) => {
@@ -18,8 +19,11 @@ export const stackUploadRoutes: RouteGroup = (app, { node }) => {
 
   app.get<ByName>(
     '/stacks/:name/uploads',
-    async ({ params }): Promise<UploadUsage> =>
-      node.engine.images.uploadUsage(checkedStack(params.name)),
+    async (request): Promise<UploadUsage> =>
+      node.engine.images.uploadUsage(
+        checkedStack(request.params.name),
+        new Query(request).strings('layer'),
+      ),
   );
 
   app.post<ByName>('/stacks/:name/uploads', async (request, reply): Promise<UploadedImage> => {

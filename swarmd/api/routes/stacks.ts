@@ -1,5 +1,6 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
+import type { FileDigests } from '../../../common/docker/stack-file-digests.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import {
   contentOf,
@@ -7,6 +8,7 @@ import {
   sharedObjectWarnings,
   stackNames,
   stackVolumes,
+  storedData,
 } from '../../../manager/index.ts';
 import type { StackPlanResponse } from '../../../proto/gen/swarm/control.ts';
 import {
@@ -21,7 +23,11 @@ import {
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
-import { deployRequestFromApi, rollbackRequestFromApi } from '../convert/stack-request.ts';
+import {
+  deployRequestFromApi,
+  hasDataDigests,
+  rollbackRequestFromApi,
+} from '../convert/stack-request.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import type { ByName } from '../http/params.ts';
@@ -80,9 +86,22 @@ export const stackRoutes: RouteGroup = (app, components) => {
     return revisions;
   });
 
+  const dataOf = async (stack: string) => {
+    const steps = await requireManager(node).read((tx) => storedData(tx, stack));
+    return new TimeSlices(components, 'api: stacks').run(steps);
+  };
+
+  app.post<ByName>('/stacks/:name/files', async (request): Promise<FileDigests> => {
+    const asked = (await readJson(request)).strings('Digests');
+    const stored = await dataOf(request.params.name);
+    return { Digests: asked.filter((digest) => stored.has(digest)) };
+  });
+
   app.post<ByName>('/stacks/:name/deploy', async (request) => {
     const control = controlFor(requireManager(node), request);
-    const steps = deployRequestFromApi(request.params.name, await readJson(request));
+    const json = await readJson(request);
+    const stored = hasDataDigests(json) ? await dataOf(request.params.name) : undefined;
+    const steps = deployRequestFromApi(request.params.name, json, stored);
     const slices = new TimeSlices(components, 'api: stacks');
     const decoded = await slices.run(steps);
     await checkUnreportedVolumes(request, `deploy stack ${decoded.name}`, () =>

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
+import { endMarker, packBytes } from '../../../common/tar/writer.ts';
 import { converges, image, inUrl, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
 import { imageArchive, layerWith } from '../../support/image-archive.ts';
 import { RecordingClient } from './client.ts';
@@ -202,6 +203,11 @@ async function deployStack(node: RecordingClient): Promise<void> {
   if (node.hasRoute('POST /stacks/:id/uploads')) {
     await node.must('POST /stacks/{shop}/uploads', imageArchive(layerWith('')));
     await node.must('GET /stacks/{shop}/uploads');
+    await node.must('POST /stacks/{shop}/files', { Digests: [] });
+    await node.must(
+      'POST /build/context',
+      Buffer.concat([packBytes('pages', '0'.repeat(64)), endMarker()]),
+    );
   }
 }
 

@@ -249,6 +249,10 @@ export const SAMPLES: readonly object[] = [
       cache_from: ['a'],
     },
   }),
+  web(
+    { build: { secrets: [{ source: 'one', target: 'id' }], additional_contexts: { a: 'sub' } } },
+    { secrets: files },
+  ),
   web({
     build: {
       dockerfile_inline: 'FROM a',
@@ -319,6 +323,7 @@ export const ALTERNATIVES: Readonly<Record<string, unknown>> = {
   'services.*.depends_on.*.condition': 'service_started',
   'services.*.ulimits.*.soft': 2,
   'services.*.ulimits.*.hard': 2,
+  'services.*.build.secrets[].source': 'two',
   'services.*.build.ulimits.*.soft': 2,
   'services.*.build.ulimits.*.hard': 2,
   'services.*.devices[].source': '/dev/c',

@@ -32,7 +32,7 @@ test('a flag that cannot have its effect is refused, unless it asks for nothing'
     'pull -qa web',
     'pull --disable-content-trust=0 web',
     'build --rm=false -',
-    'build --secret id=a -',
+    'build --ssh default -',
     'volume create --sharing all v',
     'service update --isolation hyperv web',
     'volume prune -f --filter=',
@@ -57,7 +57,7 @@ test('build --iidfile and --compress', async (t) => {
     await cli(`build --rm --force-rm ${flag} --iidfile ${file} ${dir}`);
     assert.equal(await readFile(file, 'utf8'), ID);
   }
-  assert.match(gunzipSync(engine.requests[0]?.body ?? '').toString(), /FROM scratch/);
+  assert.match(gunzipSync(engine.requests[1]?.body ?? '').toString(), /FROM scratch/);
   engine.serve({ 'POST /build': { json: { error: 'failed' } } });
   await cli(`build --iidfile ${file} ${dir}`);
   assert.equal(existsSync(file), false);

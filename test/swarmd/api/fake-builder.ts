@@ -26,6 +26,10 @@ export class FakeBuilder implements BuilderApi {
     return { id: `sha256:${'4'.repeat(64)}`, names: options.tags };
   }
 
+  async receiveContext() {
+    return [];
+  }
+
   async prune() {
     const bytes = this.cacheBytes;
     this.cacheBytes = 0;

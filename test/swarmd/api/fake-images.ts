@@ -57,6 +57,10 @@ export class FakeImages implements ImagesApi {
     return [`loaded:${size}`];
   }
 
+  async assemble(): Promise<string> {
+    throw new Error('only the real builder assembles images');
+  }
+
   async upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail> {
     await this.load(tar);
     return { ...image('uploaded:latest'), owner: stack };

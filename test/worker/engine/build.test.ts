@@ -181,10 +181,6 @@ describe('a build', { skip: skipReason }, () => {
     dir = await mkdtemp(join(tmpdir(), 'swarm-build-'));
     program = join(dir, 'buildah');
     await mkdir(join(dir, 'state'));
-    await mkdir(join(dir, 'image'));
-    const config = { digest: `sha256:${'0'.repeat(64)}`, size: 1 };
-    await writeFile(join(dir, 'image/manifest.json'), JSON.stringify({ config, layers: [] }));
-    await writeFile(join(dir, 'image', '0'.repeat(64)), '{"rootfs":{"diff_ids":[]}}');
     const script = `#!/bin/sh
 for word; do
   case "$word" in
@@ -194,7 +190,7 @@ for word; do
     --iidfile=*) printf sha256:new > "\${word#*=}";;
     --target=fail) echo 'Error: exit status 3' >&2; exit 3;;
     --target=wait) echo waits; exec sleep 1000;;
-    dir:*) cp -r ${dir}/image "\${word#*:}";;
+    inspect) echo '{"rootfs":{"diff_ids":[]}}';;
   esac
 done
 echo "$@" >> ${dir}/calls
@@ -219,7 +215,7 @@ echo "$@" >> ${dir}/calls
         if (id === 'local') throw new SwarmError('SWM_NOT_FOUND', 'no such repository');
         return imageOf(`pulled-${id}`, id === 'single' ? 'amd64' : 'arm64');
       },
-      load: async (tar) => (await Readable.from(tar).toArray()) && ['sha256:new'],
+      assemble: async () => 'sha256:new',
       tag: async (id, repo) => void calls.push(`${id} is ${repo}`),
       save: async () => Readable.from([Buffer.from('saved')]),
     };
@@ -238,7 +234,13 @@ echo "$@" >> ${dir}/calls
       calls,
       emitted,
       builder: new Builder(
-        { clock: systemClock, events, images: images as ImagesApi, networks },
+        {
+          clock: systemClock,
+          events,
+          images: images as ImagesApi,
+          logger: { warn() {} },
+          networks,
+        },
         init,
       ),
     };

@@ -25,10 +25,16 @@ export interface DockerfileInit {
   readonly args: Readonly<Record<string, string>>;
   /** The stage to stop after; '' means the last. */
   readonly target: string;
+  /** The `contextName` of each additional context. One replaces a stage of its name. */
+  readonly contexts?: ReadonlySet<string>;
   readonly host: Platform;
   /** The target platform. */
   readonly platform: Platform;
 }
+
+/** One spelling for `alpine` and `docker.io/library/alpine:latest`. */
+export const contextName = (name: string): string =>
+  name.toLowerCase().replace(/^docker\.io\/(library\/)?|:latest$/g, '');
 
 /** The instructions up to the end of the target stage. */
 export function instructionsFor({ instructions }: Dockerfile, target: string): Instruction[] {
@@ -65,7 +71,7 @@ export function baseImages(dockerfile: Dockerfile, init: DockerfileInit): BaseIm
       const platform = variables.expand(flagValues(flags, 'platform')[0] ?? '');
       add({ word, reference, platform, instruction });
       stages.add(String(count++));
-      if (alias) stages.add(alias.toLowerCase());
+      if (alias && !init.contexts?.has(contextName(alias))) stages.add(alias.toLowerCase());
     }
     for (const word of sourcesOf(instruction)) {
       add({ word, reference: variables.expand(word), platform: '', instruction });
@@ -105,7 +111,10 @@ export function withImageIds(text: string, ids: ReadonlyMap<Instruction, string>
   return lines.join('\n');
 }
 
-function parseFrom({ argument, line }: Instruction): { word: string; alias: string | undefined } {
+export function parseFrom({ argument, line }: Instruction): {
+  word: string;
+  alias: string | undefined;
+} {
   const [, word, alias] = /^(\S+)(?:\s+as\s+(\S+))?$/i.exec(argument) ?? [];
   if (word === undefined) throw dockerfileError(line, 'expected FROM IMAGE [AS NAME]');
   return { word, alias };

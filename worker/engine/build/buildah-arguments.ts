@@ -12,6 +12,9 @@ export interface BuildPaths {
 export interface StepSources {
   readonly bases: Readonly<Record<string, string>>;
   readonly network: readonly string[];
+  /** Paths of additional contexts by name, and of secrets by ID. */
+  readonly directories?: Readonly<Record<string, string>>;
+  readonly secrets?: Readonly<Record<string, string>>;
 }
 
 const LIMIT_OPTIONS = {
@@ -42,7 +45,7 @@ const STEP_CAPABILITIES = capabilities({
 export function buildArguments(
   options: BuildOptions,
   places: BuildPaths,
-  { bases, network }: StepSources,
+  { bases, network, directories = {}, secrets = {} }: StepSources,
 ): string[] {
   const { args, extraHosts, labels, limits, noCache, platform, target } = options;
   const pairs = (name: string, values: Readonly<Record<string, string>>) =>
@@ -50,7 +53,7 @@ export function buildArguments(
   return [
     'build',
     '--format=docker',
-    // In control groups, with what runs containers here too.
+    // In cgroups, with the runtime of the node's containers.
     '--isolation=oci',
     '--runtime=runc',
     '--layers',
@@ -64,6 +67,8 @@ export function buildArguments(
     '--ignorefile=/dev/null',
     `--iidfile=${places.idFile}`,
     ...Object.entries(bases).map(([word, id]) => `--build-context=${word}=container-image://${id}`),
+    ...pairs('build-context', directories),
+    ...Object.entries(secrets).map(([id, path]) => `--secret=id=${id},type=file,src=${path}`),
     ...pairs('build-arg', args),
     ...pairs('label', labels),
     ...(target ? [`--target=${target}`] : []),

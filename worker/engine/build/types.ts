@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { BuildInputs } from '../../../common/build/build-inputs.ts';
 import type { HostConfig } from '../../runtime/config-types.ts';
 import type { Progress, RegistryAuth } from '../../runtime/image/types.ts';
 
@@ -50,11 +51,16 @@ export interface BuiltImage {
 
 /** Builds images from Dockerfiles, one at a time. */
 export interface BuilderApi {
-  /** `context` is a tar, plain or gzip. Throws SWM_FAILED_PRECONDITION if buildah is missing. */
+  /** Stores the blobs of an archive in the context cache. Resolves with the digests that are still missing. */
+  receiveContext(tar: AsyncIterable<Buffer>): Promise<string[]>;
+  /**
+   * `context` is a tar, plain or gzip, unless `inputs` names a cached one. Throws
+   * SWM_FAILED_PRECONDITION if buildah is missing.
+   */
   build(
     context: AsyncIterable<Buffer>,
     options: BuildOptions,
-    init: { progress: Progress; signal?: AbortSignal },
+    init: { progress: Progress; signal?: AbortSignal; inputs?: BuildInputs | undefined },
   ): Promise<BuiltImage>;
   /** Removes the build cache. Resolves with the bytes reclaimed. */
   prune(): Promise<number>;

@@ -2,8 +2,10 @@ import { familiarName, familiarReference } from '../../../common/docker/image-re
 import { type UploadUsage, uploadRepository } from '../../../common/docker/uploaded-images.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { withLease } from '../../runtime/containerd/lease.ts';
 import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
-import { isDiskFull } from '../../runtime/image/disk-full.ts';
+import { layerMediaType } from '../../runtime/image/compression.ts';
+import { explainDiskFull, isDiskFull } from '../../runtime/image/disk-full.ts';
 import { importRootfs } from '../../runtime/image/import.ts';
 import { loadArchive } from '../../runtime/image/load.ts';
 import { registryLogin } from '../../runtime/image/login.ts';
@@ -100,14 +102,36 @@ export class Images implements ImagesApi {
     return loaded;
   }
 
+  async assemble(make: Parameters<ImagesApi['assemble']>[0]): Promise<string> {
+    const { clock, runtime } = this.#parts;
+    const { assembler, client, content } = runtime;
+    const mediaType = layerMediaType('tar');
+    const { id } = await withLease(client, runtime.newLeaseId(), clock.now(), async (lease) => {
+      let writes = 0;
+      const { config, layers } = await make({
+        hold: async (digest) => {
+          const size = await content.hold(digest, lease);
+          return size === undefined ? undefined : { mediaType, digest, size };
+        },
+        write: async (tar) => ({
+          mediaType,
+          ...(await content.write(tar, { ref: `${lease}-${writes++}`, lease })),
+        }),
+      });
+      return assembler.build(config, layers, lease);
+    }).catch((error: unknown) => Promise.reject(explainDiskFull('the image', error)));
+    this.#event('load', id, id);
+    return id;
+  }
+
   async upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail> {
     const image = await this.uploads.store(stack, tar);
     this.#event('load', image.id, uploadRepository(stack));
     return this.inspect(image.id);
   }
 
-  uploadUsage(stack: string): Promise<UploadUsage> {
-    return this.uploads.usage(stack);
+  uploadUsage(stack: string, layers?: readonly string[]): Promise<UploadUsage> {
+    return this.uploads.usage(stack, layers);
   }
 
   async save(references: readonly string[]): Promise<AsyncIterable<Buffer>> {

@@ -66,7 +66,18 @@ export interface CommitOptions {
   readonly changes?: readonly string[];
 }
 
+/** Stores the uncompressed layers of a new image. */
+export interface LayerWriter {
+  /** Reuses a stored layer; undefined if there is none. */
+  hold(diffId: string): Promise<Descriptor | undefined>;
+  write(tar: AsyncIterable<Uint8Array>): Promise<Descriptor>;
+}
+
 export interface ImagesApi {
+  /** Stores the image that `make` describes. Resolves with its ID. */
+  assemble(
+    make: (writer: LayerWriter) => Promise<{ config: Buffer; layers: Descriptor[] }>,
+  ): Promise<string>;
   /**
    * `reference` is in familiar form: busybox, host:5000/a/b:tag, name@sha256:…. Throws
    * SWM_NOT_FOUND.
@@ -95,7 +106,7 @@ export interface ImagesApi {
   load(tar: AsyncIterable<Buffer>, options?: { platforms: readonly Platform[] }): Promise<string[]>;
   /** Stores the one image of an untrusted archive by digest, for `stack` alone. Sets no tag. */
   upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail>;
-  uploadUsage(stack: string): Promise<UploadUsage>;
+  uploadUsage(stack: string, layers?: readonly string[]): Promise<UploadUsage>;
   /** Imports a root filesystem as a single layer. */
   import(
     tar: AsyncIterable<Buffer>,

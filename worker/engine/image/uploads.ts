@@ -7,7 +7,7 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { UPLOAD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { NamedImage, StoredImage } from '../../runtime/image/store.ts';
-import { ownerOf } from '../../runtime/image/types.ts';
+import { type Descriptor, ownerOf } from '../../runtime/image/types.ts';
 import { chainIds } from '../../runtime/image/unpack.ts';
 import { storeUpload } from '../../runtime/image/upload.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -30,6 +30,7 @@ export interface UploadsComponents {
 
 interface Usage {
   readonly images: number;
+  readonly layers: ReadonlyMap<string, Descriptor>;
   readonly bytes: number;
   /** The disk space that an upload may take. */
   readonly freeBytes: number;
@@ -66,7 +67,7 @@ export class Uploads {
       const image = await storeUpload(
         { assembler, client, content, images, now: () => clock.now() },
         withIdleTimeout(clock, body),
-        { stack, reserve, leaseId: runtime.newLeaseId() },
+        { stack, reserve, ownLayers: usage.layers, leaseId: runtime.newLeaseId() },
       );
       imageUsage.touch(image.id);
       this.scheduleCollection();
@@ -74,10 +75,11 @@ export class Uploads {
     });
   }
 
-  async usage(stack: string): Promise<UploadUsage> {
+  async usage(stack: string, layers: readonly string[] = []): Promise<UploadUsage> {
     const usage = await this.#usage(stack);
     const Architecture = this.#parts.runtime.platform.architecture;
-    const result = { Images: usage.images, Bytes: usage.bytes, Architecture };
+    const known = layers.length > 0 && { Layers: layers.filter((one) => usage.layers.has(one)) };
+    const result = { Images: usage.images, Bytes: usage.bytes, Architecture, ...known };
     try {
       checkSpace(stack, usage, 1);
       return result;
@@ -126,6 +128,9 @@ export class Uploads {
     const { bavail, blocks, bsize } = await statfs(this.#dir);
     return {
       images: own.length,
+      layers: new Map(
+        own.flatMap(({ manifest }) => manifest.layers).map((one) => [one.digest, one]),
+      ),
       bytes: [...blobSizes.values()].reduce((sum, size) => sum + size, await sizes.sum(layers)),
       freeBytes: bavail * bsize - Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE),
     };

@@ -18,6 +18,9 @@ const MAGIC: readonly (readonly [Format, readonly number[]])[] = [
   ['xz', [0xfd, 0x37, 0x7a, 0x58, 0x5a]],
 ];
 
+/** Each chunk is a round trip to libuv's pool. */
+const GUNZIP_CHUNK_BYTES = 256 * 1024;
+
 /** Enough for `formatOf`. */
 export const HEAD_BYTES = 8;
 
@@ -55,7 +58,7 @@ export async function decompressed(
 }
 
 async function* gunzipped(input: Readable): AsyncGenerator<Uint8Array> {
-  const gunzip = createGunzip();
+  const gunzip = createGunzip({ chunkSize: GUNZIP_CHUNK_BYTES });
   input.once('error', (error) => gunzip.destroy(error));
   try {
     yield* input.pipe(gunzip);

@@ -41,6 +41,13 @@ export class ContentStore {
     return (await this.size(digest)) !== undefined;
   }
 
+  /** Keeps a blob from the garbage collector during `lease`. Resolves with its size, if it exists. */
+  async hold(digest: string, lease: string): Promise<number | undefined> {
+    const resource = { id: digest, type: 'content' };
+    await this.#client.call(this.#client.leases.addResource, { id: lease, resource });
+    return this.size(digest);
+  }
+
   async size(digest: string): Promise<number | undefined> {
     return (await this.info(digest))?.size;
   }

@@ -1,7 +1,7 @@
 // Stores a deployer's image archive. Unlike `load`, it trusts no name or digest in it.
 import { createHash } from 'node:crypto';
 import { uploadRepository } from '../../../common/docker/uploaded-images.ts';
-import { invalid } from '../../../common/errors.ts';
+import { conflict, invalid } from '../../../common/errors.ts';
 import { IMAGE_LIMITS, UPLOAD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { TarReader } from '../../../common/tar/reader.ts';
@@ -24,6 +24,8 @@ type UploadComponents = Omit<LoadComponents, 'platform'>;
 export interface UploadInit {
   readonly stack: string;
   readonly leaseId: string;
+  /** The layers of the stack's earlier uploads, by digest. The archive may link to these, and no others. */
+  readonly ownLayers: ReadonlyMap<string, Descriptor>;
   /** Called before `bytes` more are written to disk. Throws to refuse them. */
   readonly reserve: (bytes: number) => void;
 }
@@ -32,7 +34,7 @@ export interface UploadInit {
 export async function storeUpload(
   components: UploadComponents,
   body: Bytes,
-  { leaseId: lease, reserve, stack }: UploadInit,
+  { leaseId: lease, ownLayers, reserve, stack }: UploadInit,
 ): Promise<StoredImage> {
   const { assembler, client, content, images, now } = components;
   await createLease(client, lease, now());
@@ -44,7 +46,14 @@ export async function storeUpload(
       reserve(length);
     });
     const archive = await readArchive(content, tar, lease, { isUntrusted: true });
-    const { config, layers } = await soleImage(archive);
+    const { config, layers } = await soleImage(archive, async (digest) => {
+      const own = ownLayers.get(digest);
+      if (own && (await content.hold(digest, lease)) !== undefined) return own;
+      throw conflict(
+        `stack ${stack} has no uploaded layer ${digest}`,
+        'Include it in the archive.',
+      );
+    });
     let unpacked = 0;
     for (const [index, { digest }] of layers.entries()) {
       const diffId = await scanLayer(content.stream(digest), (bytes) => {
@@ -85,12 +94,18 @@ async function plainTar(body: Bytes): Promise<Bytes> {
 
 async function soleImage(
   archive: ArchiveContent,
+  storedLayer: (digest: string) => Promise<Descriptor>,
 ): Promise<{ config: ImageConfig; layers: Descriptor[] }> {
   const [image, ...others] = dockerImages(archive);
   if (!image || others.length > 0)
     throw invalid('the upload must contain exactly one image, in the format of docker save');
   checkLimit(IMAGE_LIMITS.layers, 'layers', image.Layers.length);
-  const layers = image.Layers.map((path) => archive.layer(path));
+  const layers: Descriptor[] = [];
+  for (const path of image.Layers) {
+    const name = archive.resolve(path);
+    const isStored = name.startsWith('sha256:') && !archive.blobs.has(name);
+    layers.push(isStored ? await storedLayer(name) : archive.layer(path));
+  }
   const data = await archive.document(image.Config);
   checkDocumentLimits(data, 'image config');
   return { config: parseImageConfig(data, { layers }), layers };

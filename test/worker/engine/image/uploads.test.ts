@@ -5,7 +5,13 @@ import { isReference } from '../../../../common/docker/image-reference.ts';
 import { uploadOwner, uploadRepository } from '../../../../common/docker/uploaded-images.ts';
 import { UPLOAD_LIMITS } from '../../../../common/limits/image.ts';
 import { silentLogger } from '../../../../common/logger.ts';
-import { endMarker, fileEntry, packBytes, sparseHeaders } from '../../../../common/tar/writer.ts';
+import {
+  endMarker,
+  fileEntry,
+  headersOf,
+  packBytes,
+  sparseHeaders,
+} from '../../../../common/tar/writer.ts';
 import { ImagePuller } from '../../../../worker/agent/container/image-puller.ts';
 import { sha256 } from '../../../../worker/runtime/image/documents.ts';
 import { imageArchive, layerWith } from '../../../support/image-archive.ts';
@@ -63,6 +69,19 @@ describe('an uploaded image', { skip: skipReason }, () => {
       await assert.rejects(ensure(name), /was uploaded for stack a/, name);
     assert.deepEqual((await images.inspect(id)).repoDigests, repoDigests);
     await assert.rejects(images.inspect(id.slice(7, 18)), /No such image/);
+  });
+
+  it('may omit the layers of its own stack, and no others', async () => {
+    const layer = layerWith('canary');
+    const target = sha256(layer);
+    const { id } = await upload('a', 'canary');
+    const link = headersOf({ ...fileEntry('layer.tar', 0), type: 'link', target });
+    const archive = Buffer.concat([link, imageArchive(layer).subarray(link.length + layer.length)]);
+    assert.equal((await send('a', archive)).id, id);
+    await assert.rejects(send('b', archive), /stack b has no uploaded layer/);
+    const known = async (stack: string) =>
+      (await lab.engine.images.uploadUsage(stack, [target])).Layers;
+    assert.deepEqual([await known('a'), await known('b')], [[target], []]);
   });
 
   it('must contain the layers that it declares', async () => {
