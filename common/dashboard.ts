@@ -84,6 +84,7 @@ export interface ServiceRow {
   readonly upToDate: number;
   /** `state` is the API's `UpdateStatus.State`. */
   readonly update?: { readonly state: string; readonly message: string } | undefined;
+  readonly isStopped?: boolean | undefined;
   readonly canRollBack: boolean;
   readonly updatedAt: string;
   readonly networkIds: readonly string[];

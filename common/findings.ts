@@ -9,6 +9,7 @@ export type FindingKind =
   | 'no-eligible-node'
   | 'over-limit'
   | 'no-replicas'
+  | 'stopped'
   // Tasks that are not running yet, or may not be.
   | 'starting'
   | 'slow-start'

@@ -85,7 +85,7 @@ export { isInLineage } from './model/lineage.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';
-export { isConntrackFull } from './model/nodes.ts';
+export { isConntrackFull, isDrained } from './model/nodes.ts';
 export { ownerEntries } from './model/owner-entries.ts';
 export {
   describeOwner,
@@ -109,6 +109,8 @@ export {
   tlsModeOf,
 } from './model/routes/hosts.ts';
 export { routeStatus } from './model/routes/status.ts';
+export { satisfies } from './model/satisfies.ts';
+export { startAdvice } from './model/serving.ts';
 export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/sidecars.ts';
 export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
 export {
@@ -135,6 +137,7 @@ export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { isUnfinished } from './model/volumes/restores.ts';
 export { homeCopies, snapshotGroup } from './model/volumes/snapshot-group.ts';
 export { isStandbyOverdue, standbyAgeMs } from './model/volumes/standby.ts';
+export { oneOffStatus } from './one-off/status.ts';
 export { loadNodes } from './orchestrator/placement.ts';
 export {
   forkBackup,
@@ -146,12 +149,14 @@ export { recoveryStatus } from './recovery/status.ts';
 export { type UsedImage, usedImages } from './recovery/used-images.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
+export { runsOnPlatform } from './scheduler/filters/platform.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
 export { limitsReport } from './stack-limits/report.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
+export { stackMembers } from './stacks/members.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { storedData } from './stacks/stored-data.ts';
@@ -186,3 +191,9 @@ export { holdVolume, type LeasedHold } from './volumes/holds/leased-hold.ts';
 export type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from './volumes/moves/copier.ts';
 export { requireIdle } from './volumes/moves/plan.ts';
 export { defaultMoveTarget, resolveMoveSource } from './volumes/moves/source.ts';
+export {
+  type OwnedVolume,
+  removableVolume,
+  standbyNodeIds,
+  volumesOfStack,
+} from './volumes/stack-volumes.ts';

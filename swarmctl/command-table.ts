@@ -94,7 +94,11 @@ const PROGRAM: Table = {
       config: () => import('./commands/stack/config.ts'),
       limits: () => import('./commands/stack/limits.ts'),
       'history rollback': () => import('./commands/stack/history.ts'),
-      'rm remove down': () => import('./commands/stack/remove.ts'),
+      run: () => import('./commands/stack/run.ts'),
+      'stop start restart': () => import('./commands/stack/lifecycle.ts'),
+      pull: () => import('./commands/stack/pull.ts'),
+      down: () => import('./commands/stack/down.ts'),
+      'rm remove': () => import('./commands/stack/remove.ts'),
     },
   },
   route: {

@@ -13,6 +13,8 @@ export const PRE_START_LABEL = 'swarm.stack.pre-start';
 export const ROUTE_FIELD = 'Route';
 /** Likewise for a setting of a standby or backup policy: `Volumes[db].standby`. */
 export const POLICY_FIELD = 'Volumes';
+/** The field by which a plan says that it starts a stopped service. */
+export const STATE_FIELD = 'State';
 
 /**
  * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets
@@ -37,6 +39,8 @@ export interface StackService {
   readonly RegistryAuth?: string;
   /** The same for its sidecars, by name. */
   readonly SidecarRegistryAuth?: Readonly<Record<string, string>>;
+  /** Do not start it: a new service is created stopped, for one-off jobs. */
+  readonly OnDemand?: boolean;
 }
 
 export interface StackDependency {
@@ -181,6 +185,8 @@ export type StackState =
   | 'rolling-back'
   | 'rolled-back'
   | 'removing'
+  /** All of its services are stopped. */
+  | 'stopped'
   /** Made by `docker stack deploy`: labelled services without a stack object. */
   | 'unmanaged';
 
@@ -203,7 +209,15 @@ export interface StackServiceStatus {
   readonly Key: string;
   readonly Name: string;
   readonly ID?: string;
-  readonly State: 'waiting' | 'pre-start' | 'updating' | 'ready' | 'failed' | 'removing';
+  readonly State:
+    | 'waiting'
+    | 'pre-start'
+    | 'updating'
+    | 'ready'
+    | 'failed'
+    | 'removing'
+    | 'stopping'
+    | 'stopped';
   /** What it waits for, or why it failed. */
   readonly Message?: string;
   /** Why a task of a ready service does not answer on a published port. */

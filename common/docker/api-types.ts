@@ -192,6 +192,8 @@ export interface ServiceObject extends Versioned {
   readonly Spec: ServiceSpec & { readonly Name: string };
   readonly Owner?: ObjectOwner;
   readonly PreviousSpec?: ServiceSpec;
+  /** Not Docker's: it runs no tasks until it is started. */
+  readonly Stopped?: boolean;
   readonly Endpoint?: {
     readonly Spec?: EndpointSpec;
     readonly Ports?: readonly EndpointPort[];

@@ -4,6 +4,7 @@ import { POLICY_LABELS } from '../backups/policy-labels.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
+import { ONE_OFF_LABEL } from './api-stack-commands.ts';
 import { VERSION_LABEL, VERSION_OF_LABEL } from './file-versions.ts';
 import { LISTEN_TIMEOUT_LABEL } from './listen-timeout.ts';
 import { REBALANCE_LABEL } from './rebalance-label.ts';
@@ -38,6 +39,7 @@ const FILES = ['secret', 'config'] as const;
 
 const ROWS: readonly Row[] = [
   [PRE_START_LABEL, 'server', ['service', 'container'], 'The service of a pre-start step'],
+  [ONE_OFF_LABEL, 'server', ['service', 'container'], 'The service of a one-off job'],
   [SHARED_LABEL, 'admin', [...FILES, 'network', 'volume'], 'The stacks that may use the object'],
   [VERSION_OF_LABEL, 'deployer', FILES, 'The series of a version; only its owner adds to it'],
   [VERSION_LABEL, 'deployer', FILES, 'The number of a version'],

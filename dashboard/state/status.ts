@@ -44,6 +44,7 @@ const STATES: Readonly<Record<Exclude<Tone, 'busy'>, readonly string[]>> = {
   idle: [
     'complete',
     'shutdown',
+    'stopped',
     'remove',
     'unmanaged',
     'superseded',
@@ -99,6 +100,7 @@ export function serviceStatus(service: ServiceRow, findings: readonly Finding[])
       ? status
       : { ...status, tone: worst.serving ? 'warn' : 'bad' };
   }
+  if (service.isStopped) return stateStatus('stopped');
   if (isRollingOut(service)) {
     return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
   }

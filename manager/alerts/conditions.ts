@@ -144,7 +144,7 @@ export function conditionsOf(
     return about(name, `Run "swarmctl stack history ${name}".`, [deployFailed(stack, isFiring)]);
   }
   const service = tx.get(type, id);
-  if (!service) return [];
+  if (!service || service.stopped || service.oneOff) return [];
   // Only the explanations of `swarmctl why` need the nodes' load and the Raft members.
   const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
   const found = isJob(service)

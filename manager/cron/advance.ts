@@ -20,9 +20,9 @@ const MAX_SKEW_MS = 60 * 60_000;
 
 /** Undefined unless the service is a cron job. */
 export function cronSettingsOf(service: Service): CronSettings | undefined {
-  return (
-    service.cronStatus && parseCronLabels(service.spec?.annotations?.labels, dayRuleOf(service))
-  );
+  const settings =
+    service.cronStatus && parseCronLabels(service.spec?.annotations?.labels, dayRuleOf(service));
+  return settings && service.stopped ? { ...settings, isSuspended: true } : settings;
 }
 
 /** Like `cronSettingsOf`, but returns the error: this manager may lack a time zone that another leader accepted. */

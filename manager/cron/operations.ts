@@ -11,6 +11,7 @@ import { type ControlContext, requireObject, writeOnce } from '../admission/writ
 import { expressionOf } from '../model/cron-day-rule.ts';
 import { jobOutcome, nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
+import { startAdvice } from '../model/serving.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import {
   advance,
@@ -99,6 +100,8 @@ function withManualRun(tx: ReadTx, service: Service, now: number): Service {
   if (!isJob(service)) throw new SwarmError('SWM_INVALID_ARGUMENT', `service ${name} is not a job`);
   const refuse = (reason: string, hint: string) =>
     new SwarmError('SWM_CONFLICT', `job ${name} cannot run now: ${reason}`, { hint });
+  if (service.stopped) throw refuse('it is stopped', startAdvice(service));
+  if (service.oneOff) throw refuse('it is a one-off job', 'Repeat "swarmctl stack run".');
   const settings = cronSettingsOf(service);
   if (!settings) {
     const isRunning = jobOutcome(tx, service).state === 'running';

@@ -4,7 +4,7 @@ import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal, isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
-import { exposureOf, type Serving, servingOf } from '../model/serving.ts';
+import { exposureOf, type Serving, servingOf, startAdvice } from '../model/serving.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -58,6 +58,9 @@ export function diagnoseTasks(
 ): Pick<Diagnosis, 'status' | 'findings'> {
   const object = serviceRef(service);
   const slots = slotsOf(context, service);
+  if (service.stopped) return { status: 'stopped', findings: [stoppedFinding(service)] };
+  // The result of a one-off job concerns only its caller.
+  if (service.oneOff) return { status: statusOf(context, service, slots), findings: [] };
   const problems = slots.flatMap((slot) => {
     const problem = slotProblem(context, service, slot);
     return problem ? besidePredecessor(problem, slot, serving) : [];
@@ -87,6 +90,17 @@ function besidePredecessor(
   if (!slot.slice(0, slot.indexOf(problem.task)).some((task) => tasks.has(task))) return problem;
   const details = [...problem.details, 'The previous task still serves.'];
   return { ...problem, severity: 'warning', details };
+}
+
+function stoppedFinding(service: Service): Finding {
+  return {
+    kind: 'stopped',
+    severity: 'info',
+    object: serviceRef(service),
+    summary: 'the service is stopped',
+    details: [],
+    advice: startAdvice(service),
+  };
 }
 
 function noReplicasFinding(service: Service): Finding | undefined {

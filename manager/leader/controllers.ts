@@ -16,6 +16,7 @@ import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
 import { Drainer } from '../maintenance/drainer.ts';
 import { ManagerStatusWriter } from '../nodes/manager-status.ts';
 import { RoleManager } from '../nodes/role-manager.ts';
+import { OneOffReaper } from '../one-off/reaper.ts';
 import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
@@ -51,6 +52,7 @@ export const CONTROLLERS = [
   [Drainer, 'drain'],
   [AutoRebalancer, 'rebalance'],
   [StackReconciler, 'stacks'],
+  [OneOffReaper, 'stacks'],
   [RoleManager, 'roles'],
   [RootRotator, 'ca'],
   [CertificateController, 'certificates'],

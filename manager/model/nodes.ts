@@ -10,7 +10,7 @@ export function isDown(node: Node | undefined): boolean {
   return node === undefined || node.status?.state === NodeState.DOWN;
 }
 
-function isDrained(node: Node | undefined): boolean {
+export function isDrained(node: Node | undefined): boolean {
   return node?.spec?.availability === Availability.DRAIN;
 }
 

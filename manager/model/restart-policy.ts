@@ -64,7 +64,7 @@ export function restartHistory(slot: readonly Task[]): Task[] {
   if (!last) return [];
   const { maxAttempts } = restartOf(last.spec?.restart);
   const counted = maxAttempts > 0 ? attempts(last, slot).slice(-(maxAttempts + 1)) : [];
-  return isExhausted(slot) ? [...counted, last] : counted;
+  return isExhausted(slot) || last.wasStopped ? [...counted, last] : counted;
 }
 
 /**
@@ -74,7 +74,7 @@ export function restartHistory(slot: readonly Task[]): Task[] {
 export function isExhausted(slot: readonly Task[]): boolean {
   const last = slot.at(-1);
   if (!last || slot.some(isRunnable) || last.desiredState !== TaskState.SHUTDOWN) return false;
-  return !mayRestart(last, slot);
+  return !last.wasStopped && !mayRestart(last, slot);
 }
 
 /** Whether a new task replaces one that exited or failed, rather than one that was stopped. */

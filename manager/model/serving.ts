@@ -3,10 +3,12 @@ import { isListening } from '../../common/net/listening.ts';
 import { isRouted, usesIngress } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { listenStatusOf } from './listen-wait.ts';
 import { isJob, replicasOf } from './modes.ts';
 import { isConntrackFull, isDown } from './nodes.ts';
+import { nameOf } from './specs.ts';
 import { byAge, isRunnable, isRunning, stateOf } from './tasks.ts';
 import { unreachablePeersOf } from './unreachable-peers.ts';
 
@@ -27,7 +29,7 @@ export interface Fault {
 }
 
 export interface Serving {
-  /** Undefined if nothing is meant to run: a job, no replicas, or tasks that have completed. */
+  /** Undefined if nothing is meant to run: a job, a stop, no replicas, or tasks that have completed. */
   readonly serves: boolean | undefined;
   /** The tasks that answer, whatever their spec. */
   readonly tasks: ReadonlySet<Task>;
@@ -43,7 +45,7 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
   const tasks = new Set<Task>();
   const faults: Fault[] = [];
   const all = tx.find('task', { serviceId: service.id });
-  if (isJob(service) || replicasOf(service.spec) === 0 || hasCompleted(all)) {
+  if (isJob(service) || service.stopped || replicasOf(service.spec) === 0 || hasCompleted(all)) {
     return { serves: undefined, tasks, faults };
   }
   let dropsPackets = false;
@@ -101,4 +103,9 @@ function pathFault(tx: ReadTx, task: Task): FaultKind | undefined {
 function hasCompleted(tasks: readonly Task[]): boolean {
   const last = tasks.some(isRunnable) ? undefined : tasks.toSorted(byAge).at(-1);
   return last !== undefined && stateOf(last) === TaskState.COMPLETE;
+}
+
+export function startAdvice(service: Service): string {
+  const stack = stackOf('service', service);
+  return `To start it: "swarmctl stack start -p ${stack} ${nameOf(service.spec)}".`;
 }

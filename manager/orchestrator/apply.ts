@@ -19,6 +19,12 @@ export function applyAction(tx: WriteTx, action: Action): void {
       tx.update('task', { ...task, desiredState: action.state });
       break;
     }
+    case 'stop': {
+      const task = tx.get('task', action.taskId);
+      if (task && task.desiredState <= TaskState.SHUTDOWN)
+        tx.update('task', { ...task, desiredState: TaskState.SHUTDOWN, wasStopped: true });
+      break;
+    }
     case 'unplan': {
       const task = tx.get('task', action.taskId);
       if (task?.plannedMove) tx.update('task', { ...task, plannedMove: undefined });

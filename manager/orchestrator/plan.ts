@@ -38,6 +38,7 @@ export interface ServiceView {
 export type Action =
   | { readonly kind: 'create'; readonly task: Task }
   | { readonly kind: 'desire'; readonly taskId: string; readonly state: TaskState }
+  | { readonly kind: 'stop'; readonly taskId: string }
   | { readonly kind: 'unplan'; readonly taskId: string }
   | { readonly kind: 'promote'; readonly taskId: string }
   | { readonly kind: 'remove'; readonly taskId: string }
@@ -137,6 +138,12 @@ export class Plan {
     this.#change(task, { desiredState: state });
   }
 
+  /** Shuts the task down for a stop of its service. */
+  stop(task: Task): void {
+    this.actions.push({ kind: 'stop', taskId: task.id });
+    this.#change(task, { desiredState: TaskState.SHUTDOWN, wasStopped: true });
+  }
+
   /** Abandons the move that a rebalance planned for the task, if any. */
   unplan(task: Task): void {
     if (!task.plannedMove) return;
@@ -219,7 +226,7 @@ export class Plan {
   }
 }
 
-function newTask(
+export function newTask(
   service: Service,
   cluster: Cluster | undefined,
   init: Placement & {

@@ -11,6 +11,7 @@ import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
 import { advanceStandbys } from './standby.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
+import { resumeSlots, settleOneOff, stopTasks } from './stopped.ts';
 import { UpdateMemory, updateTasks } from './update.ts';
 
 /** What the orchestrator remembers of one service. */
@@ -28,6 +29,14 @@ export class ServiceMemory {
 export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
   const plan = new Plan(view, memory.monotonicTimes);
   yield* plan.load();
+  if (view.service.oneOff) {
+    settleOneOff(plan);
+    return plan;
+  }
+  if (view.service.stopped) {
+    yield* stopTasks(plan);
+    return plan;
+  }
   yield* holdTasks(plan, memory.starts);
   if (view.service.cronStatus) {
     yield* reconcileRuns(plan, memory.starts);
@@ -38,6 +47,7 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
     case 'replicated':
       yield* restartTasks(plan, memory.starts);
       yield* advanceMoves(plan, memory.starts);
+      yield* resumeSlots(plan, memory.starts);
       yield* scaleReplicas(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
       yield* advanceStandbys(plan, memory.starts);
@@ -45,6 +55,7 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
       break;
     case 'global':
       yield* restartTasks(plan, memory.starts, (place) => mayRestartOn(plan, place));
+      yield* resumeSlots(plan, memory.starts);
       yield* spreadGlobally(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
       yield* advanceStandbys(plan, memory.starts);

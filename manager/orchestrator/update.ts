@@ -232,6 +232,7 @@ function causeOf(slots: readonly Progress[], taskId: string | undefined): string
 /** Why the previous spec cannot or may not run. */
 function rollbackObstacle({ service, view }: Plan): string | undefined {
   const { previousSpec } = service;
+  if (service.isRestart) return 'a restart has nothing to roll back';
   if (!previousSpec) return 'there is no previous spec';
   const removed = view.removedReferences(previousSpec);
   if (removed.length > 0) return `the previous spec uses the removed ${removed.join(', ')}`;

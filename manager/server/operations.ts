@@ -18,12 +18,14 @@ import { supportsLevel } from '../model/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
+import { createOneOff, renewOneOff } from '../one-off/operations.ts';
 import * as owners from '../owners/operations.ts';
 import { updateVolumePolicies } from '../protection/operations.ts';
 import * as routes from '../routes/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
+import * as lifecycle from '../stacks/lifecycle.ts';
 import * as stacks from '../stacks/operations.ts';
 import { planServiceWrite } from '../stacks/plan/single-service.ts';
 import { cancelPromotion, promoteVolume } from '../standby/promotion/operations.ts';
@@ -33,6 +35,7 @@ import * as holds from '../volumes/holds/operations.ts';
 import * as moves from '../volumes/moves/operations.ts';
 import * as volumes from '../volumes/operations.ts';
 import { claimRestoredVolume } from '../volumes/restored-volumes.ts';
+import { releaseStackVolume } from '../volumes/stack-volumes.ts';
 import { authorizeForwarded, runAuthorized } from './control/authorization.ts';
 import * as guards from './control/guards.ts';
 import type { OperationName, Request } from './policies.ts';
@@ -67,6 +70,12 @@ const OPERATIONS = {
   createConfig: { handler: secrets.createConfig, guard: guards.newFile('config') },
   updateConfig: { handler: secrets.updateConfig, guard: guards.changedSpec('config') },
   removeConfig: { handler: secrets.removeConfig, guard: guards.none },
+  stopService: { handler: lifecycle.stopService, guard: guards.since(3) },
+  startService: { handler: lifecycle.startService, guard: guards.since(3) },
+  restartService: { handler: lifecycle.restartService, guard: guards.since(3) },
+  createOneOff: { handler: createOneOff, guard: guards.since(3) },
+  renewOneOff: { handler: renewOneOff, guard: guards.since(3) },
+  releaseStackVolume: { handler: releaseStackVolume, guard: guards.since(3) },
   runJob: { handler: cron.runJob, guard: guards.since(2) },
   setOwner: { handler: owners.setOwner, guard: guards.since(3) },
   shareObject: { handler: owners.shareObject, guard: guards.since(3) },

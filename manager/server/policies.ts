@@ -17,6 +17,7 @@ import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
 import { authorizeBackup, authorizeCancel, authorizeRestoreRole } from '../backup-runs/access.ts';
 import { authorizeRenewal } from '../certificates/operations.ts';
+import { authorizeOneOff } from '../one-off/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
 import {
   authorizeDeploy,
@@ -52,7 +53,12 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
       update ? authorizeServiceUpdate(actor, update) : creation('service').check(actor, create),
   },
   removeService: { check: (actor, { id }) => authorizeTarget(actor, 'remove', 'service', id) },
-  runJob: { check: (actor, { serviceId }) => authorizeTarget(actor, 'run', 'service', serviceId) },
+  runJob: onService('run'),
+  stopService: onService('stop'),
+  startService: onService('start'),
+  restartService: onService('restart'),
+  createOneOff: { check: authorizeOneOff },
+  releaseStackVolume: { check: inStack('deploy', 'remove the volumes of').check },
   createNetwork: creation('network'),
   removeNetwork: { check: (actor, { id }) => authorizeNetworkRemoval(actor, id) },
   createSecret: creation('secret'),
@@ -77,6 +83,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
     scan: (actor, { name }) => authorizeRemoval(actor, name),
   },
 
+  renewOneOff: adminOnly,
   enlargeNetwork: adminOnly,
   updateNode: adminOnly,
   removeNode: adminOnly,
@@ -118,6 +125,12 @@ function creation(kind: Subject['kind']): Checks<{ readonly spec?: object | unde
     check: (actor, request) =>
       authorizeCreate(actor, { kind, spec: required(request, 'spec') } as Subject),
   };
+}
+
+function onService(
+  verb: 'run' | 'stop' | 'start' | 'restart',
+): Checks<{ readonly serviceId: string }> {
+  return { check: (actor, { serviceId }) => authorizeTarget(actor, verb, 'service', serviceId) };
 }
 
 function fileUpdate<K extends FileKind>(

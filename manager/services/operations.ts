@@ -115,12 +115,15 @@ export function putService(
   stored: Service | undefined,
   write: ServiceWrite,
 ): Service {
+  if (stored?.oneOff)
+    throw new SwarmError('SWM_FAILED_PRECONDITION', 'a one-off job cannot be updated');
   const now = context.clock.now();
   const admitted = admitService(tx, stored?.id ?? newId(context.random), write, now);
   let service: Service;
   if (!stored) service = created(admitted, now);
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
   else service = updated(admitted, now);
+  if (service.isRestart) service = { ...service, isRestart: undefined };
   service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);
   if (write.source !== 'rollback' && !write.isStackRollback)

@@ -60,6 +60,8 @@ export interface HealthOptions {
 }
 
 export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
+  // Only a rollback or an on-demand deploy leaves a service stopped, and neither waits for it.
+  if (service.stopped) return { state: 'ready', upToDate: 0, desired: 0, hasCompleted: true };
   if (service.cronStatus)
     return { state: 'ready', message: 'scheduled', upToDate: 0, desired: 0, hasCompleted: true };
   const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);

@@ -41,7 +41,7 @@ export function prunedServices(
       const owner = preStartOf(service);
       if (!owner) return removed.has(name);
       // The logs of a failed migration explain the rollback.
-      if (isRollback) return removed.has(owner);
+      if (isRollback || service.oneOff) return removed.has(owner);
       return !steps.get(owner)?.some((_, step) => preStartName(owner, step) === name);
     })
     .map(({ id }) => ({ kind: 'service', id }));

@@ -30,7 +30,7 @@ export function preStartName(service: string, step: number): string {
   return `${service.slice(0, space - hash.length)}${hash}${suffix}`;
 }
 
-/** The name of the service that a job is a pre-start step of. */
+/** The name of the service that a job is a pre-start step or a one-off job of. */
 export function preStartOf({ stackStamp }: Service): string | undefined {
   return stackStamp?.preStartOf || undefined;
 }

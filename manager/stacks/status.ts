@@ -8,12 +8,13 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { nameOf } from '../model/specs.ts';
+import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { healthOf } from './health.ts';
 import { preStartOf } from './pre-start.ts';
-import { assess, type Progress } from './progress.ts';
+import { assess, isLingering, type Progress } from './progress.ts';
 import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
 import { findByName } from './specs.ts';
 
@@ -57,13 +58,20 @@ export function* stackStatus(
   }
   for (const failure of stack?.failures ?? []) addFailure(rows, failure);
   const failures = stack?.failures.map(describeFailure).join('; ');
+  const statuses = Array.from(rows, ([serviceName, row]) => statusOf(tx, serviceName, row));
+  const state = stack ? stackState(stack) : 'unmanaged';
+  const members = services.filter((service) => !preStartOf(service));
+  const isStopped = members.length > 0 && members.every(({ stopped }) => stopped);
   const object: StackObject = {
     Name: name,
-    State: stack ? stackState(stack) : 'unmanaged',
+    State:
+      isStopped && !isUnderWay(stack) && !['removing', 'failed'].includes(state)
+        ? 'stopped'
+        : state,
     Revision: stack?.revisions.at(-1)?.number ?? 0,
     ...(stack?.meta?.updatedAt ? { UpdatedAt: stack.meta.updatedAt.toISOString() } : {}),
     ...(failures ? { Message: failures } : {}),
-    Services: Array.from(rows, ([serviceName, row]) => statusOf(tx, serviceName, row)),
+    Services: statuses,
   };
   const changesAt = [...rows.values()].reduce(
     (earliest, { progress }) => Math.min(earliest, progress.changesAt ?? Infinity),
@@ -109,15 +117,16 @@ function addFailure(rows: Map<string, Row>, { key, name, message, taskId }: Stac
   });
 }
 
-function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServiceStatus {
+export function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServiceStatus {
   const { state, message, upToDate, desired, failedTask, warning } = progress;
-  const { id, spec } = findByName(tx, 'service', name) ?? {};
+  const service = findByName(tx, 'service', name);
+  const { id, spec } = service ?? {};
   const sidecars = sidecarsIn(spec?.task).map((sidecar) => sidecar.name);
   return {
     Key: key,
     Name: name,
     ...(id ? { ID: id } : {}),
-    State: state,
+    State: service?.stopped && state === 'ready' ? stopState(tx, service.id) : state,
     ...(message ? { Message: message } : {}),
     ...(warning ? { Warning: warning } : {}),
     UpToDate: upToDate,
@@ -125,4 +134,11 @@ function statusOf(tx: ReadTx, name: string, { key, progress }: Row): StackServic
     ...(failedTask ? { FailedTask: failedTask } : {}),
     ...(sidecars.length > 0 ? { Sidecars: sidecars } : {}),
   };
+}
+
+/** A task on a node that is down counts as stopped. */
+function stopState(tx: ReadTx, serviceId: string): 'stopping' | 'stopped' {
+  const tasks = tx.find('task', { serviceId });
+  const isLive = tasks.some((task) => (isRunnable(task) ? !hasEnded(task) : isLingering(tx, task)));
+  return isLive ? 'stopping' : 'stopped';
 }

@@ -6,6 +6,7 @@ import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/sw
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { about } from '../admission/about.ts';
+import { admitFeatures } from '../admission/feature-gate.ts';
 import { withRoutes } from '../admission/routes/derive.ts';
 import { revokeGrants } from '../admission/service/volume-access.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
@@ -17,6 +18,7 @@ import { isUpdatePaused } from '../model/update-config.ts';
 import { insertNetwork } from '../networks/operations.ts';
 import { putFile } from '../secrets/operations.ts';
 import { putService } from '../services/operations.ts';
+import { withStopped } from '../services/stopped.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
@@ -109,6 +111,28 @@ export function writeStep(
     });
   }
   consumePreStart(context, tx, entry);
+  writeStopped(context, tx, entry, current);
+}
+
+/** An on-demand service is created stopped. A deploy of any other starts it. */
+function writeStopped(
+  context: RolloutContext,
+  tx: WriteTx,
+  entry: StackEntry,
+  current: Service | undefined,
+): void {
+  const { spec, isOnDemand } = serviceOf(entry);
+  const changes = isOnDemand ? !current : current?.stopped && !context.isRollback;
+  const before = changes && findByName(tx, 'service', nameOf(spec));
+  if (!before) return;
+  const after = withStopped(
+    tx,
+    before,
+    isOnDemand ? { isOnDemand } : undefined,
+    context.clock.now(),
+  );
+  admitFeatures(tx, 'service', { before, after });
+  tx.update('service', after);
 }
 
 /** The second write of a service that has retained routes. False if it has none left. */

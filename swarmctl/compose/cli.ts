@@ -52,6 +52,15 @@ export async function composeProjectName(
   return loadProjectName(...(await loaderInput(context, flags, {})));
 }
 
+export async function composeExternalVolumes(
+  context: Pick<Context, 'env' | 'input'>,
+  flags: ComposeOptions,
+  stack: string,
+): Promise<string[]> {
+  const { loadExternalVolumes } = await import('./load/load-project.ts');
+  return loadExternalVolumes(...(await loaderInput(context, flags, { name: stack })));
+}
+
 /** A command may load its project twice, and stdin can be read once. */
 const inputs = new WeakMap<Context['input'], Buffer>();
 

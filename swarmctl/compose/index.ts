@@ -1,6 +1,7 @@
 export {
   addComposeOptions,
   type ComposeOptions,
+  composeExternalVolumes,
   composeProjectName,
   loadComposeProject,
 } from './cli.ts';

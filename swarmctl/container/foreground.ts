@@ -15,6 +15,8 @@ export interface ForegroundInit extends SessionInit {
   readonly wait: () => Promise<Waiting>;
   /** Called once the streams are joined: nothing that the container says is lost. */
   readonly start?: () => Promise<unknown>;
+  /** Rejects when the container is lost, which its streams may never show. */
+  readonly failure?: Promise<unknown>;
 }
 
 /** Attaches to a container, starts it, and stays until it ends. The exit code of its command. */
@@ -40,7 +42,10 @@ export async function runInForeground(
   try {
     await init.start?.();
     stops.push(...startForwarding(context, container, init));
-    if ((await session) === 'ended') return await waiting.exitCode;
+    const exit = session.then((end) => (end === 'ended' ? waiting.exitCode : undefined));
+    if (init.failure) await Promise.race([exit, init.failure]);
+    const code = await exit;
+    if (code !== undefined) return code;
     context.err.write(`${READ_ESCAPE}\n`);
     return 0;
   } finally {

@@ -50,6 +50,7 @@ export async function waitUntilConverged(
   for (;;) {
     const began = performance.now();
     const service = await context.api.get<ServiceObject>(`/services/${serviceId}`);
+    if (service.Stopped) return screen.show(['the change applies when the service is started']);
     if (isJob(service) && hasSchedule(service.Spec.Labels)) {
       return screen.show([`next run: ${nextRunText(await fetchJob(context, serviceId))}`]);
     }

@@ -1,7 +1,8 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
-import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
+import type { Info, ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
 import { CliError } from '../cli-error.ts';
+import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 
 export function hasRoutes(spec: Pick<ServiceSpec, 'Labels'> | undefined): boolean {
@@ -48,11 +49,14 @@ export async function waitForServiceRoutes(
   if (!hasRoutes(spec)) return;
   const { waitForRoutes } = await import('./route-wait.ts');
   const [old, wanted] = await Promise.all([routesOf(before), routesOf(spec)]);
+  const service = await context.api
+    .get<ServiceObject>(`/services/${serviceId}`)
+    .catch(ignoreNotFound);
   await waitForRoutes(context, {
     filters: [`service=${serviceId}`],
     outcome: 'The service stays deployed.',
     quiet,
     isRequired: ({ Name }) => old.get(Name) !== wanted.get(Name),
-    isScaledToZero: () => spec?.Mode?.Replicated?.Replicas === 0,
+    isScaledToZero: () => service?.Stopped || spec?.Mode?.Replicated?.Replicas === 0,
   });
 }

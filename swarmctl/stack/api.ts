@@ -5,7 +5,7 @@ import {
 } from '../../common/docker/api-stack.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { filtersQuery, ignoreNotFound } from '../client.ts';
+import { filtersQuery, ignoreNotFound, isNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 
 export function stackPath(name: string, action = ''): string {
@@ -26,4 +26,12 @@ export function revisionsOf(context: Context, name: string): Promise<StackRevisi
 
 export function stackServices(context: Context, name: string): Promise<ServiceObject[]> {
   return context.api.get<ServiceObject[]>('/services', filtersQuery([stackFilter(name)]));
+}
+
+/** For `catch`, on a route that 0.2.0 lacks. */
+export function explainOldDaemon(error: unknown): never {
+  if (!isNotFound(error) || error.message !== 'page not found') throw error;
+  throw new CliError(
+    'the daemon does not support this command: upgrade the swarm to swarm-ts 0.3.0 or later',
+  );
 }

@@ -72,7 +72,11 @@ export async function followPlan(
     isScaledToZero: ({ ServiceID }) =>
       stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
   });
-  const outcome = faulty.length === 0 ? 'healthy' : 'deployed with warnings';
+  const stopped =
+    stack?.Services.filter(({ State }) => State === 'stopped').map(({ Key }) => Key) ?? [];
+  if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));
+  const health = stack?.State === 'stopped' ? 'stopped' : 'healthy';
+  const outcome = faulty.length === 0 ? health : 'deployed with warnings';
   say(`Stack ${name} is ${outcome} at revision ${Revision}.`);
 }
 
@@ -147,7 +151,7 @@ async function verdict(
   return `${failed}. Fix the cause and deploy again${remedy}.`;
 }
 
-function parseTimeout(value: string): number {
+export function parseTimeout(value: string): number {
   const seconds = Math.ceil(/^\d+$/.test(value) ? Number(value) : parseDuration(value) / 1e9);
   if (seconds > 0) return seconds;
   throw new InvalidArgumentError(`"${value}" must be positive.`);

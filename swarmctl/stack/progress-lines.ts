@@ -5,7 +5,7 @@ const BRIEF_STATES = new Set(['new', 'pending', 'assigned', 'accepted', 'ready']
 
 /** A line per service. Beyond `maxLines`, the ready and the waiting ones are only counted. */
 export function progressLines(
-  { Services }: StackObject,
+  { Services }: Pick<StackObject, 'Services'>,
   maxLines = Number.POSITIVE_INFINITY,
 ): string[] {
   const width = Math.max(0, ...Services.map(({ Key }) => Key.length));

@@ -56,6 +56,13 @@ export async function findProjectName(
   return flags.projectName ?? composeProjectName(context, flags);
 }
 
+/** Whether the Compose file describes the stack. With `-p` alone, it may be another project's. */
+export async function hasProjectFile(context: Context, flags: ProjectFlags): Promise<boolean> {
+  const { projectName: given, ...others } = flags;
+  const name = await composeProjectName(context, others);
+  return name !== undefined && (namesProject(others) || name === (given ?? name));
+}
+
 export async function projectName(context: Context, flags: ProjectFlags): Promise<string> {
   const name = await findProjectName(context, flags);
   if (name !== undefined) return name;

@@ -47,6 +47,7 @@ import { portForwardRoutes } from './routes/port-forward.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
 import { serviceRoutes } from './routes/services.ts';
+import { stackCommandRoutes } from './routes/stack-commands.ts';
 import { stackLimitRoutes } from './routes/stack-limits.ts';
 import { stackUploadRoutes } from './routes/stack-uploads.ts';
 import { stackRoutes } from './routes/stacks.ts';
@@ -78,6 +79,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   httpRoutes,
   accessLogRoutes,
   jobRoutes,
+  stackCommandRoutes,
   stackLimitRoutes,
   stackRoutes,
   stackUploadRoutes,

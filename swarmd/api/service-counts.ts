@@ -16,7 +16,7 @@ export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
   const wanted = tasks.filter(isRunnable);
   return {
     RunningTasks: wanted.filter(isIn(TaskState.RUNNING)).length,
-    DesiredTasks: desired(service, tasks, wanted),
+    DesiredTasks: service.stopped ? 0 : desired(service, tasks, wanted),
     CompletedTasks: iteration === undefined ? 0 : tasks.filter(isIn(TaskState.COMPLETE)).length,
   };
 }

@@ -28,6 +28,8 @@ import { containerRoutes } from './routes/containers.ts';
 import { eventRoutes } from './routes/events.ts';
 import { imageRoutes } from './routes/images.ts';
 import { networkRoutes } from './routes/networks.ts';
+import { stackPullRoutes } from './routes/stack-pull.ts';
+import { stackVolumeRoutes } from './routes/stack-volumes.ts';
 import { systemRoutes } from './routes/system.ts';
 import { usageRoutes } from './routes/usage.ts';
 import { volumeArchiveRoutes } from './routes/volume-archives.ts';
@@ -41,6 +43,8 @@ export const ROUTES = [
   networkRoutes,
   networkDoctorRoutes,
   networkTraceRoutes,
+  stackPullRoutes,
+  stackVolumeRoutes,
   volumeRoutes,
   volumeArchiveRoutes,
   volumeCopyRoutes,

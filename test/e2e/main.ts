@@ -47,6 +47,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'restic-faults': ['restic', 'rclone', 'sshd'],
   'restic-targets': ['restic', 'rclone', 'sshd'],
   'routes-clients': ['haproxy'],
+  'stack-commands': ['sshd'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
   'routes-acme': ['pebble', 'pebble-challtestsrv'],
 };

@@ -2,10 +2,12 @@ import type { Startable } from '../../common/async/startable.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Allocator } from '../../manager/allocator/allocator.ts';
+import { CronScheduler } from '../../manager/cron/controller.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../manager/logbroker/log-broker.ts';
 import { AutoRebalancer } from '../../manager/maintenance/auto-rebalancer.ts';
 import { Drainer } from '../../manager/maintenance/drainer.ts';
+import { OneOffReaper } from '../../manager/one-off/reaper.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
@@ -171,6 +173,8 @@ export class ControlPlane {
       new Scheduler(world),
       runnerOf(Drainer, world),
       runnerOf(StackReconciler, world),
+      runnerOf(CronScheduler, world),
+      runnerOf(OneOffReaper, world),
       runnerOf(AutoRebalancer, { ...world, control: this.control }),
     ];
     for (const part of this.#parts) await part.start();

@@ -158,7 +158,9 @@ export class TaskManager {
   }
 
   #enter(state: TaskState, change: { message: string; err?: string; exitCode?: number }): void {
-    const known = state >= TaskState.STARTING ? this.#components.controller.status() : undefined;
+    // The client of a one-off job attaches to the container before it starts.
+    const reportedFrom = this.#task.oneOff ? TaskState.READY : TaskState.STARTING;
+    const known = state >= reportedFrom ? this.#components.controller.status() : undefined;
     const container = known?.container ?? this.#status.container;
     const { exitCode } = change;
     const endsEarly = state > TaskState.RUNNING && this.#status.state < TaskState.RUNNING;

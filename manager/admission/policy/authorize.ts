@@ -28,6 +28,10 @@ export interface Actor {
 
 const RIGHTS = {
   run: 'operate',
+  stop: 'operate',
+  start: 'operate',
+  restart: 'operate',
+  enter: 'exec',
   update: 'operate',
   relabel: 'deploy',
   remove: 'deploy',

@@ -6,7 +6,7 @@ import { isDirty } from '../dirty.ts';
 import { listenStatusOf } from '../listen-wait.ts';
 import { replicasOf } from '../modes.ts';
 import { acceptsTasks } from '../nodes.ts';
-import { type Fault, faultText, NOT_LISTENING_MS, type Serving } from '../serving.ts';
+import { type Fault, faultText, NOT_LISTENING_MS, type Serving, startAdvice } from '../serving.ts';
 import { nameOf } from '../specs.ts';
 import { endedByItself, isRunnable, isUnplaced, stateSince } from '../tasks.ts';
 import { isUpdatePaused } from '../update-config.ts';
@@ -61,6 +61,7 @@ function runningFault({ route, service }: ServiceRoute, fault: Fault, now: numbe
 
 function noTaskFault(tx: ReadTx, service: Service, now: number): RouteFault {
   const name = nameOf(service.spec);
+  if (service.stopped) return failing('the service is stopped', startAdvice(service));
   if (replicasOf(service.spec) === 0) {
     return failing(
       'the service is scaled to 0',

@@ -140,14 +140,15 @@ export function mustStopFirst(service: Service): boolean {
   );
 }
 
-/** A pre-start job acts as the first slot of its service, so that both see the same data. */
-export function ownerOf({ spec, stackStamp }: Service, { slot }: SlotTask): VolumeOwner {
-  if (stackStamp?.preStartOf) return { service: stackStamp.preStartOf, slot: 1 };
+/** A pre-start job acts as the first slot of its service, so that both see the same data. A one-off job has its slot's number. */
+export function ownerOf({ spec, stackStamp, oneOff }: Service, { slot }: SlotTask): VolumeOwner {
+  if (stackStamp?.preStartOf) return { service: stackStamp.preStartOf, slot: oneOff ? slot : 1 };
   return { service: spec?.annotations?.name ?? '', slot };
 }
 
 /** At most one replica, or a job with one completion. */
-export function hasOneSlot({ spec }: Service): boolean {
+export function hasOneSlot({ spec, oneOff }: Service): boolean {
+  if (oneOff) return oneOff.hasOneSlot;
   const mode = spec?.mode;
   if (mode?.$case === 'replicatedJob') return mode.replicatedJob.totalCompletions <= 1;
   return mode?.$case === 'replicated' && mode.replicated.replicas <= 1;

@@ -41,7 +41,10 @@ export interface LocatedVolume {
 export function locateVolumes(tx: ReadTx, task: SlotTask): LocatedVolume[] {
   return taskVolumes(tx, task).map((volume) => {
     const { claim } = volume;
-    return { volume, location: claim ? atCopy(tx, volume, claim) : search(tx, task, volume) };
+    const location = claim ? atCopy(tx, volume, claim) : search(tx, task, volume);
+    // Elsewhere, a one-off job would get an empty copy and make it the slot's.
+    const isBound = location.kind === 'near' && tx.get('service', task.serviceId)?.oneOff;
+    return { volume, location: isBound ? { kind: 'at', copies: location.copies } : location };
   });
 }
 

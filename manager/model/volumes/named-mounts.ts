@@ -46,9 +46,7 @@ export function containerMounts(
 
 export function volumeKey(source: string, service: ServiceNames | undefined): string {
   if (!isTemplate(source)) return source;
-  const key = source
-    .replace(SERVICE_NAME, () => service?.name ?? '')
-    .replace(FIXED_FIELD, '{{$1}}');
+  const key = withServiceName(source, service?.name ?? '').replace(FIXED_FIELD, '{{$1}}');
   if (!isTemplate(key.replace(FIXED_FIELD, ''))) return key;
   // With a sample in the key, a grant does not follow a label to another volume.
   const task = {
@@ -59,6 +57,10 @@ export function volumeKey(source: string, service: ServiceNames | undefined): st
     serviceAnnotations: service,
   };
   return `${key}{{/* ${expandSource(source, task, { id: '' }) ?? ''} */}}`;
+}
+
+export function withServiceName(template: string, name: string): string {
+  return template.replace(SERVICE_NAME, () => name);
 }
 
 export function isTemplate(key: string): boolean {

@@ -11,7 +11,8 @@ export const platformFilter: Filter = {
     if (platforms.length === 0) return undefined;
     return checkOf(({ node }) => {
       const platform = node.description?.platform;
-      if (platform && platforms.some((wanted) => runs(wanted, platform))) return undefined;
+      if (platform && platforms.some((wanted) => runsOnPlatform(wanted, platform)))
+        return undefined;
       return { wanted: platforms.map(format).join(' or '), had: platform ? format(platform) : '' };
     });
   },
@@ -19,7 +20,7 @@ export const platformFilter: Filter = {
 };
 
 /** What the image leaves open, it does not care about. */
-function runs(wanted: Platform, has: Platform): boolean {
+export function runsOnPlatform(wanted: Platform, has: Platform): boolean {
   const sameOs = wanted.os === '' || wanted.os.toLowerCase() === has.os.toLowerCase();
   const anyArch = wanted.architecture === '';
   return sameOs && (anyArch || canonical(wanted.architecture) === canonical(has.architecture));

@@ -62,7 +62,7 @@ export function changedService(tx: ReadTx, request: UpdateServiceRequest): void 
 }
 
 export function deploy(tx: ReadTx, request: DeployStackRequest): void {
-  since(2)(tx, request);
+  since(request.model?.services.some(({ isOnDemand }) => isOnDemand) ? 3 : 2)(tx, request);
   for (const { spec } of request.model?.services ?? []) checkRoutes(tx, spec);
 }
 

@@ -154,7 +154,7 @@ function removedServices(
     const name = nameOf(service.spec);
     if (deployed.has(name) || !ownedSpec(tx, stack, name)) return false;
     const main = preStartOf(service) ?? name;
-    return deployed.has(main) || fateOf(main).kind === 'pruned';
+    return deployed.has(main) ? !service.oneOff : fateOf(main).kind === 'pruned';
   });
 }
 

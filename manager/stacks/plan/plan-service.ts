@@ -51,7 +51,7 @@ export function planService(
   const passed = current?.stackStamp?.preStartHash ?? '';
   const runsPreStart = !isRollback && wanted.preStartHash !== '' && wanted.preStartHash !== passed;
   const { action, change } = current
-    ? planUpdate(context, wanted, current, mustRestart)
+    ? planExisting(context, wanted, current, mustRestart)
     : { action: Action.WRITE, change: creationOf(wanted.service?.spec) };
   const entry = {
     ...wanted,
@@ -121,6 +121,27 @@ function replacing(
   return {
     service: { ...service, spec },
     replacedIds: [...new Set([...entry.replacedIds, current.id])],
+  };
+}
+
+/** A deploy starts a stopped service, and a rollback does not. */
+function planExisting(
+  context: PlanContext,
+  wanted: StackEntry,
+  current: Service,
+  mustRestart: boolean,
+): { action: Action; change?: StackChange } {
+  if (!current.stopped || context.isRollback || wanted.service?.isOnDemand)
+    return planUpdate(context, wanted, current, mustRestart);
+  const { action, change } = planUpdate(
+    context,
+    wanted,
+    { ...current, stopped: undefined },
+    mustRestart,
+  );
+  return {
+    action: Math.max(action, Action.WRITE),
+    change: { ...(change ?? changeOf('service', nameOf(current.spec), 'update')), starts: true },
   };
 }
 

@@ -311,7 +311,7 @@ function* planOthers(
 
 function keptEntry(
   { tx }: PlanContext,
-  { spec, stackStamp }: Service,
+  { spec, stackStamp, stopped }: Service,
   key: string,
   earlier: StackService | undefined,
 ): StackEntry {
@@ -323,6 +323,6 @@ function keptEntry(
       action: Action.KEEP,
       preStartHash: stackStamp?.preStartHash ?? '',
     }),
-    service,
+    service: stopped?.isOnDemand ? { ...service, isOnDemand: true } : service,
   };
 }

@@ -11,6 +11,7 @@ import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/
 import { isGlobal } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { isDown } from '../../model/nodes.ts';
+import { isRunnable } from '../../model/tasks.ts';
 import { claimId, ownerName } from '../../model/volumes/claims.ts';
 import { copyState, hasStamps } from '../../model/volumes/copy-state.ts';
 import { slotOf } from '../../model/volumes/holds.ts';
@@ -118,6 +119,20 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
 
 /** Throws SWM_CONFLICT while a copy is part of a move, a restore or a promotion, or has a leased hold. */
 export function requireIdle(tx: ReadTx, copy: Copy): void {
+  requireNoTransfer(tx, copy);
+  // A hold would stop the service, and then wait for a command that may be an open shell.
+  const task = tasksMounting(tx, copy).find((one) => one.oneOff && isRunnable(one));
+  if (!task) return;
+  const job = slotOf(task).service;
+  const hint = `Wait for its command, or run: swarmctl service rm ${job}`;
+  throw new SwarmError(
+    'SWM_CONFLICT',
+    `volume ${copy.volume} is in use by the one-off job ${job}`,
+    { hint },
+  );
+}
+
+export function requireNoTransfer(tx: ReadTx, copy: Copy): void {
   const move = tx
     .find('move', { volume: copy.volume })
     .find((each) => isActive(each) && [each.fromNodeId, each.toNodeId].includes(copy.nodeId));

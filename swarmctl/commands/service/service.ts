@@ -191,8 +191,9 @@ function modeOf({ Spec: { Mode, Labels } }: ServiceObject): string {
   return Mode?.GlobalJob ? 'global job' : 'replicated';
 }
 
-function replicasOf({ Spec, ServiceStatus: status }: ServiceObject): string {
+function replicasOf({ Spec, ServiceStatus: status, Stopped }: ServiceObject): string {
   const counts = `${status?.RunningTasks ?? 0}/${status?.DesiredTasks ?? 0}`;
+  if (Stopped) return `0/${Spec.Mode?.Replicated?.Replicas ?? 0} (stopped)`;
   const most = Spec.TaskTemplate.Placement?.MaxReplicas;
   if (hasSchedule(Spec.Labels)) return `${status?.RunningTasks ?? 0} running`;
   if (Spec.Mode?.GlobalJob) {

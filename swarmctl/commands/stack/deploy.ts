@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { StackDeployRequest } from '../../../common/docker/api-stack.ts';
+import type { StackDeployRequest, StackSpec } from '../../../common/docker/api-stack.ts';
 import { CliError } from '../../cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
 import type { Context } from '../../context.ts';
@@ -15,6 +15,8 @@ import { requireSidecarSupport } from '../../stack/sidecar-support.ts';
 
 interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly force?: boolean;
+  /** Not a flag: the services of `service` are deployed without being started. */
+  readonly isOnDemand?: boolean;
   readonly prune?: boolean;
   readonly rollbackOnFailure?: boolean;
 }
@@ -53,6 +55,23 @@ export function register(stack: Command, context: Context): void {
     .action((name: string | undefined, flags: DeployFlags) => deploy(context, name, flags));
 }
 
+/** Deploys a service for `stack run`, with its missing dependencies. */
+export function deployOnDemand(
+  context: Context,
+  key: string,
+  flags: ComposeOptions & Pick<DeployFlags, 'quiet' | 'withRegistryAuth'>,
+): Promise<void> {
+  const own = { service: [key], resolveImage: 'always', isOnDemand: true, detach: false } as const;
+  return deploy(context, undefined, { ...flags, ...own });
+}
+
+function withOnDemand(spec: StackSpec, keys: readonly string[]): StackSpec {
+  const Services = spec.Services.map((one) =>
+    keys.includes(one.Key) ? { ...one, OnDemand: true } : one,
+  );
+  return { ...spec, Services };
+}
+
 async function deploy(
   context: Context,
   given: string | undefined,
@@ -77,6 +96,7 @@ async function deploy(
     const body: StackDeployRequest = {
       ...prepared,
       ...options,
+      ...(flags.isOnDemand && { Spec: withOnDemand(prepared.Spec, flags.service) }),
       // A deploy that began during our builds must not be overwritten unnoticed.
       ...(flags.force ? { Force: true } : { BaseRevision: stack?.Revision ?? 0 }),
       ...(flags.prune && { Prune: true }),
@@ -88,6 +108,8 @@ async function deploy(
   const prepared = await prepareStack(context, loaded, deployed, flags, (draft) =>
     send(draft, applyOptions({ ...flags, dryRun: true })),
   );
+  // Even without changes, a deploy of one service would make a revision.
+  if (flags.isOnDemand && (await send(prepared, { DryRun: true })).Changes.length === 0) return;
   await followPlan(context, name, await send(prepared), flags);
   if (!flags.dryRun && !flags.detach) await warnOfSeedConflicts(context, name, prepared.Spec);
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { PRE_START_LABEL, type StackObject } from '../../../common/docker/api-stack.ts';
+import { ONE_OFF_LABEL } from '../../../common/docker/api-stack-commands.ts';
 import { MAIN_CONTAINER } from '../../../common/docker/sidecars.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
@@ -137,7 +138,11 @@ async function printLogs(
 ): Promise<void> {
   const { services, containersOf } = await select(context, words, flags);
   const containers = new Map(services.map(({ ID, Spec }) => [Spec.Name, containersOf(ID)]));
-  const names = services.map(({ Spec }) => Spec.Name).sort(naturalCompare);
+  // The output of a one-off job went to its caller.
+  const names = services
+    .filter(({ Spec }) => !Spec.Labels?.[ONE_OFF_LABEL])
+    .map(({ Spec }) => Spec.Name)
+    .sort(naturalCompare);
   const show = (some: readonly string[]) =>
     forEachName(context, some, (service) =>
       logs(context, service, { ...flags, containers: containers.get(service) }),

@@ -6,23 +6,29 @@ import { escapeLine } from '../../output/text-output.ts';
 import { findStack, stackPath } from '../../stack/api.ts';
 import { Reconnect } from '../../stack/reconnect.ts';
 
-interface RemoveFlags {
+export interface RemoveFlags {
+  /** The caller deletes the volumes afterwards. */
+  readonly volumes?: boolean;
   readonly detach?: boolean;
 }
 
 export function register(stack: Command, context: Context): void {
   stack
     .command('rm')
-    .aliases(['remove', 'down'])
+    .alias('remove')
     .description('Remove stacks, except their volumes, and wait until they are gone')
     .argument('<stack...>')
     .option('-d, --detach', 'return without waiting')
     .action((names: string[], flags: RemoveFlags) =>
-      forEachName(context, names, (name) => remove(context, name, flags)),
+      forEachName(context, names, (name) => removeStack(context, name, flags)),
     );
 }
 
-async function remove(context: Context, name: string, { detach }: RemoveFlags): Promise<void> {
+export async function removeStack(
+  context: Context,
+  name: string,
+  { detach, volumes }: RemoveFlags,
+): Promise<void> {
   // As with Docker, a missing stack is no error, so that cleanup scripts can run twice.
   if (!(await findStack(context, name))) {
     context.err.write(`Nothing found in stack: ${name}\n`);
@@ -34,7 +40,7 @@ async function remove(context: Context, name: string, { detach }: RemoveFlags): 
       const removal = await context.api.delete<StackRemoval | undefined>(stackPath(name), query);
       for (const text of removal?.Warnings ?? [])
         context.err.write(`WARNING: ${escapeLine(text)}\n`);
-      reportVolumes(context, removal?.KeptVolumes ?? []);
+      if (!volumes) reportVolumes(context, removal?.KeptVolumes ?? []);
       break;
     } catch (error) {
       // The managers finished the removal while this client was disconnected.

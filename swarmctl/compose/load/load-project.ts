@@ -14,7 +14,17 @@ import {
   withoutUnusedResources,
 } from './select.ts';
 import { type Host, Session } from './session.ts';
-import { child, itemsOf, locationOf, nearest, plain, type Tree, textAt } from './tree.ts';
+import {
+  child,
+  entriesOf,
+  itemsOf,
+  locationOf,
+  nearest,
+  plain,
+  type Tree,
+  textAt,
+  without,
+} from './tree.ts';
 import { unmountedPolicies } from './volume-policies.ts';
 
 export interface LoadOptions extends DiscoveryOptions {
@@ -98,6 +108,27 @@ export function loadProjectName(options: LoadOptions, host: Host): string | unde
   if (files.length === 0 && !environment.get('COMPOSE_PROJECT_NAME')) return undefined;
   const parsed = files.map((path) => ({ path, documents: session.readYaml(path) }));
   return projectName(options, parsed, discovery, session);
+}
+
+/** The names of the external volumes; none outside a project. The files' own services are not read. */
+export function loadExternalVolumes(options: LoadOptions, host: Host): string[] {
+  const session = new Session(host);
+  const { files, directory, environment } = discover({ ...options, isOptional: true }, session);
+  const name = options.stackName ?? '';
+  environment.set('COMPOSE_PROJECT_NAME', name);
+  const parsed = files.map((path) => ({
+    path,
+    documents: session.readYaml(path).map((document) => {
+      const others = [...entriesOf(document).keys()].filter(
+        (key) => !['volumes', 'include'].includes(key),
+      );
+      return without(document, ...others);
+    }),
+  }));
+  const tree = new Assembler(session).assemble(parsed, session.scope(directory, environment));
+  const project: Project = { name, ...(tree && (plain(tree) as Partial<Project>)), services: {} };
+  normalize(project);
+  return Object.values(project.volumes ?? {}).flatMap((one) => (one.external && one.name) || []);
 }
 
 function projectName(

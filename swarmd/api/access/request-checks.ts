@@ -24,6 +24,12 @@ export async function checkRequest(
     case 'container.exec':
       if ((await readJson(request)).boolean('Privileged')) return ['the exec is privileged'];
       break;
+    case 'service.run':
+      // The leader judges the spec.
+      return [];
+    case 'container.kill':
+      if (!target?.task?.oneOff) return ['it is not the container of a one-off job'];
+      break;
     case 'container.top':
       if (new Query(request).string('ps_args')) return ['ps_args are passed to ps on the host'];
       break;

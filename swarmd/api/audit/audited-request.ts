@@ -24,7 +24,7 @@ const CREATED_MAX = 1_000;
 /** Their responses are a container's output, which must not pass for an error. */
 const SESSIONS = ['container.attach', 'exec.start'];
 /** Their responses are complete, but stay open until the client ends what they began. */
-const HELD_OPEN = ['dashboard.create-login'];
+const HELD_OPEN = ['dashboard.create-login', 'service.run'];
 
 /** Recently created containers and execs by ID, which is how clients refer to them next. */
 const created = new Map<string, Annotation>();

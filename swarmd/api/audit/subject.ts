@@ -103,8 +103,14 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
         labelled('image', at(body, 'Image')),
         privileged(at(body, 'HostConfig', 'Privileged')),
       ];
+    case 'stack.pull':
+      return [labelled('image', at(body, 'Image'))];
+    case 'service.run':
     case 'container.exec': {
-      const command = [at(body, 'Cmd') ?? []].flat().filter((word) => typeof word === 'string');
+      const entrypoint = action === 'service.run' && at(body, 'Entrypoint');
+      const command = [entrypoint, at(body, 'Cmd') ?? []]
+        .flat()
+        .filter((word) => typeof word === 'string');
       return [
         command.length > 0 && maskedCommand(command),
         labelled('user', at(body, 'User')),

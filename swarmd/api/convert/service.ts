@@ -39,6 +39,7 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api
     Owner: ownerToApi('service', service),
     Spec: { Name: '', ...specToApi(service.spec ?? { networks: [] }) },
     ...optional('PreviousSpec', service.previousSpec && specToApi(service.previousSpec)),
+    ...optional('Stopped', service.stopped && true),
     Endpoint: endpointToApi(service.endpoint),
     ...updateStatusToApi(service.updateStatus),
     ...optional('ServiceStatus', init.counts),

@@ -6,7 +6,7 @@ import {
 } from '../../../common/backups/policy-labels.ts';
 import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
-import { POLICY_FIELD, ROUTE_FIELD } from '../../../common/docker/api-stack.ts';
+import { POLICY_FIELD, ROUTE_FIELD, STATE_FIELD } from '../../../common/docker/api-stack.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
 import { isHookLabel } from '../../../common/docker/hooks.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
@@ -31,7 +31,9 @@ export function stackChangeToApi({
   restarts,
   before,
   after,
+  starts,
 }: StackChange): Api.StackChange {
+  const state = starts ? [{ Path: STATE_FIELD, From: 'stopped', To: 'running' }] : [];
   return {
     Kind: kind as Api.StackChange['Kind'],
     Name: name,
@@ -40,12 +42,13 @@ export function stackChangeToApi({
     ...(after
       ? {
           Fields: [
+            ...state,
             ...fieldChanges(before, after, restarts),
             ...routeChanges(before, after),
             ...policyChanges(before, after),
           ],
         }
-      : {}),
+      : starts && { Fields: state }),
   };
 }
 

@@ -126,6 +126,7 @@ function serviceFromApi(json: JsonReader): StackService {
       isOptional: dependency.boolean('Optional'),
       restarts: dependency.boolean('Restart'),
     })),
+    ...(json.boolean('OnDemand') && { isOnDemand: true }),
     preStart: json.objects('PreStart').map((step) => containerSpecFromApi(step, 0)),
   };
 }

@@ -77,6 +77,7 @@ function serviceWords({ spec, ...service }: Service): Attributes {
   return {
     ...(mode?.$case === 'replicated' ? { replicas: String(mode.replicated.replicas) } : {}),
     ...(task?.runtime?.$case === 'container' ? { image: task.runtime.container.image } : {}),
+    stopped: String(service.stopped !== undefined),
     updatestate: updateStateOf({ spec, ...service }),
   };
 }

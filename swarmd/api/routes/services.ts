@@ -16,6 +16,7 @@ import {
   registryOf,
   serviceChanges,
   serviceWarnings,
+  startAdvice,
   withContainer,
   withKeptCredentials,
 } from '../../../manager/index.ts';
@@ -244,7 +245,11 @@ function warningsOf(
   found: PortsInUse = new Map(),
 ): string[] {
   const reported = manager.readLocal((tx) => ofService(reportedPortsInUse(tx), service));
-  return [...specWarnings(manager, service), ...portWarnings(new Map([...reported, ...found]))];
+  return [
+    ...(service.stopped ? [`the service is stopped. ${startAdvice(service)}`] : []),
+    ...specWarnings(manager, service),
+    ...portWarnings(new Map([...reported, ...found])),
+  ];
 }
 
 /** For `docker stack deploy`. Asked before the spec is stored, since only a new use is reported. */

@@ -80,7 +80,7 @@ export function fanOut(
 }
 
 /** Relays a node's progress; rejects if the node reports an error. */
-async function follow(
+export async function follow(
   response: IncomingMessage,
   relay: (line: ProgressLine) => void,
 ): Promise<void> {

@@ -81,6 +81,7 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
     completed: CompletedTasks,
     upToDate: tx.find('task', { serviceId: id }).filter(isUpToDate).length,
     update: state ? { state, message: updateStatus?.message ?? '' } : undefined,
+    isStopped: service.stopped && true,
     canRollBack: service.previousSpec !== undefined,
     updatedAt: rfc3339(service.meta?.updatedAt),
     networkIds: networks.map(({ target }) => target),

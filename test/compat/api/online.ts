@@ -44,6 +44,8 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (hasClusterApi) {
       await cluster.readRoutes();
       await readEngineObjects(cluster);
+      if (cluster.hasRoute('GET /stacks/:id/volumes'))
+        await cluster.must('GET /stacks/{shop}/volumes');
       await diagnoseHealthy(cluster);
       await fetchFromWorker(lab);
       if (node.hasRoute(PROMOTE)) await protectWorkerVolume(lab, node);
@@ -200,6 +202,10 @@ async function deployStack(node: RecordingClient): Promise<void> {
   await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
   await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
   for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+  if (node.hasRoute('POST /services/:id/stop')) {
+    for (const action of ['stop', 'start']) await node.must(`POST /services/{shop_idle}/${action}`);
+    await node.must('GET /stacks/{shop}/services');
+  }
   if (node.hasRoute('POST /stacks/:id/uploads')) {
     await node.must('POST /stacks/{shop}/uploads', imageArchive(layerWith('')));
     await node.must('GET /stacks/{shop}/uploads');

@@ -33,6 +33,11 @@ const LEVEL_3_OPERATIONS = [
   'cancelBackupRun',
   'promoteVolume',
   'cancelPromotion',
+  'stopService',
+  'startService',
+  'restartService',
+  'createOneOff',
+  'releaseStackVolume',
 ];
 const NAMES = Object.keys(ControlService).filter(
   (name) => !LEVEL_3_OPERATIONS.includes(name),

@@ -221,7 +221,7 @@ export class FakeEngine {
       ),
     );
     const id = `${this.#next++}`.padStart(64, '0');
-    const health = body.Healthcheck?.Test?.length ? 'starting' : 'none';
+    const health = (body.Healthcheck?.Test?.[0] ?? 'NONE') === 'NONE' ? 'none' : 'starting';
     this.containers.set(id, {
       id,
       name,

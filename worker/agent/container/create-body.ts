@@ -60,6 +60,7 @@ export function createBody(
     ...(spec.healthcheck ? { Healthcheck: healthcheck(spec.healthcheck) } : {}),
     Tty: spec.tty,
     OpenStdin: spec.openStdin,
+    ...(task.oneOff && { StdinOnce: true }),
     ExposedPorts: exposedPorts(task),
     HostConfig: { ...hostConfig(task, spec, scope), ...settings },
   };
@@ -117,6 +118,7 @@ function hostConfig(task: Task, spec: ContainerSpec, scope: TemplateScope): Host
     ...(spec.init === undefined ? {} : { Init: spec.init }),
     ...(spec.pidsLimit ? { PidsLimit: spec.pidsLimit } : {}),
     ...(spec.oomScoreAdj ? { OomScoreAdj: spec.oomScoreAdj } : {}),
+    ...(task.oneOff?.consoleSize.length ? { ConsoleSize: [...task.oneOff.consoleSize] } : {}),
     ...resources(task),
     ...(task.logDriver
       ? { LogConfig: { Type: task.logDriver.name, Config: { ...task.logDriver.options } } }

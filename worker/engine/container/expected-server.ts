@@ -1,3 +1,4 @@
+import { ONE_OFF_LABEL } from '../../../common/docker/api-stack-commands.ts';
 import { PortConfig_Protocol as Protocol } from '../../../proto/gen/swarm/types.ts';
 import type { ContainerRecord } from './record.ts';
 
@@ -19,7 +20,7 @@ export function expectedServer(
   record: Pick<ContainerRecord, 'config' | 'taskEndpoints'>,
 ): ExpectedServer | undefined {
   const services = record.taskEndpoints.flatMap(({ service }) => service ?? []);
-  if (services.length === 0) return undefined;
+  if (services.length === 0 || record.config.Labels?.[ONE_OFF_LABEL]) return undefined;
   const published = services
     .flatMap(({ ingressPorts }) => ingressPorts)
     .filter(({ protocol }) => protocol === Protocol.TCP)

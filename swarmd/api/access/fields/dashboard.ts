@@ -13,7 +13,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
   nodes:
     'id name role availability state isDraining address manager version cpus memoryBytes labels',
   services: {
-    $: `id name stack image mode running desired completed upToDate canRollBack updatedAt
+    $: `id name stack image mode running desired completed upToDate isStopped canRollBack updatedAt
       networkIds`,
     update: { $: 'state', message },
     vips: address,

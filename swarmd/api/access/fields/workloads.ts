@@ -6,6 +6,7 @@ import type {
   StackPlan,
   StackRevision,
 } from '../../../../common/docker/api-stack.ts';
+import type { StackMember } from '../../../../common/docker/api-stack-commands.ts';
 import type { StackLimitsObject } from '../../../../common/docker/api-stack-limits.ts';
 import type { ServiceObject, TaskObject } from '../../../../common/docker/api-types.ts';
 import type { attachedNetworkToApi } from '../../convert/network.ts';
@@ -40,6 +41,7 @@ export const WORKLOAD_FIELDS = {
   service: fieldsOf<ServiceObject>()({
     [STACK]: stackOfStored('service'),
     ...owned,
+    $: 'ID CreatedAt UpdatedAt Stopped',
     Spec: serviceSpec,
     PreviousSpec: serviceSpec,
     Endpoint: { Spec: endpointSpec, Ports: port, VirtualIPs: 'NetworkID Addr' },
@@ -105,6 +107,13 @@ export const WORKLOAD_FIELDS = {
       Message: message,
       Warning: message,
     },
+  }),
+  member: fieldsOf<StackMember>()({
+    [STACK]: stackOfStored('service'),
+    $: 'Key Name ID State UpToDate Desired FailedTask Started Completed Serving Job Unplaced OnDemand Sidecars',
+    DependsOn: 'Key Condition Optional Restart',
+    Message: message,
+    Warning: message,
   }),
   limits: fieldsOf<StackLimitsObject>()({
     $: 'Stack',

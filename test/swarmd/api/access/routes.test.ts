@@ -49,7 +49,8 @@ for (const api of APIS) {
           // Without the right, or with every right, the stack makes no difference.
           if (stack === 'b' && (role === 'admin' || right === 'read' || !roleHas(role, right)))
             continue;
-          const isOwn = stack === 'a' && route.includes('{id}');
+          // A deployer may signal only a one-off job, and these containers are a service's.
+          const isOwn = stack === 'a' && route.includes('{id}') && !route.endsWith('/kill');
           const inScope = right === 'read' || role === 'admin' || options?.anyStack || isOwn;
           const isAllowed = roleHas(role, right) && Boolean(inScope);
           for (const isUpgrade of isAllowed && right !== 'exec' ? [false] : [false, true]) {

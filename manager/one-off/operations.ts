@@ -1,0 +1,100 @@
+import { isReservedLabel } from '../../common/docker/labels.ts';
+import { failedPrecondition, invalid } from '../../common/errors.ts';
+import { newId } from '../../common/ids.ts';
+import { checkLimit } from '../../common/limits/limit.ts';
+import { STACK_COMMAND_LIMITS as LIMITS } from '../../common/limits/stack-commands.ts';
+import type {
+  CreateOneOffRequest,
+  Empty,
+  ServiceActionRequest,
+} from '../../proto/gen/swarm/control.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { type Actor, authorizeTarget } from '../admission/policy/authorize.ts';
+import { judge } from '../admission/policy/judge.ts';
+import { refuseViolations } from '../admission/policy/refusals.ts';
+import { scopeOf } from '../admission/policy/scope.ts';
+import { totalsOverLimits } from '../admission/service/limits.ts';
+import { serviceViolations } from '../admission/service/spec.ts';
+import { limitRefusal } from '../admission/service/stack-limits.ts';
+import { refuseNew } from '../admission/violations.ts';
+import { type ControlContext, requireObject, writeObject, writeOnce } from '../admission/write.ts';
+import { allocateService } from '../allocator/service.ts';
+import { nextLogicalTime } from '../model/logical-time.ts';
+import { isGlobal } from '../model/modes.ts';
+import { nameOf, withContainer } from '../model/specs.ts';
+import { newTask } from '../orchestrator/plan.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ReadTx } from '../store/types.ts';
+import { oneOffContainer, oneOffJob } from './job.ts';
+import { chooseReplica } from './replica.ts';
+
+/** Stores the job with its only task. Unless it is detached, the task waits at READY for `startService`. */
+export async function createOneOff(
+  context: ControlContext,
+  request: CreateOneOffRequest,
+): Promise<{ service: Service }> {
+  const { clock, random } = context;
+  const reserved = Object.keys(request.labels).find(isReservedLabel);
+  if (reserved) throw invalid(`the label ${reserved} is reserved`);
+  const created = await writeObject(context, 'service', (tx) => {
+    const service = requireObject(tx, 'service', request.serviceId);
+    const replica = chooseReplica(tx, service, request.index);
+    const draft = oneOffJob(service, request, replica, newId(random));
+    admit(tx, service, draft);
+    const job = allocateService(tx, draft);
+    tx.create('service', job);
+    const [cluster] = tx.all('cluster');
+    const task = newTask(job, cluster, {
+      id: newId(random),
+      slot: replica.slot,
+      nodeId: (isGlobal(job) && replica.nodeId) || '',
+      desiredState: request.isDetached ? TaskState.COMPLETE : TaskState.READY,
+      now: new Date(clock.now()),
+      logicalTime: nextLogicalTime(job, [], clock.now()),
+      endpoint: { spec: job.spec?.endpoint, ports: [], virtualIps: [] },
+      listenWait: undefined,
+    });
+    tx.create('task', { ...task, oneOff: { consoleSize: request.consoleSize } });
+    return job;
+  });
+  return { service: created };
+}
+
+/** Starts a new lease period. */
+export async function renewOneOff(
+  context: ControlContext,
+  { serviceId }: ServiceActionRequest,
+): Promise<Empty> {
+  await writeOnce(context, (tx) => {
+    tx.update('service', { ...requireObject(tx, 'service', serviceId) });
+    return serviceId;
+  });
+  return {};
+}
+
+/** As for exec, the command gets what the spec grants, so the caller must be allowed to deploy that spec. */
+export function authorizeOneOff(actor: Actor, request: CreateOneOffRequest): void {
+  const service = authorizeTarget(actor, 'enter', 'service', request.serviceId);
+  if (!service?.spec) return;
+  const stored = service.spec;
+  const unexposed = { ...stored, endpoint: undefined, routing: undefined };
+  const spec = withContainer(unexposed, oneOffContainer(service, request));
+  const violations = judge(scopeOf(actor.tx, actor.caller), { kind: 'service', spec, stored });
+  refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, violations);
+}
+
+/** The service's references, volume policies and grants were admitted with it, and must not change. */
+function admit(tx: ReadTx, service: Service, job: Service): void {
+  const stack = stackOf('service', service);
+  if (!stack || service.stackStamp?.preStartOf)
+    throw failedPrecondition(`${nameOf(service.spec)} is not a service of a stack`);
+  const others = tx.find('service', { stack }).filter(({ oneOff }) => oneOff);
+  checkLimit(LIMITS.oneOffs, `stack ${stack}`, others.length + 1);
+  const spec = job.spec as ServiceSpec;
+  refuseNew(serviceViolations(spec), service.spec && serviceViolations(service.spec));
+  refuseNew(totalsOverLimits(tx, job.id, spec), undefined);
+  const refusal = limitRefusal(tx, job);
+  if (refusal) throw refusal;
+}

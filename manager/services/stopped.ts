@@ -1,0 +1,27 @@
+import { JobRun_State, type Service } from '../../proto/gen/swarm/objects.ts';
+import { runsOf, withStatus } from '../cron/advance.ts';
+import { ended, isActive } from '../cron/history.ts';
+import { withCronStatus } from '../cron/operations.ts';
+import type { ReadTx } from '../store/types.ts';
+
+/** Stops or starts a service. An unfinished update ends, since every new task gets the current spec. */
+export function withStopped(
+  tx: ReadTx,
+  service: Service,
+  stopped: Service['stopped'],
+  now: number,
+): Service {
+  if (Boolean(service.stopped) === Boolean(stopped)) return service;
+  // The instants that a stopped cron job missed are skipped, not caught up.
+  const changed = withCronStatus(
+    tx,
+    service,
+    { ...service, stopped, updateStatus: undefined },
+    now,
+  );
+  if (!stopped || !changed.cronStatus) return changed;
+  const runs = runsOf(changed).map((run) =>
+    isActive(run) ? ended(run, JobRun_State.FAILED, 'the job was stopped', now) : run,
+  );
+  return withStatus(changed, { runs });
+}

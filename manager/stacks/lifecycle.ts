@@ -1,0 +1,85 @@
+// Stops, starts and restarts one service. None of these makes a revision or replaces the previous spec.
+
+import { conflict, failedPrecondition } from '../../common/errors.ts';
+import type { Empty, ServiceActionRequest } from '../../proto/gen/swarm/control.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
+import { nextIteration } from '../model/jobs.ts';
+import { isJob } from '../model/modes.ts';
+import { nameOf } from '../model/specs.ts';
+import { isUpdating } from '../model/update-config.ts';
+import { withStopped } from '../services/stopped.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ReadTx, WriteTx } from '../store/types.ts';
+import { healthOf } from './health.ts';
+import { withForcedUpdate } from './plan/plan-service.ts';
+import { preStartOf } from './pre-start.ts';
+import { findStack, isUnderWay } from './revisions.ts';
+
+type Change = (tx: WriteTx, service: Service, now: number) => Service;
+
+export const stopService = operation((tx, service, now) => {
+  requireOperable(tx, service);
+  return withStopped(tx, service, { isOnDemand: false }, now);
+});
+
+/** Also gives a new attempt to a service whose restart policy has given up. */
+export const startService = operation((tx, service, now) => {
+  if (service.oneOff) return releaseTask(tx, service);
+  requireOperable(tx, service);
+  const started = withStopped(tx, service, undefined, now);
+  if (healthOf(tx, started, { now, sinceIndex: 0 }).isExhausted) return restarted(started, now);
+  return started;
+});
+
+export const restartService = operation((tx, service, now) => {
+  requireOperable(tx, service);
+  return restarted(withStopped(tx, service, undefined, now), now);
+});
+
+function operation(change: Change) {
+  return async (context: ControlContext, { serviceId }: ServiceActionRequest): Promise<Empty> => {
+    await writeObject(context, 'service', (tx) => {
+      const stored = requireObject(tx, 'service', serviceId);
+      const changed = change(tx, stored, context.clock.now());
+      if (changed !== stored) tx.update('service', changed);
+      return changed;
+    });
+    return {};
+  };
+}
+
+function restarted(service: Service, now: number): Service {
+  const { spec, meta, cronStatus } = service;
+  if (cronStatus || !spec) return service;
+  if (isJob(service)) return { ...service, jobStatus: nextIteration(service, now) };
+  return {
+    ...service,
+    spec: withForcedUpdate(spec),
+    specVersion: meta?.version,
+    updateStatus: undefined,
+    // An update that is under way keeps its automatic rollback.
+    isRestart: service.isRestart || !isUpdating(service),
+  };
+}
+
+/** The client of a one-off job has attached to its container. */
+function releaseTask(tx: WriteTx, job: Service): Service {
+  for (const task of tx.find('task', { serviceId: job.id })) {
+    if (task.desiredState === TaskState.READY)
+      tx.update('task', { ...task, desiredState: TaskState.COMPLETE });
+  }
+  return job;
+}
+
+function requireOperable(tx: ReadTx, service: Service): void {
+  const [name, stack] = [nameOf(service.spec), stackOf('service', service)];
+  if (!stack || preStartOf(service))
+    throw failedPrecondition(`${name} is not a service of a stack`, 'Scale, update or remove it.');
+  if (!isUnderWay(findStack(tx, stack))) return;
+  throw conflict(
+    `stack ${stack} is busy: a deploy or rollback is under way`,
+    'Wait until it has ended, or supersede it with a rollback.',
+  );
+}

@@ -1,0 +1,66 @@
+import type { Steps } from '../../common/async/time-slices.ts';
+import type { StackDependency } from '../../common/docker/api-stack.ts';
+import type { StackMember } from '../../common/docker/api-stack-commands.ts';
+import {
+  StackEntry_Action as Action,
+  StackDependency_Condition as Condition,
+  type StackService,
+} from '../../proto/gen/swarm/stacks.ts';
+import { isJob } from '../model/modes.ts';
+import { servingOf } from '../model/serving.ts';
+import { nameOf } from '../model/specs.ts';
+import type { ReadTx } from '../store/types.ts';
+import { healthOf } from './health.ts';
+import { preStartOf } from './pre-start.ts';
+import { contentOf, findStack, serviceKey, serviceOf } from './revisions.ts';
+import { statusOf } from './status.ts';
+
+export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<StackMember[]> {
+  const declared = yield* declaredServices(tx, stack);
+  const members: StackMember[] = [];
+  for (const service of tx.find('service', { stack }).filter((one) => !preStartOf(one))) {
+    const name = nameOf(service.spec);
+    const { key = serviceKey(stack, name), dependsOn = [] } = declared.get(name) ?? {};
+    // Exits from before a stop are no crash loop of the new tasks.
+    const sinceIndex = tx
+      .find('task', { serviceId: service.id })
+      .reduce(
+        (last, { wasStopped, meta }) => Math.max(last, (wasStopped && meta?.version?.index) || 0),
+        0,
+      );
+    const progress = healthOf(tx, service, { now, sinceIndex });
+    members.push({
+      ...statusOf(tx, name, { key, progress }),
+      ID: service.id,
+      DependsOn: dependsOn.map(({ key, condition, isOptional, restarts }) => ({
+        Key: key,
+        Condition: Condition[condition].toLowerCase() as StackDependency['Condition'],
+        Optional: isOptional,
+        Restart: restarts,
+      })),
+      Started: progress.hasStarted ?? false,
+      Completed: !service.stopped && (progress.hasCompleted ?? false),
+      Serving: servingOf(tx, service).serves !== false || progress.desired === 0,
+      Job: isJob(service),
+      Unplaced: progress.isUnplaced ?? false,
+      OnDemand: service.stopped?.isOnDemand ?? false,
+    });
+    yield;
+  }
+  return members.sort((a, b) => (a.Key < b.Key ? -1 : 1));
+}
+
+/** By name. A revision records no dependencies of the services that it skips, so earlier ones count. */
+function* declaredServices(tx: ReadTx, stack: string): Steps<Map<string, StackService>> {
+  const declared = new Map<string, StackService>();
+  for (const revision of findStack(tx, stack)?.revisions.toReversed() ?? []) {
+    const { entries } = contentOf(tx, revision);
+    for (const entry of entries) {
+      const name = nameOf(entry.service?.spec);
+      if (entry.action !== Action.KEEP && !declared.has(name)) declared.set(name, serviceOf(entry));
+    }
+    if (entries.every(({ service }) => declared.has(nameOf(service?.spec)))) break;
+    yield;
+  }
+  return declared;
+}

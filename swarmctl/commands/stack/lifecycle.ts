@@ -1,0 +1,77 @@
+import type { Command } from 'commander';
+import { SERVICE_ACTIONS, type ServiceAction } from '../../../common/docker/api-stack-commands.ts';
+import { type Context, print } from '../../context.ts';
+import { refuseFlag } from '../../options/docker-flags.ts';
+import { waitForRoutes } from '../../service/route-wait.ts';
+import { parseTimeout } from '../../stack/apply.ts';
+import { applyActions, fetchMembers, serviceKey, type WaitFlags } from '../../stack/lifecycle.ts';
+import { planActions } from '../../stack/lifecycle-plan.ts';
+import {
+  addProjectOptions,
+  type ProjectFlags,
+  projectStack,
+  SERVICES_ARGUMENT,
+} from '../../stack/project.ts';
+
+interface Flags extends ProjectFlags, WaitFlags {
+  readonly deps?: boolean;
+  readonly dryRun?: boolean;
+}
+
+const DESCRIPTIONS: Readonly<Record<ServiceAction, string>> = {
+  stop: 'Stop services, and keep their replica counts, addresses and data',
+  start: 'Start stopped services and their dependencies, and wait until they serve',
+  restart: 'Replace the tasks of services in a rolling update, and wait until they serve',
+};
+
+export function register(stack: Command, context: Context): void {
+  for (const action of SERVICE_ACTIONS) {
+    const command = stack
+      .command(action)
+      .description(DESCRIPTIONS[action])
+      .argument(...SERVICES_ARGUMENT)
+      .option('--dry-run', 'print the services, and change nothing')
+      .option('-q, --quiet', 'print only warnings and errors')
+      .option(
+        '--wait-timeout <duration>',
+        'how long to wait without progress (default: 5m)',
+        parseTimeout,
+      );
+    if (action !== 'stop') command.option('--no-deps', 'act only on the named services');
+    if (action === 'start') command.option('--wait', 'wait until they serve (the default)');
+    else
+      refuseFlag(
+        command,
+        '-t, --timeout <seconds>',
+        "a task's timeout is part of its spec: set stop_grace_period",
+      );
+    addProjectOptions(command).action((words: string[], flags: Flags) =>
+      act(context, action, words, flags),
+    );
+  }
+}
+
+async function act(
+  context: Context,
+  action: ServiceAction,
+  words: readonly string[],
+  flags: Flags,
+): Promise<void> {
+  const stack = await projectStack(context, flags);
+  const named = words.map((word) => serviceKey(stack, word));
+  const actions = planActions(action, await fetchMembers(context, stack.Name), named, flags.deps);
+  if (flags.dryRun) {
+    for (const [key, planned] of actions) print(context, `Would ${planned} ${key}`);
+    return;
+  }
+  const members = await applyActions(context, stack.Name, actions, flags);
+  if (action === 'stop') return;
+  const running = new Set(members.filter(({ Desired }) => Desired > 0).map(({ ID }) => ID));
+  await waitForRoutes(context, {
+    filters: [`stack=${stack.Name}`],
+    outcome: 'The services keep running.',
+    quiet: true,
+    isRequired: ({ ServiceID }) => running.has(ServiceID),
+    isScaledToZero: ({ ServiceID }) => !running.has(ServiceID),
+  });
+}

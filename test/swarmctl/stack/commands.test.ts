@@ -1,0 +1,139 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose interpolates them
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, test } from 'node:test';
+import type { StackMember } from '../../../common/docker/api-stack-commands.ts';
+import { systemHost } from '../../../swarmctl/compose/cli.ts';
+import { loadExternalVolumes } from '../../../swarmctl/compose/load/load-project.ts';
+import { dueMembers, planActions } from '../../../swarmctl/stack/lifecycle-plan.ts';
+import { ProjectDirectory } from '../../support/project-directory.ts';
+import { FakeEngine } from '../fake-engine.ts';
+import { run } from '../run.ts';
+
+const project = new ProjectDirectory();
+let engine: FakeEngine;
+
+function member(Key: string, init: Partial<StackMember> = {}): StackMember {
+  const flags = {
+    Started: true,
+    Serving: true,
+    Completed: false,
+    Job: false,
+    Unplaced: false,
+    OnDemand: false,
+  };
+  return {
+    Key,
+    ID: Key,
+    Name: `shop_${Key}`,
+    State: 'ready',
+    UpToDate: 1,
+    Desired: 1,
+    DependsOn: [],
+    ...flags,
+    ...init,
+  };
+}
+
+const WEB = member('web', { DependsOn: [{ Key: 'db', Condition: 'healthy', Restart: true }] });
+const stack = (line: string, env = {}) =>
+  run(engine, ['stack', ...line.split(' ')], { env: { COMPOSE_FILE: project.file, ...env } });
+const removals = () =>
+  engine.requests.filter(({ method }) => method === 'DELETE').map(({ path }) => path);
+
+before(async () => {
+  engine = await FakeEngine.start();
+  project.compose({
+    name: '${NAME:-shop}',
+    services: { db: { image: '${UNSET:?}', env_file: 'missing', secrets: ['key'] } },
+    secrets: { key: { file: 'missing' } },
+    volumes: {
+      own: null,
+      plain: { external: true },
+      old: { external: true, name: '${COMPOSE_PROJECT_NAME}_old' },
+    },
+  });
+});
+beforeEach(() => {
+  engine.serve({
+    'GET /services': { json: [] },
+    'GET /stacks/shop': { json: { Name: 'shop', Services: [member('db'), WEB] } },
+    'GET /stacks/db': { json: { Name: 'db', Services: [member('postgres')] } },
+    'GET /stacks/shop/services': { status: 404, json: { message: 'page not found' } },
+    'DELETE /stacks/shop': { json: {} },
+    'DELETE /stacks/db': { json: {} },
+  });
+});
+after(async () => {
+  await engine.stop();
+  project.remove();
+});
+
+test('the first word is a stack if one has that name, and else a service of the project', async () => {
+  const shown = async (line: string, env = {}) => (await stack(`${line} --services`, env)).stdout;
+  assert.equal(await shown('ps'), 'db\nweb\n');
+  assert.equal(await shown('ps web'), 'web\n');
+  assert.equal(await shown('ps db'), 'postgres\n');
+  assert.equal(await shown('-p shop ps db'), 'db\n');
+  assert.equal(await shown('ps', { NAME: 'db' }), 'postgres\n');
+  assert.equal(await shown('ps', { COMPOSE_PROJECT_NAME: 'db' }), 'postgres\n');
+});
+
+test('an ambiguous or empty name removes nothing', async () => {
+  for (const line of [
+    'down db',
+    'down -v shop web',
+    'down -p shop db',
+    'down -p ',
+    'down ',
+    'rm',
+    '-p shop rm db',
+  ])
+    assert.notEqual((await stack(line)).code, 0, line);
+  assert.deepEqual(removals(), []);
+  for (const line of ['down', 'down shop', 'rm db', 'down -p db']) await stack(line);
+  assert.deepEqual(removals(), ['/stacks/shop', '/stacks/shop', '/stacks/db', '/stacks/db']);
+});
+
+test('external volumes are read without the variables of services', () => {
+  assert.deepEqual(loadExternalVolumes({ stackName: 'shop' }, systemHost(project.path, {})), [
+    'plain',
+    'shop_old',
+  ]);
+});
+
+test('an older daemon is told apart from a missing stack', async () => {
+  for (const line of ['stop', 'run web'])
+    assert.match((await stack(line)).stderr, /upgrade the swarm/);
+  assert.match((await stack('stop -p other')).stderr, /stack other is not deployed/);
+});
+
+test('a start includes dependencies, and a restart repeats only named jobs', () => {
+  const members = [
+    member('db'),
+    WEB,
+    member('job', { Job: true }),
+    member('tool', { OnDemand: true }),
+  ];
+  const plan = (...args: Parameters<typeof planActions>) =>
+    Object.fromEntries(planActions(...args));
+  assert.deepEqual(plan('start', members, ['web']), { web: 'start', db: 'start' });
+  assert.deepEqual(plan('stop', members, ['db']), { db: 'stop' });
+  assert.deepEqual(plan('restart', members, ['db']), { db: 'restart', web: 'restart' });
+  assert.deepEqual(plan('restart', members, ['db', 'job'], false), {
+    db: 'restart',
+    job: 'restart',
+  });
+  assert.deepEqual(plan('restart', members, []), { db: 'restart', web: 'restart', job: 'start' });
+});
+
+test('dependencies start first and stop last', () => {
+  const due = (action: 'stop' | 'start', members: StackMember[], ...sent: string[]) =>
+    dueMembers(planActions(action, members, []), members, new Set(sent)).map(({ Key }) => Key);
+  assert.deepEqual(due('start', [WEB, member('db')]), ['db']);
+  assert.deepEqual(due('start', [WEB, member('db', { State: 'updating' })], 'db'), []);
+  assert.deepEqual(due('start', [WEB, member('db')], 'db'), ['web']);
+  assert.deepEqual(due('stop', [WEB, member('db')]), ['web']);
+  assert.deepEqual(due('stop', [{ ...WEB, State: 'stopping' }, member('db')], 'web'), []);
+  const cyclic = member('db', { DependsOn: [{ Key: 'web', Condition: 'started' }] });
+  assert.deepEqual(due('stop', [WEB, cyclic]), ['web', 'db']);
+});
