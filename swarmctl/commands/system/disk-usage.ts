@@ -42,7 +42,7 @@ export function register(system: Command, context: Context): void {
     });
 }
 
-function rows({ LayersSize, Images, Containers, Volumes }: DiskUsage): Row[] {
+function rows({ LayersSize, Images, Containers, Volumes, BuildCache }: DiskUsage): Row[] {
   const images = (Images ?? []).map((image) => ({
     // Layers shared with other images are not reclaimable.
     size: image.Size - Math.max(image.SharedSize ?? 0, 0),
@@ -56,10 +56,12 @@ function rows({ LayersSize, Images, Containers, Volumes }: DiskUsage): Row[] {
     size: Math.max(UsageData?.Size ?? 0, 0),
     active: (UsageData?.RefCount ?? 0) > 0,
   }));
+  const caches = (BuildCache ?? []).map(({ Size }) => ({ size: Size, active: false }));
   return [
     { ...summary('Images', images), size: LayersSize },
     summary('Containers', containers),
     summary('Local Volumes', volumes),
+    ...(caches.length > 0 ? [summary('Build Cache', caches)] : []),
   ];
 }
 
