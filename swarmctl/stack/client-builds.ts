@@ -6,6 +6,7 @@ import { Readable } from 'node:stream';
 import type { Caller } from '../../common/access.ts';
 import { splitReference } from '../../common/docker/image-reference.ts';
 import type { UploadUsage } from '../../common/docker/uploaded-images.ts';
+import { withArgumentKeys } from '../../common/dockerfile/argument-keys.ts';
 import { withPortableSecretMounts } from '../../common/dockerfile/secret-mounts.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
@@ -73,7 +74,11 @@ export async function clientBuilder(
       contexts.push(`${name}=${await copy(snapshot, `context-${contexts.length}`)}`);
     const dockerfile = join(temporary, 'Dockerfile');
     const { dockerfileText: text, hidden } = planned.main;
-    await writeFile(dockerfile, builder.name === 'docker' ? text : withPortableSecretMounts(text));
+    const args = JSON.parse(String(query['buildargs'] ?? '{}'));
+    await writeFile(
+      dockerfile,
+      builder.name === 'docker' ? text : withArgumentKeys(withPortableSecretMounts(text), args),
+    );
     await writeFile(
       `${dockerfile}.dockerignore`,
       ['# The copy is filtered already.', ...hidden, ''].join('\n'),

@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { after, before, test } from 'node:test';
 import { digestOf } from '../../../common/build/context-manifest.ts';
 import { CountingProxy } from '../../support/counting-proxy.ts';
@@ -79,6 +88,29 @@ test('a large COPY is skipped until one of its files changes', { skip }, async (
   for (const tag of ['app', 'twin']) assert.equal(await inImage('ls assets | wc -l', tag), '19');
 });
 
+test("buildah's cache notices names, modes, symlinks and arguments", { skip }, async (t) => {
+  const tiny = new ProjectDirectory();
+  t.after(() => tiny.remove());
+  const at = (name: string) => `${tiny.path}/src/${name}`;
+  const shows = async (expected: RegExp, ...flags: string[]) => {
+    const cluster = lab.socket(HOST).replace('swarmd.sock', 'cluster.sock');
+    await lab.swarmctl(HOST, '-H', cluster, 'build', '-t', 'tiny', ...flags, tiny.path);
+    assert.match(await inImage('ls -l /src; echo V=$V', 'tiny'), expected);
+  };
+  tiny.write('Dockerfile', `FROM ${image('busybox')}\nCOPY src /src\nARG V=1\nENV V=$V`);
+  tiny.write('src/a', '');
+  symlinkSync('a', at('link'));
+  await shows(/V=1/);
+  await shows(/V=2/, '--build-arg', 'V=2');
+  renameSync(at('a'), at('b'));
+  await shows(/ b$/m);
+  chmodSync(at('b'), 0o700);
+  await shows(/^-rwx------/m);
+  rmSync(at('link'));
+  symlinkSync('b', at('link'));
+  await shows(/link -> b/);
+});
+
 test('a file that changes during the upload is read again', { skip }, async () => {
   addFiles(`${small.path}/assets`, 20, MB);
   small.write('version', 'old');
@@ -99,7 +131,7 @@ test('the cache is counted and pruned with the build cache', { skip }, async () 
   const usage = () => cli('system', 'df', '--format', '{{.Type}} {{.Size}}');
   assert.match(await usage(), /Build Cache 1\d\d(\.\d)?MB/);
   await cli('builder', 'prune', '--force');
-  assert.match(await usage(), /Build Cache 0B/);
+  assert.doesNotMatch(await usage(), /Build Cache/);
   assert.ok((await bytesOf(build)) > 20 * MB);
   assert.equal(await inImage('cat version'), 'new');
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ContextEntry } from '../../../common/build/context-manifest.ts';
+import { withArgumentKeys } from '../../../common/dockerfile/argument-keys.ts';
 import { withPortableSecretMounts } from '../../../common/dockerfile/secret-mounts.ts';
 import { fileEntry } from '../../../common/tar/writer.ts';
 import { nextCheckpoint } from '../../../worker/engine/build/checkpoints.ts';
@@ -89,4 +90,13 @@ test('secret mounts are rewritten for buildah', () => {
     () => withPortableSecretMounts('\nRUN --mount=type=secret,id=a,env=A ["x"]'),
     /line 2.*shell form/,
   );
+});
+
+test('a step gets a cache key for the arguments that it uses', () => {
+  const text = 'ARG A=1 OTHER\nARG B=$A\nFROM a\nARG B\nENV P=$PATH\nLABEL b=$B';
+  const keyed = withArgumentKeys(text, {});
+  assert.match(keyed, /ARG B\nENV P=\$PATH\nARG cache_key_\w+=\nLABEL/);
+  assert.equal(withArgumentKeys(text, { OTHER: '2' }), keyed);
+  assert.notEqual(withArgumentKeys(text, { A: '2' }), keyed);
+  assert.notEqual(withArgumentKeys(text.replace('A=1', 'A=2'), {}), keyed.replace('A=1', 'A=2'));
 });

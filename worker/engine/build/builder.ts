@@ -5,6 +5,7 @@ import { Mutex } from '../../../common/async/semaphore.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { BuildInputs } from '../../../common/build/build-inputs.ts';
 import { type ContextManifest, digestOf } from '../../../common/build/context-manifest.ts';
+import { withArgumentKeys } from '../../../common/dockerfile/argument-keys.ts';
 import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { withPortableSecretMounts } from '../../../common/dockerfile/secret-mounts.ts';
 import { invalid } from '../../../common/errors.ts';
@@ -220,7 +221,7 @@ export class Builder implements BuilderApi {
       secrets,
     };
     const runSteps: RunSteps = async (text, overrides) => {
-      await writeFile(paths.dockerfile, text);
+      await writeFile(paths.dockerfile, withArgumentKeys(text, options.args));
       const args = buildArguments({ ...options, noCache, ...overrides }, paths, sources);
       await this.#buildah.run(args, { output, signal, tmpDir });
       return (await readFile(paths.idFile, 'utf8')).trim().replace('sha256:', '');
