@@ -27,6 +27,15 @@ cat >"$1.$$.part"
 mv "$1.$$.part" "$1"
 `;
 
+/** Asks F_GETLK whether a write lock would conflict. */
+const APT_IS_BUSY = `
+for (qw(/var/lib/dpkg/lock-frontend /var/lib/apt/lists/lock)) {
+  open(my $file, '<', $_) or next;
+  my $lock = pack 's x62', 1;
+  print 'busy' if fcntl($file, 5, $lock) && unpack('s', $lock) != 2;
+}
+`;
+
 /** With its own session and log, apt survives a lost connection. The next run waits at the lock. */
 const DETACHED = `
 log=/var/log/swarm-ts-install.log
@@ -96,7 +105,8 @@ export async function installPackage(
   const { aptLock } = PROVISION_LIMITS;
   const args = [INSTALL, 'install', remotePath(file), `${aptLock.max}`, `${recommended}`];
   await reconnecting(report, async () => {
-    report(`installing ${file.version}`);
+    const isBusy = await machine.perl(APT_IS_BUSY);
+    report(`installing ${file.version}${isBusy ? ', after another apt process' : ''}`);
     await machine.run(DETACHED, { args, timeoutMs });
   });
 }

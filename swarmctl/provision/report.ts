@@ -3,7 +3,6 @@ import { VERSION } from '../../common/version.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import { renderTable } from '../output/table.ts';
-import { wrapped } from '../output/wrap.ts';
 import { installedVersion } from './plan/machine-checks.ts';
 import type { NodePlan, Plan, Step } from './plan/plan.ts';
 import { isError, type Problem } from './plan/problem.ts';
@@ -20,7 +19,9 @@ export function reportProblems({ err }: Context, problems: readonly Problem[]): 
   for (const { severity, machines, text, remedy } of sorted) {
     const parts = [severity.toUpperCase(), truncatedList([...machines], 20), text];
     const title = parts.filter(Boolean).join(': ').replaceAll('\n', '\n  ');
-    err.write(`\n${[title, ...(remedy ? wrapped(remedy, '  ') : [])].join('\n')}\n`);
+    // One sentence per line, because wrapping would split the commands in a remedy.
+    const sentences = remedy.split(/(?<=\.) /).filter(Boolean);
+    err.write(`\n${[title, ...sentences].join('\n  ')}\n`);
   }
   const errors = sorted.filter(isError).length;
   if (errors > 0) throw new CliError(`\nFound ${plural(errors, 'problem')}. Nothing was changed.`);

@@ -2,6 +2,7 @@ import { sleep, systemClock } from '../../common/async/clock.ts';
 import type { Info, NodeObject } from '../../common/docker/api-types.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { plural } from '../../common/text.ts';
+import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDestination, type SshDestination } from '../ssh/destination.ts';
 import { apiOf, readCluster } from './cluster-reader.ts';
@@ -78,17 +79,22 @@ export class Surveyor {
 
   /** The cluster that an earlier `cluster create` began on these machines. */
   async findResumable(machines: readonly Facts[]): Promise<Cluster | undefined> {
-    const manager = machines.find(({ info }) => info?.Swarm.ControlAvailable);
-    if (!manager) return undefined;
-    try {
-      const cluster = await readCluster(apiOf(this.machineOf(manager.name)));
-      // With a machine missing, the command fails anyway, and must not advise the others to leave.
-      const isIncomplete = machines.length < this.#machines.size;
-      return isResumable(cluster, machines, isIncomplete) ? cluster : undefined;
-    } catch (failure) {
-      this.problems.push(error(manager.name, `cannot read its cluster: ${errorMessage(failure)}`));
-      return undefined;
+    const managers = machines.filter(({ info }) => info?.Swarm.ControlAvailable);
+    const byCluster = new Map(managers.map(({ name, info }) => [info?.Swarm.Cluster?.ID, name]));
+    // With a machine missing, the command fails anyway, and must not advise the others to leave.
+    const isIncomplete = machines.length < this.#machines.size;
+    for (const name of byCluster.values()) {
+      try {
+        const cluster = await readCluster(apiOf(this.machineOf(name)));
+        if (isResumable(cluster, machines, isIncomplete)) return cluster;
+      } catch (failure) {
+        // Fatal: without the list of nodes, every member would look foreign.
+        throw new CliError(
+          `${name} is a manager of a cluster that cannot be read: ${errorMessage(failure)}`,
+        );
+      }
     }
+    return undefined;
   }
 
   async #inspect(destinations: readonly SshDestination[], problem: typeof error): Promise<Facts[]> {
