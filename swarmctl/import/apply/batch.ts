@@ -12,6 +12,7 @@ import {
   restartWriter,
   stopWriter,
   waitUntilStopped,
+  wasKilled,
 } from '../source/writers.ts';
 import { provideImage } from './images.ts';
 import { createObjects } from './objects.ts';
@@ -62,6 +63,13 @@ async function finalCopy(
     }
     await waitUntilStopped(session, batch);
     await copy();
+    for (const { workload } of live) {
+      if (await wasKilled(session, workload))
+        say(
+          session,
+          `WARNING: ${workload.name} did not shut down by itself and was killed, so its data is as after a crash`,
+        );
+    }
     const active = await activeWriters(session, batch);
     if (active.length > 0)
       throw new CliError(`${listed(active)} started at the source during the copy`);

@@ -51,20 +51,32 @@ export async function startServices(
   services: readonly ServicePlan[],
 ): Promise<void> {
   const { context } = session;
-  const plans = new Map<string, StackPlan>();
+  const deploy = async (stack: string, members: readonly ServicePlan[]) =>
+    context.api.post<StackPlan>(stackPath(stack, 'deploy'), {
+      body: await deployRequest(session, members, NO_OBJECTS),
+    });
   for (const [stack, members] of byStack(services)) {
     say(session, ...members.map(({ workload }) => `Starting ${workload.name}`));
     if (stack) {
       await markStack(session, stack);
-      const body = await deployRequest(session, members, NO_OBJECTS);
-      plans.set(stack, await context.api.post<StackPlan>(stackPath(stack, 'deploy'), { body }));
+      const { Warnings } = await deploy(stack, members);
+      say(session, ...Warnings.map((text) => `WARNING: ${text}`));
     } else for (const member of members) await createService(session, member);
   }
-  for (const [stack, plan] of plans) await followPlan(context, stack, plan, { quiet: true });
   await requireServing(
     session,
-    services.map(({ workload }) => workload).filter(({ stack }) => !stack),
+    services.map(({ workload }) => workload),
   );
+  for (const [stack, members] of byStack(services)) {
+    // Early crashes may have failed the rollout. The same request writes nothing, and assesses it again.
+    if (stack)
+      await followPlan(
+        context,
+        stack,
+        { ...(await deploy(stack, members)), Warnings: [] },
+        { quiet: true },
+      );
+  }
 }
 
 async function deployRequest(

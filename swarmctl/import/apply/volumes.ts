@@ -6,7 +6,8 @@ import { errorMessage } from '../../../common/errors.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiError } from '../../client.ts';
 import { LABELS, type Volume } from '../model.ts';
-import { type DataPlan, isUsed, type Location, type VolumeCopy } from '../plan/volumes.ts';
+import type { DataPlan, Location, VolumeCopy } from '../plan/data-plan.ts';
+import { isUsed } from '../plan/volumes.ts';
 import { engineOf, type Session, say } from '../session.ts';
 import { NodeFiles } from '../source/files.ts';
 

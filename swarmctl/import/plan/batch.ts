@@ -1,6 +1,7 @@
 // A batch is a stack or a lone service, together with those that share its data.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { LABELS } from '../model.ts';
+import type { DataPlan } from './data-plan.ts';
 import { type DataUse, dataKey, isWriting } from './data-uses.ts';
 import {
   attachmentsOf,
@@ -13,7 +14,7 @@ import { listed, type Scope, unique } from './scope.ts';
 import { planService, type ServicePlan } from './services.ts';
 import { type WayBack, wayBack } from './stopping.ts';
 import { routeSuggestions } from './traefik.ts';
-import { type DataPlan, planData } from './volumes.ts';
+import { planData } from './volumes.ts';
 import { isLeftOut, shouldServe, type Workload } from './workloads.ts';
 
 /** A workload with its data, and the remarks from finding that. */

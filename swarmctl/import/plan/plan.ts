@@ -14,11 +14,12 @@ import {
   type Target,
 } from '../model.ts';
 import { type Batch, batchesOf, type Member, planBatch } from './batch.ts';
+import { emptyDataPlan } from './data-plan.ts';
 import { dataMounts, dataUses, isChosen } from './data-uses.ts';
 import { labelsToAdd, mapNodes } from './nodes.ts';
 import { planObjects, referencesOf } from './objects.ts';
 import { listed, remarks, type Scope, unique } from './scope.ts';
-import { checkDestinations, emptyDataPlan, planUnusedVolume } from './volumes.ts';
+import { checkDestinations, planUnusedVolume } from './volumes.ts';
 import { isLeftOut, pathOf, workloadOf } from './workloads.ts';
 
 export interface Plan {

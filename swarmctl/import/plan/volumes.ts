@@ -3,54 +3,19 @@ import { slotVolumeName } from '../../../common/data-names.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { Mount, NodeObject } from '../../../common/docker/api-types.ts';
 import { groupBy } from '../../../common/group-by.ts';
-import { shellWord } from '../../../common/text.ts';
+import { hostnameOf, LABELS, nodeName, serviceIdOf, type Volume, writesTo } from '../model.ts';
 import {
-  hostnameOf,
-  LABELS,
-  nodeName,
-  type StringMap,
-  serviceIdOf,
-  type Volume,
-  writesTo,
-} from '../model.ts';
+  type DataPlan,
+  emptyDataPlan,
+  type Location,
+  locate,
+  type VolumeCopy,
+} from './data-plan.ts';
 import { type DataUse, dataUses, expandSource, isWriting } from './data-uses.ts';
+import { planDefinition, planHostData } from './external-data.ts';
 import { isSchedulable } from './nodes.ts';
 import { remarks, type Scope } from './scope.ts';
 import { isLeftOut, mountsOf, pathOf, shouldServe, type Workload } from './workloads.ts';
-
-export interface Location {
-  readonly nodeId: string;
-  readonly name: string;
-  /** `HOSTNAME/NAME` */
-  readonly text: string;
-}
-
-export interface VolumeCopy {
-  readonly from: Location;
-  readonly to: Location;
-  readonly labels: StringMap;
-  /** `replace` overwrites an earlier copy, `fill` only an empty volume, and `keep` nothing. */
-  readonly action: 'replace' | 'fill' | 'keep';
-  /** A task must have started with it for the import to succeed. */
-  readonly isServed: boolean;
-}
-
-export interface DataPlan {
-  readonly copies: VolumeCopy[];
-  /** Volumes with driver options: they are defined again, and their data stays where it is. */
-  readonly definitions: { readonly to: Location; readonly volume: Volume }[];
-  /** Host paths that the user has provided. */
-  readonly binds: { readonly from: Location; readonly to: Location }[];
-  /** Unused rehearsal copies on nodes that the plan no longer chooses. */
-  readonly obsolete: Location[];
-}
-
-export const emptyDataPlan = (): DataPlan => ({
-  copies: [],
-  definitions: [],
-  binds: [],
-  obsolete: [],
-});
 
 /** `uses` are those of all services that share the data; `pending` those that the target still lacks. */
 export function planData(
@@ -75,7 +40,10 @@ export function planData(
         use.kind === 'host' ? [node] : scope.target.nodes.filter(isSchedulable),
         to.name,
       );
-    if (use.kind === 'host') planHostData(scope, plan, use, { from, to });
+    const writer = sharers.find(
+      (one) => isWriting(one) && one.workload.state === 'live' && pending.includes(one.workload),
+    );
+    if (use.kind === 'host') planHostData(scope, plan, writer ?? use, { from, to });
   }
   checkDestinations(scope, plan, uses);
   for (const workload of pending) refuseSkippedCopies(scope, plan, workload);
@@ -181,7 +149,9 @@ export function checkDestinations(
     const origin = volume.Labels?.[LABELS.origin] ?? '';
     const planned = named.find(({ to }) => to.nodeId === volume.nodeId);
     if (planned?.labels[LABELS.origin] === origin) continue;
-    const isOfSharer = !planned && uses.some((use) => originOf(scope, use) === origin);
+    const isRelocated = named.some(({ labels }) => labels[LABELS.origin] === origin);
+    const isOfSharer =
+      !planned && !isRelocated && uses.some((use) => originOf(scope, use) === origin);
     const isRehearsal =
       origin.startsWith(`${source.cluster.ID}/`) &&
       !isUsed(volume) &&
@@ -214,49 +184,6 @@ function refuseSkippedCopies(scope: Scope, { copies }: DataPlan, workload: Workl
   }
 }
 
-function planDefinition(
-  { target, blockers }: Scope,
-  { definitions }: DataPlan,
-  volume: Volume,
-  nodes: readonly NodeObject[],
-  name: string,
-): void {
-  for (const { ID } of nodes) {
-    const to = locate(target, ID, name);
-    const present = target.volumes.find(({ nodeId, Name }) => nodeId === ID && Name === name);
-    if (present && present.Options?.['device'] !== volume.Options?.['device'])
-      blockers.add(`volume ${to.text} exists here with other driver options: remove it.`);
-    if (!present && !definitions.some((one) => one.to.text === to.text))
-      definitions.push({ to, volume });
-  }
-}
-
-function planHostData(
-  scope: Scope,
-  plan: DataPlan,
-  use: DataUse,
-  ends: Pick<VolumeCopy, 'from' | 'to'>,
-): void {
-  const { source, target, choices, blockers, notes } = scope;
-  const device = use.volume?.Options?.['device'];
-  const from = locate(source, ends.from.nodeId, device ?? ends.from.name);
-  const to = locate(target, ends.to.nodeId, device ?? ends.to.name);
-  const { name, state } = use.workload;
-  const isChanging = isWriting(use) && state === 'live';
-  if (choices.useExisting.includes(from.name)) {
-    if (shouldServe(use.workload) && choices.start) plan.binds.push({ from, to });
-    if (isChanging)
-      notes.add(
-        `${name} still writes to ${from.text}. Unless ${to.text} is the same shared storage, it lacks the latest writes.`,
-      );
-    return;
-  }
-  const stop = isChanging && choices.start ? 'Stop the writer with --stop-source --no-start. ' : '';
-  (choices.start && state !== 'finished' ? blockers : notes).add(
-    `${name} mounts the host path ${from.text}, which is not copied. ${stop}Copy it to ${to.text} (rsync -aHAX --numeric-ids) or mount the same storage there, then add --use-existing ${shellWord(from.name)}`,
-  );
-}
-
 function refuseContainerWriters(
   { source, blockers }: Scope,
   { nodeId, name, text }: Location,
@@ -280,14 +207,6 @@ function destinationOf(
     `source node ${nodeName(source, nodeId)} has data, but ${cause}: choose one with --node OLD=NEW.`,
   );
   return undefined;
-}
-
-function locate(swarm: Scope['source' | 'target'], nodeId: string, name: string): Location {
-  return {
-    nodeId,
-    name,
-    text: `${nodeName(swarm, nodeId)}${name.startsWith('/') ? ':' : '/'}${name}`,
-  };
 }
 
 function originOf({ source }: Scope, { nodeId, name }: Pick<Location, 'nodeId' | 'name'>): string {

@@ -3,14 +3,18 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ServiceObject, ServiceSpec } from '../../../common/docker/api-types.ts';
 import { IMPORT_LIMITS } from '../../../common/limits/import.ts';
 import { CliError } from '../../cli-error.ts';
+import { filtersQuery } from '../../client.ts';
+import { jsonLines } from '../../output/json-lines.ts';
 import { poll } from '../../poll.ts';
-import { type Container, isActive, serviceIdOf, writesTo } from '../model.ts';
+import { type Container, isActive, type StringMap, serviceIdOf, writesTo } from '../model.ts';
 import type { Batch, Writer } from '../plan/batch.ts';
 import { listed } from '../plan/scope.ts';
 import { stoppedSpec } from '../plan/stopping.ts';
 import { hasEnded, lastTasks, type Workload, workloadOf } from '../plan/workloads.ts';
 import { engineOf, type Session, sourceTasks } from '../session.ts';
 import { NodeFiles } from './files.ts';
+
+const SIGKILL_STATUS = '137';
 
 /** Throws if the plan no longer says where the service's data is. */
 export async function requireUnchanged(session: Session, workload: Workload): Promise<void> {
@@ -97,6 +101,20 @@ export async function activeWriters(
     }
   }
   return names;
+}
+
+/** Whether a task ended by SIGKILL. Docker removes a scaled-down task, so only its node's events tell. */
+export async function wasKilled(session: Session, { replicas }: Workload): Promise<boolean> {
+  for (const { nodeId, taskId } of replicas) {
+    const { api } = engineOf(session, nodeId);
+    const { SystemTime } = await api.get<{ SystemTime: string }>('/info');
+    const filters = filtersQuery(['event=die', `label=com.docker.swarm.task.id=${taskId}`]);
+    const query = { since: 1, until: (Date.parse(SystemTime) / 1000).toFixed(3), ...filters };
+    const events = await api.stream('GET', '/events', { query });
+    for await (const { Actor } of jsonLines<{ Actor: { Attributes: StringMap } }>(events))
+      if (Actor.Attributes['exitCode'] === SIGKILL_STATUS) return true;
+  }
+  return false;
 }
 
 function inspect({ manager }: Session, { service }: Workload): Promise<ServiceObject> {

@@ -89,6 +89,15 @@ test('skipped data is not replaced by its rehearsal copy', () => {
   assert.match(text, /BLOCKED: shop_db would start with a rehearsal copy/);
 });
 
+test('a provided host path counts only once its writer has stopped', () => {
+  const bind = mount('/srv/a', 'bind');
+  const services = [service('shop_app', [{ ...bind, ReadOnly: true }]), service('shop_db', [bind])];
+  const source = { ...SHOP, services, tasks: [...SHOP.tasks, task('shop_app', 'old-2')] };
+  const choices = { useExisting: ['/srv/a'] };
+  assert.match(plan(source, {}, choices).text, /BLOCKED: .*First stop the writer/);
+  assert.match(plan(afterStop(source), {}, choices).text, /use the files at new-2:/);
+});
+
 test('an imported stack is left alone, and a foreign one blocks', () => {
   const { batch } = plan(afterStop(SHOP), { services: [DB], config: [MARKER] });
   assert.deepEqual([batch?.services, batch?.copies, batch?.blockers.size], [[], [], 0]);

@@ -1,0 +1,44 @@
+import { nodeName, type StringMap, type Volume } from '../model.ts';
+import type { Scope } from './scope.ts';
+
+export interface Location {
+  readonly nodeId: string;
+  readonly name: string;
+  /** `HOSTNAME/NAME` */
+  readonly text: string;
+}
+
+export interface VolumeCopy {
+  readonly from: Location;
+  readonly to: Location;
+  readonly labels: StringMap;
+  /** `replace` overwrites an earlier copy, `fill` only an empty volume, and `keep` nothing. */
+  readonly action: 'replace' | 'fill' | 'keep';
+  /** A task must have started with it for the import to succeed. */
+  readonly isServed: boolean;
+}
+
+export interface DataPlan {
+  readonly copies: VolumeCopy[];
+  /** Volumes with driver options: they are defined again, and their data stays where it is. */
+  readonly definitions: { readonly to: Location; readonly volume: Volume }[];
+  /** Host paths that the user has provided. */
+  readonly binds: { readonly from: Location; readonly to: Location }[];
+  /** Unused rehearsal copies on nodes that the plan no longer chooses. */
+  readonly obsolete: Location[];
+}
+
+export const emptyDataPlan = (): DataPlan => ({
+  copies: [],
+  definitions: [],
+  binds: [],
+  obsolete: [],
+});
+
+export function locate(swarm: Scope['source' | 'target'], nodeId: string, name: string): Location {
+  return {
+    nodeId,
+    name,
+    text: `${nodeName(swarm, nodeId)}${name.startsWith('/') ? ':' : '/'}${name}`,
+  };
+}
