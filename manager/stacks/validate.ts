@@ -64,7 +64,10 @@ export function* checkedModel({ name, model, only, keep }: DeployStackRequest): 
     'Services',
     services.map(({ key }) => key),
   );
-  refuseRepeats('Services', services.flatMap(serviceNames));
+  refuseRepeats(
+    'Services',
+    services.flatMap((service) => serviceNames(name, service)),
+  );
   const byKey = new Map(services.map((service) => [service.key, service]));
   const unknown = only.find((key) => !byKey.has(key));
   if (unknown !== undefined) throw invalid(`stack ${name} has no service ${unknown}`);
@@ -125,10 +128,10 @@ function canComplete(spec: ServiceSpec): boolean {
   return isJob({ spec }) || restartOf(spec.task?.restart).condition !== Restart.ANY;
 }
 
-function serviceNames({ spec, preStart }: StackService): string[] {
+function serviceNames(stack: string, { spec, preStart }: StackService): string[] {
   const name = nameOf(spec).toLowerCase();
   return [
-    ...qualifiedNames(spec).map((one) => one.toLowerCase()),
+    ...qualifiedNames(spec && withStackLabel(spec, stack)).map((one) => one.toLowerCase()),
     ...preStart.map((_, step) => preStartName(name, step)),
   ];
 }
