@@ -26,8 +26,16 @@ export function addAddressFlag(command: Command): Command {
 }
 
 export function addProvisionFlags(command: Command): Command {
-  return addAddressFlag(command)
-    .option('--managers <n>', 'odd number of managers in the whole cluster', parseManagers)
+  addAddressFlag(command).option(
+    '--managers <n>',
+    'odd number of managers in the whole cluster',
+    parseManagers,
+  );
+  return addInstallFlags(command);
+}
+
+export function addInstallFlags(command: Command): Command {
+  return command
     .option('--release <dir|url>', 'location of the server packages of this version')
     .option('--dry-run', 'check the machines and show the plan, but change nothing')
     .option('-y, --yes', 'do not ask for confirmation');

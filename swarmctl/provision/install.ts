@@ -81,7 +81,7 @@ rm -f "$package"
 rmdir --ignore-fail-on-non-empty /var/cache/swarm-ts
 `;
 
-const remotePath = ({ sha256 }: PackageFile) => `/var/cache/swarm-ts/${sha256}.deb`;
+export const remotePath = ({ sha256 }: PackageFile) => `/var/cache/swarm-ts/${sha256}.deb`;
 
 /** Copies the package to the machine unless it is there, and verifies it there. */
 export function uploadPackage(machine: Machine, file: PackageFile, report: Report): Promise<void> {

@@ -5,6 +5,7 @@ import { serverPackage } from '../release/server-package.ts';
 import { closeSharedConnection } from '../ssh/multiplex.ts';
 import { applyPlan } from './apply.ts';
 import type { ManagerApi } from './cluster-reader.ts';
+import type { Facts } from './facts/facts.ts';
 import type { PackageFile } from './install.ts';
 import type { Inventory } from './inventory.ts';
 import { checkNetwork } from './network/check.ts';
@@ -47,7 +48,10 @@ export async function provision(
   options: ProvisionOptions,
 ): Promise<Inventory | undefined> {
   const { plan, addresses } = await preflight(surveyor, target, options);
-  const packages = await fetchPackages(context, surveyor, plan, options.release);
+  const installing = plan.nodes
+    .filter(({ steps }) => steps.includes('install'))
+    .map(({ facts }) => facts);
+  const packages = await fetchPackages(context, surveyor, installing, options.release);
   reportProblems(context, surveyor.problems);
   const hasSteps = plan.nodes.some(({ steps }) => steps.length > 0);
   print(context, planTable(plan, addresses));
@@ -79,16 +83,15 @@ export async function provision(
   return new Map([...ids].map(([name, id]) => [id, machineOf(name).destination]));
 }
 
-async function fetchPackages(
+export async function fetchPackages(
   { env }: Context,
   { problems }: Surveyor,
-  { nodes }: Plan,
+  installing: readonly Facts[],
   source: string | undefined,
 ): Promise<Map<string, PackageFile>> {
-  const installing = nodes.filter(({ steps }) => steps.includes('install'));
   const packages = new Map<string, PackageFile>();
   for (const architecture of ['amd64', 'arm64'] as const) {
-    if (!installing.some(({ facts }) => facts.architecture === architecture)) continue;
+    if (!installing.some((facts) => facts.architecture === architecture)) continue;
     try {
       packages.set(architecture, await serverPackage({ source, architecture, env }));
     } catch (failure) {

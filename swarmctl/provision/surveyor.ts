@@ -51,7 +51,7 @@ export class Surveyor {
 
   inspect(destinations: readonly SshDestination[]): Promise<Facts[]> {
     print(this.#context, `Checking ${plural(destinations.length, 'machine')}...`);
-    return this.#inspect(destinations, error);
+    return this.inspectQuietly(destinations, error);
   }
 
   /** Inspects nodes of the current context's cluster, as far as their SSH destinations are known. */
@@ -71,7 +71,7 @@ export class Surveyor {
       const remedy = '`swarmctl cluster add HOST` records that of a member.';
       this.problems.push(warning(nodeName(node), text, remedy));
     }
-    return this.#inspect(
+    return this.inspectQuietly(
       nodes.flatMap(({ ID }) => inventory.get(ID) ?? []),
       problem,
     );
@@ -97,7 +97,10 @@ export class Surveyor {
     return undefined;
   }
 
-  async #inspect(destinations: readonly SshDestination[], problem: typeof error): Promise<Facts[]> {
+  async inspectQuietly(
+    destinations: readonly SshDestination[],
+    problem: typeof error,
+  ): Promise<Facts[]> {
     const machines = destinations.flatMap((destination) => {
       const machine = this.#fleet.machine(destination);
       if (this.#machines.has(machine.name)) return [];

@@ -1,10 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkoutOf } from '../compat/checkout.ts';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { fetchDebianImage } from '../lab/debian-images.ts';
+import { quickRelease } from '../package/quick-release.ts';
+import { releasePackage } from '../package/revision.ts';
+import { systemImage } from '../package/system-image.ts';
 import { commitSeed } from '../sim/batch/commit-seed.ts';
 import { runFiles } from '../support/run-files.ts';
 import { matching, rotated } from '../support/schedule.ts';
@@ -72,6 +75,10 @@ function prepare(names: readonly string[]): void {
   if (names.includes('windows-client.test.ts')) run('test/support/install-packages.sh', 'wine');
   run('./cluster.sh', 'prepare');
   fetchDebianImage('postgres');
+  const sources = names.map((name) => readFileSync(join(directory, name), 'utf8')).join();
+  if (sources.includes('/bare-hosts.ts')) systemImage();
+  if (sources.includes('/quick-release.ts')) quickRelease();
+  if (sources.includes('/old-cluster.ts')) releasePackage(LAST_RELEASE);
   for (const { commit } of RELEASES) {
     try {
       checkoutOf(commit);

@@ -51,11 +51,16 @@ export async function formSwarm(first: Machine, second: Machine): Promise<void> 
   for (const machine of [first, second]) await configure(machine);
   await first.run('swarmctl', 'init');
   await joinSwarm(second, first, 'worker');
+  await createGreeters(first);
+}
+
+/** The service `web`, published on PORT. */
+export async function createGreeters(manager: Machine): Promise<void> {
   const create = ['service', 'create', '--name', 'web', '--replicas', '4'];
   const publish = ['--publish', `${PORT}:${GREETER_PORT}`];
   const { folder, command } = GREETER;
   const mount = ['--mount', `type=bind,source=${folder},target=${folder},readonly`];
-  await first.run('swarmctl', ...create, ...publish, ...mount, GREETER.image, ...command);
+  await manager.run('swarmctl', ...create, ...publish, ...mount, GREETER.image, ...command);
 }
 
 export async function joinSwarm(

@@ -20,17 +20,14 @@ export class Machine {
   readonly address: string;
   readonly #image: string;
   readonly #home: string;
-  readonly #netns: string;
   #supervisor = 0;
 
   constructor(init: { name: string; address: string; suite?: string }) {
     this.name = init.name;
     this.address = init.address;
     this.#image = systemImage(init.suite);
-    this.#home = join(directoryOf(LAB_NAME), 'hosts', init.name);
-    this.#netns = `${LAB_NAME}-lab-${init.name}`;
+    this.#home = homeOf(init.name);
     mkdirSync(this.#home, { recursive: true });
-    writeFileSync(join(this.#home, 'address'), this.address);
     // A copy, because containerd's overlays cannot be stacked on an overlay.
     execFileSync('cp', ['-a', join(this.#image, 'root'), this.#home]);
     this.write('/etc/hostname', `${this.name}\n`);
@@ -50,7 +47,7 @@ export class Machine {
 
   /** Resolves when every unit has started or failed. */
   async boot(): Promise<void> {
-    this.#plug();
+    const netns = plug(this.name, this.address);
     const logFile = join(this.#home, 'boot.log');
     const log = openSync(logFile, 'w');
     const child = spawn(
@@ -60,7 +57,7 @@ export class Machine {
         ...['--quiet', '--boot', '--directory', this.file('/'), `--machine=${this.name}`],
         ...['--register=no', '--keep-unit', '--capability=all', '--resolv-conf=off'],
         ...['--link-journal=no', `--bind-ro=${this.#image}/apt:/var/local/apt`],
-        `--network-namespace-path=/run/netns/${this.#netns}`,
+        `--network-namespace-path=/run/netns/${netns}`,
         // systemd 256 and later boot on cgroup v1 only when told to.
         'SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1',
       ],
@@ -105,18 +102,24 @@ export class Machine {
     assert.equal(readFileSync(`/proc/${first}/comm`, 'utf8'), 'systemd\n');
     return Number(first);
   }
+}
 
-  #plug(): void {
-    const ip = (...args: string[]) => execFileSync('ip', args);
-    const [netns, lab, cable] = [this.#netns, `${LAB_NAME}-lab-net`, `h-${this.name}`];
-    ip('netns', 'add', netns);
-    ip('-n', lab, 'link', 'add', cable, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', netns);
-    ip('-n', lab, 'link', 'set', cable, 'master', 'br0', 'up');
-    ip('-n', netns, 'link', 'set', 'lo', 'up');
-    ip('-n', netns, 'address', 'add', `${this.address}/${PREFIX_LENGTH}`, 'dev', 'eth0');
-    ip('-n', netns, 'link', 'set', 'eth0', 'up');
-    ip('-n', netns, 'route', 'add', 'default', 'via', '192.168.77.1');
-  }
+const homeOf = (name: string) => join(directoryOf(LAB_NAME), 'hosts', name);
+
+/** Adds a network namespace to the lab's switch, until the lab goes down. Returns its name. */
+export function plug(name: string, address: string): string {
+  mkdirSync(homeOf(name), { recursive: true });
+  writeFileSync(join(homeOf(name), 'address'), address);
+  const ip = (...args: string[]) => execFileSync('ip', args);
+  const [netns, lab, cable] = [`${LAB_NAME}-lab-${name}`, `${LAB_NAME}-lab-net`, `h-${name}`];
+  ip('netns', 'add', netns);
+  ip('-n', lab, 'link', 'add', cable, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', netns);
+  ip('-n', lab, 'link', 'set', cable, 'master', 'br0', 'up');
+  ip('-n', netns, 'link', 'set', 'lo', 'up');
+  ip('-n', netns, 'address', 'add', `${address}/${PREFIX_LENGTH}`, 'dev', 'eth0');
+  ip('-n', netns, 'link', 'set', 'eth0', 'up');
+  ip('-n', netns, 'route', 'add', 'default', 'via', '192.168.77.1');
+  return netns;
 }
 
 export function generateSshKey(path: string): void {

@@ -17,7 +17,7 @@ if (!file) throw new Error('There is no package yet: npm run package -- --quick 
 const deb = join(PACKAGES, file);
 const [first = '', ...more] = process.argv.slice(2);
 const old = first === 'upgrade' ? packageOf(more[0] ?? '') : undefined;
-const lab = await Lab.up({ managers: 1, workers: 0, swarm: false });
+const lab = await Lab.up({ managers: 0, workers: 0, swarm: false });
 try {
   if (old) await upgrade(old, deb);
   else

@@ -1,43 +1,36 @@
 import assert from 'node:assert/strict';
 import { errorMessage } from '../../common/errors.ts';
 import { raisePriority } from '../../common/process/priority.ts';
-import { LinuxKernel } from '../../netdriver/index.ts';
 import { LAB_NAME } from '../e2e/lab.ts';
 import { Load } from '../storm/load.ts';
-import { greetTcp, type Place } from '../storm/probes.ts';
+import { greetTcp, outsideOf, type Place } from '../storm/probes.ts';
 import { PORT } from './installation.ts';
-import type { Machine } from './machine.ts';
+import { type Machine, plug } from './machine.ts';
 
-/** A SYN that was lost is sent again after a second. */
-const LATE_MS = 1_000;
-const PATIENCE_MS = 10_000;
-/**
- * A client for each machine: the one outside, and the host of the lab. A single one could use a port for both,
- * which tasks mistake for one connection.
- */
-const CLIENTS: readonly Place[] = ['net', 'manager'].map((name) => ({
-  kernel: new LinuxKernel(),
-  netns: `${LAB_NAME}-lab-${name}`,
-}));
+const TIMEOUT_MS = 10_000;
+const OUTSIDE = outsideOf(LAB_NAME);
 
 /** Asks the service of formSwarm through a machine, once, from outside of the swarm. */
-export function ask({ address }: Machine, from = CLIENTS[0]!): Promise<string> {
-  return greetTcp(from, address, PORT, PATIENCE_MS);
+export function ask({ address }: Machine, from = OUTSIDE): Promise<string> {
+  return greetTcp(from, address, PORT, TIMEOUT_MS);
 }
 
-/** Steady requests through two machines, each over a new connection and none of them repeated. */
+/** Steady requests through each machine, each over a new connection and none of them repeated. */
 export class Requests {
   readonly #load: Load;
   readonly #failures: string[] = [];
+  readonly #lateMs: number;
   #answered = 0;
 
-  constructor(machines: readonly [Machine, Machine]) {
-    // Who is busy when an answer comes would take it for late.
+  constructor(machines: readonly Machine[], { lateMs = Infinity } = {}) {
+    this.#lateMs = lateMs;
+    // A starved client would count responses as late.
     raisePriority();
-    const probes = machines.map((machine, index) => ({
-      name: machine.name,
-      ask: () => this.#ask(machine, CLIENTS[index]!),
-    }));
+    const probes = machines.map((machine, index) => {
+      // A single client could use one source port for two machines, which a task sees as one connection.
+      const from = { ...OUTSIDE, netns: plug(`client-${index}`, `192.168.77.${201 + index}`) };
+      return { name: machine.name, ask: () => this.#ask(machine, from) };
+    });
     this.#load = new Load(probes);
   }
 
@@ -45,6 +38,7 @@ export class Requests {
   async stop(): Promise<number> {
     await this.#load.stop();
     assert.deepEqual(this.#failures, []);
+    assert.ok(this.#answered > 0);
     return this.#answered;
   }
 
@@ -52,7 +46,7 @@ export class Requests {
     const [begun, began] = [new Date().toISOString(), performance.now()];
     const end = await ask(machine, from).then(() => 'answered', errorMessage);
     const ms = Math.round(performance.now() - began);
-    if (end === 'answered' && ms < LATE_MS) this.#answered++;
+    if (end === 'answered' && ms < this.#lateMs) this.#answered++;
     else this.#failures.push(`${begun} through ${machine.name}: ${end} after ${ms} ms`);
   }
 }

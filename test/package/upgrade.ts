@@ -29,7 +29,8 @@ export async function upgrade(old: string, deb: string): Promise<void> {
     await converges(() => Promise.all(hosts.map((machine) => ask(machine))));
     const before = await Promise.all(hosts.map(processes));
     step(`${await versionOf(first)} runs a service`);
-    const requests = new Requests(hosts);
+    // A lost SYN is retransmitted after a second.
+    const requests = new Requests(hosts, { lateMs: 1_000 });
     await install(guest, deb);
     await visit(guest, first);
     step('a newer node works with older ones');

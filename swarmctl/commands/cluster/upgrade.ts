@@ -1,0 +1,170 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import { systemClock } from '../../../common/async/clock.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
+import { plural } from '../../../common/text.ts';
+import { VERSION } from '../../../common/version.ts';
+import { CliError } from '../../cli-error.ts';
+import { type Context, print } from '../../context.ts';
+import { collectCsv, parseDuration } from '../../options/parse.ts';
+import { confirm } from '../../options/prompt.ts';
+import { currentContext } from '../../provision/cluster-context.ts';
+import { addInstallFlags, HOSTS_HELP, parseHosts } from '../../provision/flags.ts';
+import { rememberNodes } from '../../provision/inventory.ts';
+import { isManager } from '../../provision/plan/plan.ts';
+import { Progress } from '../../provision/progress.ts';
+import { fetchPackages } from '../../provision/provision.ts';
+import { reportProblems } from '../../provision/report.ts';
+import { Surveyor } from '../../provision/surveyor.ts';
+import { type Discovery, discover } from '../../provision/upgrade/discover.ts';
+import {
+  actionOf,
+  isPending,
+  type Member,
+  needsRepair,
+  upgradeProblems,
+} from '../../provision/upgrade/plan.ts';
+import { haltText, namesOf, upgradeTable } from '../../provision/upgrade/report.ts';
+import { rollOut } from '../../provision/upgrade/rollout.ts';
+import { SshDriver } from '../../provision/upgrade/ssh-driver.ts';
+
+interface Flags {
+  readonly skip: readonly string[];
+  readonly backup: boolean;
+  readonly timeout?: number;
+  readonly release?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+const DEFAULT_TIMEOUT_S = PROVISION_LIMITS.ready.max;
+
+export function register(cluster: Command, context: Context): void {
+  const command = cluster
+    .command('upgrade')
+    .description("Upgrade all nodes to this client's version over SSH, one at a time")
+    .argument('[host...]', `${HOSTS_HELP}, for nodes that no context knows`)
+    .option('--skip <node>', 'leave out a node, such as one that is down', collectCsv, [])
+    .option('--no-backup', 'do not back up the cluster state first')
+    .option(
+      '--timeout <duration>',
+      `time for each node to become healthy (default: ${DEFAULT_TIMEOUT_S}s)`,
+      parseTimeoutMs,
+    );
+  addInstallFlags(command).action((hosts: string[], flags: Flags) =>
+    Surveyor.use(context, (surveyor) => upgrade(context, surveyor, hosts, flags)),
+  );
+}
+
+function parseTimeoutMs(value: string): number {
+  const ms = parseDuration(value) / 1e6;
+  if (ms > 0) return ms;
+  throw new InvalidArgumentError('use a positive duration, such as 5m');
+}
+
+async function upgrade(
+  context: Context,
+  surveyor: Surveyor,
+  hosts: readonly string[],
+  flags: Flags,
+): Promise<void> {
+  const destinations = parseHosts(hosts);
+  print(context, 'Checking the cluster...');
+  const discovery = await discover(context, surveyor, destinations, flags.skip);
+  const { members } = discovery;
+  const pending = members.filter(isPending);
+  const installing = members.filter((member) => actionOf(member) === 'upgrade');
+  const machines = installing.flatMap(({ facts }) => facts ?? []);
+  const packages = await fetchPackages(context, surveyor, machines, flags.release);
+  const label = ({ facts }: Member) => facts?.name ?? '';
+  const progress = new Progress(context, pending.map(label));
+  const report = (member: Member, status: string, detail?: string) =>
+    progress.set(label(member), status, detail);
+  const driver = new SshDriver({ members, machineOf: surveyor.machineOf, packages, report });
+  const obstacles = await Promise.all(pending.map((member) => driver.obstacles(member)));
+  reportProblems(context, [...surveyor.problems, ...upgradeProblems(members), ...obstacles.flat()]);
+
+  // Only a manager of the old release writes a backup that the old release restores.
+  const oldManagers = pending.filter((member) => isManager(member.node) && !needsRepair(member));
+  const backupSource = flags.backup ? oldManagers.at(-1) : undefined;
+  printPlan(context, discovery, backupSource);
+  if (flags.dryRun) return print(context, 'Dry run: nothing was changed.');
+  if (pending.length > 0 && context.input.isTTY) await confirm(context, flags);
+  await remember(context, surveyor, discovery);
+  if (pending.length === 0) return;
+
+  print(context, '');
+  const backup = await prepare(driver, installing, backupSource);
+  const timeoutMs = flags.timeout ?? DEFAULT_TIMEOUT_S * 1000;
+  const halt = await rollOut({ clock: systemClock, driver, members, timeoutMs, report });
+  if (backup)
+    print(
+      context,
+      `\nThe backup is ${backup}.\nIt holds the cluster's secrets: delete it when you no longer need it.`,
+    );
+  if (halt)
+    throw new CliError(haltText(halt, halt.failed ? await driver.journal(halt.failed) : ''));
+  print(context, `\nUpgraded ${plural(pending.length, 'node')} to ${VERSION}.`);
+  const skipped = members.filter(({ isSkipped }) => isSkipped);
+  if (skipped.length > 0) print(context, `Skipped: ${namesOf(skipped)}.`);
+  else if (oldManagers.length > 0)
+    print(context, 'Next, review the owners: `swarmctl owner ls --undecided`.');
+}
+
+function printPlan(
+  context: Context,
+  { cluster, members }: Discovery,
+  backupSource: Member | undefined,
+): void {
+  const pending = members.filter(isPending);
+  print(context, upgradeTable(members));
+  if (pending.length === 0) {
+    const which = members.some(({ isSkipped }) => isSkipped)
+      ? 'nodes that are not skipped'
+      : 'nodes';
+    print(context, `All ${which} run ${VERSION}: nothing to do.`);
+    return;
+  }
+  print(context, 'This restarts swarmd on one node at a time. Containers keep running.');
+  if (backupSource) print(context, `First, ${namesOf([backupSource])} backs up the cluster state.`);
+  if (
+    cluster.info.Spec.EncryptionConfig?.AutoLockManagers &&
+    pending.some(({ node }) => isManager(node))
+  ) {
+    print(
+      context,
+      'Managers are unlocked after their restart. Keep the key, in case one fails: `swarmctl swarm unlock-key`.',
+    );
+  }
+}
+
+/** The next upgrade then needs no list of hosts. */
+function remember(context: Context, { machineOf }: Surveyor, discovery: Discovery): Promise<void> {
+  const { cluster, members, isCurrentContext } = discovery;
+  const known = members.flatMap(({ node, facts }) =>
+    facts ? [[node.ID, machineOf(facts.name).destination] as const] : [],
+  );
+  const stored = isCurrentContext ? currentContext(context) : undefined;
+  return rememberNodes(context, cluster.info.ID, new Map(known), stored);
+}
+
+/** Does everything that can fail without a restart. Returns the backup's location. */
+async function prepare(
+  driver: SshDriver,
+  installing: readonly Member[],
+  backupSource: Member | undefined,
+): Promise<string | undefined> {
+  const slots = new Semaphore(PROVISION_LIMITS.installs.max);
+  const failures: string[] = [];
+  const record = (error: unknown) => void failures.push(errorMessage(error));
+  await Promise.all(
+    installing.map((member) => slots.run(() => driver.stage(member)).catch(record)),
+  );
+  const backup =
+    failures.length === 0 && backupSource
+      ? await driver.backUp(backupSource).catch(record)
+      : undefined;
+  if (failures.length > 0) throw new CliError(`\n${failures.join('\n')}\n\nNo node was upgraded.`);
+  return backup;
+}

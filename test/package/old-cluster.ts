@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs';
+import { LAST_RELEASE } from '../compat/releases.ts';
+import { lines } from '../e2e/lab.ts';
+import { configure, createGreeters, inMachine, install, joinSwarm } from './installation.ts';
+import type { Machine } from './machine.ts';
+import { releasePackage } from './revision.ts';
+
+/** Installs the last release by hand, with an edited swarmd.yaml, and runs a published service. */
+export async function formOldCluster(
+  machines: readonly Machine[],
+  managers: number,
+): Promise<void> {
+  const deb = releasePackage(LAST_RELEASE);
+  const [first, ...others] = machines as [Machine, ...Machine[]];
+  await Promise.all(
+    machines.map(async (machine) => {
+      machine.write(inMachine(deb), readFileSync(deb));
+      await install(machine, deb);
+      await configure(machine);
+    }),
+  );
+  await first.run('swarmctl', 'init');
+  for (const [index, machine] of others.entries()) {
+    await joinSwarm(machine, first, index + 1 < managers ? 'manager' : 'worker');
+  }
+  await createGreeters(first);
+}
+
+/** The version that each node reports, by hostname. */
+export async function nodeVersions(manager: Machine): Promise<string[]> {
+  const rows = await manager.run(
+    'swarmctl',
+    'node',
+    'ls',
+    '--format',
+    '{{.Hostname}} {{.EngineVersion}}',
+  );
+  return lines(rows)
+    .sort()
+    .map((row) => row.split(' ')[1] ?? '');
+}
