@@ -46,7 +46,11 @@ async function bytesReceived(): Promise<number> {
 const COMPOSE = String.raw`
 services:
   web:
-    build: {context: .\app, dockerfile: docker\Dockerfile}
+    build:
+      context: .\app
+      dockerfile: docker\Dockerfile
+      additional_contexts: [shared=D:\shared]
+      secrets: [key]
     init: true
     ports: ["$port:80"]
     env_file: env\web.env
@@ -62,11 +66,13 @@ services:
       update_config: {monitor: 100ms}
 secrets:
   token: {file: D:/token.txt}
+  key: {file: app\bin\key}
 `;
 const DOCKERFILE = `FROM ${image('busybox')}
 COPY . /app
-RUN /app/bin/build.sh && \\
-    touch /built
+COPY --from=shared a/b /built
+RUN --mount=type=secret,id=key /app/bin/build.sh && \\
+    cat /run/secrets/key >>/built
 CMD ["httpd", "-f", "-h", "/app/site"]
 `;
 
@@ -85,6 +91,7 @@ before(async () => {
   write('app/.dockerignore', crlf('bin\\obj\ndocker\\\n'));
   write('app/bin/build.sh', '#!/bin/sh\ncp /app/site/version /app/site/index.html\n');
   write('app/bin/obj/ignored', '');
+  write('app/bin/key', 'key');
   write('app/site/version', 'one');
   write('app/site/video', randomBytes(8 << 20));
   wine.write(`${PROFILE}\\motd`, 'home');
@@ -131,7 +138,7 @@ test('a project with a build, relative binds and CRLF files is deployed', { skip
     '/conf/sites/é.conf /sites/é.conf /var/data/seed/rows /etc/motd /shared/a/b /unc/a/b /run/secrets/token';
   assert.equal(
     await inWeb(`cat ${files} /built && echo "[$GREETING]"`),
-    'listen 80\r\nlisten 80\r\nseededhomedrivedrivetoken[grüß dich]',
+    'listen 80\r\nlisten 80\r\nseededhomedrivedrivetokendrivekey[grüß dich]',
   );
   assert.equal(await inWeb('ls /app/bin'), 'build.sh');
   const modes = 'stat -c %a:%u /app/site /app/site/version /var/data/seed /conf/sites/é.conf';
@@ -167,7 +174,7 @@ test('cp takes drive letters and backslashes; -v and --mount explain why not', {
   const id = await web();
   await swarmctl(`cp D:\\shared\\. ${id}:/app`);
   assert.equal(await inWeb('stat -c %a /app/a /app/a/b; cat /app/a/b'), '755\n755\ndrive');
-  await swarmctl(`cp ${id}:/conf D:\\`);
+  await swarmctl('stack cp web:/conf D:\\');
   assert.equal(wine.read('D:\\conf\\sites\\é.conf'), 'listen 80\r\n');
   for (const flag of [
     '-v D:\\shared:/a:ro',
@@ -189,9 +196,9 @@ test('cp writes what Windows can hold, and fails with a list of the rest', { ski
   assert.equal(stderr.match(/^ {2}"odd\//gm)?.length, 7, stderr);
 });
 
-test('run passes on input and the exit code; a backup is written', { skip }, async () => {
+test('exec passes on input and the exit code; a backup is written', { skip }, async () => {
   const stdin = 'echo hello; exit 3';
-  const { code, stdout } = await attempt(`run --rm -i ${image('busybox')} sh`, { stdin });
+  const { code, stdout } = await attempt('stack exec web sh', { stdin });
   assert.deepEqual([code, stdout], [3, 'hello']);
   await swarmctl('swarm backup -o D:\\swarm.backup');
   assert.ok(existsSync(wine.path('D:\\swarm.backup')));
