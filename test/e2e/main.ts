@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { fetchDocker } from '../bench/support/docker-engine.ts';
 import { checkoutOf } from '../compat/checkout.ts';
 import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { fetchDebianImage } from '../lab/debian-images.ts';
@@ -44,6 +45,8 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'backup-node-faults': ['rclone'],
   'backup-target-faults': ['rclone'],
   'port-forward': ['sshd'],
+  import: ['sshd'],
+  'import-cases': ['sshd'],
   'proxy-lifecycle': ['haproxy'],
   'recovery-drill': ['rclone'],
   'recovery-rehearsal': ['rclone'],
@@ -67,7 +70,7 @@ function rank(name: string): number {
 }
 
 /** Takes minutes on a new machine, which must not count against the timeout of any test. */
-function prepare(names: readonly string[]): void {
+async function prepare(names: readonly string[]): Promise<void> {
   const run = (file: string, ...args: string[]) => execFileSync(file, args, { stdio: 'inherit' });
   const programs = names.flatMap((name) => PINNED_PROGRAMS[stem(name)] ?? []);
   run('test/support/install-packages.sh', values.long ? 'long' : 'tests');
@@ -79,6 +82,7 @@ function prepare(names: readonly string[]): void {
   if (sources.includes('/bare-hosts.ts')) systemImage();
   if (sources.includes('/quick-release.ts')) quickRelease();
   if (sources.includes('/old-cluster.ts')) releasePackage(LAST_RELEASE);
+  if (names.some((name) => stem(name).startsWith('import'))) await fetchDocker();
   for (const { commit } of RELEASES) {
     try {
       checkoutOf(commit);
@@ -98,7 +102,7 @@ const all = readdirSync(directory)
   .sort((a, b) => rank(a) - rank(b) || a.localeCompare(b));
 const names = rotated(matching(all, filters), values.rotate ? commitSeed('.') : 0);
 
-if (!noLab && mayStart()) prepare(names);
+if (!noLab && mayStart()) await prepare(names);
 const files = names.map((name) => join(directory, name));
 // Each file has its own lab and spends much of its time waiting.
 await runFiles({ files, processes: 3, timeoutMs: FILE_TIMEOUT_MS, mayStart });

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { copyFile, writeFile } from 'node:fs/promises';
+import { copyFile, rename, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { run } from './shell.ts';
 
@@ -23,7 +23,9 @@ export async function fetchDocker(): Promise<DockerEngine> {
     await writeFile(marker, '');
   }
   const daemon = `${DIRECTORY}/dockerd.sh`;
-  await copyFile(new URL('dockerd.sh', import.meta.url), daemon);
+  // Another lab may be running the script.
+  await copyFile(new URL('dockerd.sh', import.meta.url), `${daemon}.${process.pid}`);
+  await rename(`${daemon}.${process.pid}`, daemon);
   return { cli: `${DIRECTORY}/usr/bin/docker`, daemon };
 }
 

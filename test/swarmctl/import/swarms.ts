@@ -49,7 +49,7 @@ export function service(
 ): ServiceObject {
   const [stack = '', key] = Name.split('_');
   const TaskTemplate = { ContainerSpec: { Image: 'app', Mounts }, ...template };
-  const Labels = key ? { [STACK_LABEL]: stack } : {};
+  const Labels: Record<string, string> = key ? { [STACK_LABEL]: stack } : {};
   return {
     ...META,
     ID: Name,
