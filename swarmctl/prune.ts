@@ -24,14 +24,14 @@ export interface PruneInit<T> {
 }
 
 /** `prune`: prints a warning and asks for confirmation first. */
-export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): void {
+export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): Command {
   const command = parent
     .command('prune')
     .description(init.description)
     .option('--filter <key=value>', 'filter by label=… or until=…', collect, [])
     .option('-f, --force', 'do not prompt for confirmation');
   if (init.all) command.option('-a, --all', init.all);
-  command.action(async (flags: PruneFlags) => {
+  return command.action(async (flags: PruneFlags) => {
     if (!flags.force && !(await confirm(context, `WARNING! ${init.warning(flags)}`))) return;
     const filters = [...(init.filters?.(flags) ?? []), ...flags.filter];
     const answer = await context.api.post<T>(init.path, { query: filtersQuery(filters) });

@@ -112,7 +112,7 @@ function engineRoutes(fixtures: Fixtures): Route[] {
     ...{ buildargs: LABELS, labels: LABELS, cachefrom: [repo], ulimits: ULIMITS },
     ...{ networkmode: 'none', extrahosts: [`host1000:${fixtures.address}`], cgroupparent: '' },
     ...{ cpuperiod: 0, cpuquota: 0, cpushares: 0, cpusetcpus: '0', cpusetmems: '0' },
-    ...{ memory: 0, memswap: 0, shmsize: 0 },
+    ...{ memory: 0, memswap: 0, shmsize: 0, inputs: 0 },
     ...{ remote: '', version: '1', outputs: '', securityopt: '', squash: '0', isolation: '' },
   };
   return [

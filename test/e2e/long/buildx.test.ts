@@ -128,3 +128,41 @@ test('the cache is counted and pruned, and the images stay whole', { skip }, asy
   await docker('save', '--output', join(dir, 'app.tar'), 'app', 'next');
   assert.equal(await output('app'), 'second secret');
 });
+
+test('stack deploy --builder docker passes secrets and additional contexts', { skip }, async () => {
+  const base = await context({ Dockerfile: `FROM ${image('busybox')}\nRUN echo base >/said` });
+  const shared = await context({ note: 'shared\n' });
+  const build = {
+    secrets: ['file', 'variable'],
+    additional_contexts: { parent: 'service:base', shared },
+  };
+  const app = await context({
+    key: 'file\n',
+    Dockerfile: `FROM parent
+COPY --from=shared note /
+RUN --mount=type=secret,id=file --mount=type=secret,id=variable cat /note /run/secrets/* >>/said`,
+    'compose.yaml': JSON.stringify({
+      services: { app: { build, scale: 0 }, base: { build: base, scale: 0 } },
+      secrets: { file: { file: 'key' }, variable: { environment: 'KEY' } },
+    }),
+  });
+  await lab.makeSwarm();
+  const env = [
+    'env',
+    '-C',
+    app,
+    'KEY=variable',
+    'DOCKER_BUILDKIT=1',
+    `DOCKER_CONFIG=${dir}/config`,
+  ];
+  // Through another address than docker's, which would otherwise switch to its default context.
+  const swarmctl = ['swarmctl', '-H', lab.socket('manager')];
+  await lab.exec('manager', ...env, ...swarmctl, 'stack', 'deploy', '--builder=docker', 'shop');
+  const built = await docker(
+    'service',
+    'inspect',
+    '-f{{.Spec.TaskTemplate.ContainerSpec.Image}}',
+    'shop_app',
+  );
+  assert.equal(await output(built.trim(), 'cat', '/said'), 'base\nshared\nfile\nvariable');
+});
