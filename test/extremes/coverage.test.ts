@@ -22,7 +22,7 @@ const ROUTES = routesOf({
 
 /** Read only to see whether they are present, or, in a seccomp profile, part of a string field. */
 const MARKERS =
-  /(PluginSpec|(ContainerSpec|PreStart)\.Mounts\.ImageOptions|NetworkAttachmentSpec|ClusterVolumeSpec|Global|GlobalJob|Configs\.Runtime|EncryptionConfig| profile\..*)$/;
+  /(PluginSpec|(ContainerSpec|PreStart)\.Mounts\.ImageOptions|NetworkAttachmentSpec|ClusterVolumeSpec|Global|GlobalJob|Configs\.Runtime|Sidecars\.(Networks|Placement|RestartPolicy|Sidecars)|EncryptionConfig| profile\..*)$/;
 
 test('every POST and PUT route has extreme values, or a reason not to', () => {
   const paths = new Set<string>();
@@ -41,7 +41,8 @@ test('every field that a route reads, flags aside, is in one of its samples', as
   const read = new Map<string, boolean>();
   let route = '';
   const note = (field: string, isCovered: boolean) => {
-    const key = `${route} ${field}`;
+    // A sidecar shares these fields, their reader and their checks with the main container.
+    const key = `${route} ${field.replace(/Sidecars\.(?=ContainerSpec|Resources|LogDriver)/, '')}`;
     read.set(key, isCovered || (read.get(key) ?? false));
   };
   const { value, optionalBoolean, fail } = JsonReader.prototype;

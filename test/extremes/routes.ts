@@ -286,7 +286,7 @@ function stackRoute(fixtures: Fixtures): Route {
   const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
   const bodies = [
     { Only: [SUBJECT], Keep: [SUBJECT], BaseRevision: 0, Timeout: 60 },
-    service({ DependsOn, RegistryAuth }),
+    service({ DependsOn, RegistryAuth, SidecarRegistryAuth: { side: RegistryAuth } }),
     ...specs.map((spec) => service({ Spec: spec })),
     ...specs.map(({ TaskTemplate }) => service({ PreStart: [TaskTemplate.ContainerSpec] })),
     ...objects,

@@ -104,11 +104,13 @@ export function serviceSamples(fixtures: Fixtures): Sample[] {
         Runtime: 'container',
         ForceUpdate: 1,
         Sidecars: [
+          { Name: 'first', ContainerSpec: { Image: 'busybox' } },
           {
             Name: 'side',
             ContainerSpec: { Image: 'busybox' },
             Completion: 'allowed',
             AwaitsMain: true,
+            Awaits: ['first'],
           },
         ],
         Networks: ATTACHMENTS,

@@ -17,7 +17,9 @@ after(async () => {
 });
 
 /** Leaves a mark if another container has the image volume open. */
-const WRITER = sh('flock -n /state/lock sleep 1d || echo second-writer >>/state/file');
+const WRITER = sh(
+  'mkdir /state/lock || echo second-writer >>/state/file; trap "sleep 1; rmdir /state/lock; exit" TERM; sleep 1d & wait',
+);
 
 /** `db` has a named, an anonymous and an image volume. `vpn` has an image volume at the same path. */
 function shop(db: object, vpn: object = {}) {
@@ -58,7 +60,10 @@ test('a service becomes a sidecar with all of its data, once that is on one node
   await swarmctl(...remedy.split(' '));
   await project.deploy(shop(SIDECAR));
   assert.equal(await swarmctl('service', 'ls', '--format', '{{.Name}}'), 'shop_vpn');
-  await assertData('worker-1');
+  await assertData(/--to (\S+)/.exec(remedy)?.[1] ?? '');
+  if (!remedy.endsWith('worker-1'))
+    await swarmctl('volume', 'move', 'manager/shop_data', '--to', 'worker-1');
+  await converges(() => assertData('worker-1'));
 });
 
 test("a task waits for the node that has its sidecar's data", { skip }, async () => {
