@@ -46,7 +46,7 @@ export interface Plan {
 /** Derives the remaining steps from the machines' state alone, so an interrupted run needs no journal. */
 export function planCluster({ machines, peers, cluster }: Survey, options: PlanOptions): Plan {
   const existing = cluster?.nodes ?? [];
-  const joining = machines.filter((facts) => !nodeOf(cluster, facts));
+  const joining = machines.filter((facts) => !isMember(facts));
   const newManagers = joining.slice(0, managersToAdd(existing, joining.length, options));
   const nodes = machines.map((facts): NodePlan => {
     const node = nodeOf(cluster, facts);

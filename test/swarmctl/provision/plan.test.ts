@@ -143,3 +143,8 @@ test('an existing cluster refuses another version, and flags that cannot take ef
   assert.match(add({ managers: 5 }), /^error : the cluster would have 2 managers/);
   assert.match(add({ dataPathPort: 5000 }), /^error : .* --data-path-port 4789/);
 });
+
+test('a stopped member does not count as a new node', () => {
+  const cluster = clusterOf([node(fresh(1), 'manager'), node(fresh(2), 'worker')]);
+  assert.match(problems([fresh(2, 'has membership')], cluster), /^error vm2: .* not respond$/);
+});
