@@ -10,9 +10,10 @@ import {
   type BuildLimitFlags,
   buildLimitsQuery,
 } from '../../images/build-limits.ts';
-import { parseAdditionalContext, readSecretFlag } from '../../images/build-sources.ts';
+import { parseAdditionalContext } from '../../images/build-sources.ts';
 import { pathInContext } from '../../images/context-files.ts';
 import { type ContextSnapshot, takeSnapshot, untilStable } from '../../images/context-snapshot.ts';
+import { readSecretFlag } from '../../images/secret-flag.ts';
 import { ignoreFlag, refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectCsv, toMap } from '../../options/parse.ts';

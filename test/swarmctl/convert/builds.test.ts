@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readSecretFlag } from '../../../swarmctl/images/build-sources.ts';
+import { readSecretFlag } from '../../../swarmctl/images/secret-flag.ts';
 import { convertWeb } from './fixture.ts';
 
 const setup = {
