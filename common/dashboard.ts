@@ -106,6 +106,10 @@ export interface TaskRow {
   readonly since: string;
   readonly error?: string | undefined;
   readonly containerId?: string | undefined;
+  /** Those that have not exited. */
+  readonly sidecars?:
+    | readonly { readonly name: string; readonly containerId: string }[]
+    | undefined;
   /** Empty once it has ended. */
   readonly addresses: readonly NetworkAddress[];
 }

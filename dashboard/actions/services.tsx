@@ -15,7 +15,8 @@ interface Props {
 }
 
 export function Scale({ service }: Props) {
-  if (!useAllowed('operate', service.stack) || service.mode !== 'replicated') return null;
+  if (!useAllowed('operate', service.stack) || service.mode !== 'replicated' || service.isStopped)
+    return null;
   const run = (form: FormData) => {
     const Replicas = Number(form.get('replicas'));
     return update(service.id, (spec) => ({ ...spec, Mode: { Replicated: { Replicas } } }));
@@ -32,7 +33,8 @@ export function Scale({ service }: Props) {
 }
 
 export function Restart({ service }: Props) {
-  if (!useAllowed('operate', service.stack) || service.mode.endsWith('job')) return null;
+  if (!useAllowed('operate', service.stack) || service.mode.endsWith('job') || service.isStopped)
+    return null;
   const run = () =>
     update(service.id, (spec) => {
       const ForceUpdate = (spec.TaskTemplate.ForceUpdate ?? 0) + 1;
@@ -41,6 +43,23 @@ export function Restart({ service }: Props) {
   return (
     <Action label="Restart" target={service.name} run={run}>
       <p>A rolling update replaces every task, as the service's update policy says.</p>
+    </Action>
+  );
+}
+
+/** Only a stack's services can be stopped. */
+export function StopOrStart({ service: { id, name, stack, mode, isStopped } }: Props) {
+  if (!useAllowed('operate', stack) || !stack) return null;
+  if (isStopped) {
+    return (
+      <Action label="Start" target={name} run={() => post(`/services/${id}/start`)}>
+        <p>It runs again with its current settings and data.</p>
+      </Action>
+    );
+  }
+  return mode.endsWith('job') ? null : (
+    <Action label="Stop" target={name} run={() => post(`/services/${id}/stop`)}>
+      <p>Its tasks end, and its settings and volumes stay. The next deploy starts it again.</p>
     </Action>
   );
 }
@@ -78,7 +97,8 @@ function RollbackPreview({ path }: { path: string }) {
 }
 
 export function RunNow({ service }: Props) {
-  if (!useAllowed('operate', service.stack) || !service.mode.endsWith('job')) return null;
+  if (!useAllowed('operate', service.stack) || !service.mode.endsWith('job') || service.isStopped)
+    return null;
   return (
     <Action label="Run now" target={service.name} run={() => post(`/jobs/${service.id}/run`)}>
       <p>This starts one run of the job.</p>

@@ -52,6 +52,11 @@ export function EditService({ service: { id, stack } }: { service: ServiceRow })
           also make them in its Compose file.
         </Banner>
       )}
+      {value.Spec.TaskTemplate.Sidecars?.[0] && (
+        <Banner tone="idle">
+          This form edits the main container. The sidecars keep their settings.
+        </Banner>
+      )}
       <EditSections />
     </Editor>
   );

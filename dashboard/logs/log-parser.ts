@@ -1,3 +1,4 @@
+import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 
 const HEADER_BYTES = 8;
@@ -8,6 +9,7 @@ const LINE_MAX = DASHBOARD_LIMITS.logLine.max;
 const PENDING_MAX = 16 * LINE_MAX;
 
 const PREFIX = /^(\d{4}-\S+Z) \S*?com\.docker\.swarm\.task\.id=(\w*)\S* /;
+const SIDECAR = new RegExp(`[ ,]${SIDECAR_LABEL}=([\\w-]+)`);
 /** CSI and OSC sequences, other escapes, control characters but tab, and bidi overrides. */
 const NOT_TEXT =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it removes.
@@ -20,6 +22,7 @@ export interface LogLine {
   readonly time: string;
   /** '' for a message of the daemon, such as a node whose logs are missing. */
   readonly taskId: string;
+  readonly sidecar: string | undefined;
   readonly isStderr: boolean;
   readonly text: string;
 }
@@ -74,7 +77,8 @@ export class LogParser {
     if (time > this.#latest) this.#latest = time;
     const plain = raw.slice(prefix.length).replace(NOT_TEXT, '');
     const text = plain.length > LINE_MAX ? `${plain.slice(0, LINE_MAX)}…` : plain;
-    return { id: this.#count++, time, taskId, isStderr: stream === STDERR, text };
+    const sidecar = SIDECAR.exec(prefix)?.[1];
+    return { id: this.#count++, time, taskId, sidecar, isStderr: stream === STDERR, text };
   }
 }
 

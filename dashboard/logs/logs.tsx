@@ -35,8 +35,8 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
 
   const lines = frozen ?? live;
   const needle = search.toLowerCase();
-  const matches = ({ text, taskId }: LogLine) =>
-    `${labelOf(taskId).name} ${text}`.toLowerCase().includes(needle);
+  const matches = (line: LogLine) =>
+    `${labelOf(line).name} ${line.text}`.toLowerCase().includes(needle);
   const found = needle ? lines.filter(matches) : lines;
 
   const followedSize = useRef('');
@@ -100,7 +100,7 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
           </button>
         )}
         {found.slice(-limit).map((line) => (
-          <Line key={line.id} line={line} needle={needle} {...labelOf(line.taskId)} />
+          <Line key={line.id} line={line} needle={needle} {...labelOf(line)} />
         ))}
         {found.length === 0 && (
           <p class="muted">{needle ? 'No line matches.' : 'No output yet.'}</p>
@@ -128,9 +128,9 @@ interface TaskLabel {
 }
 
 /** Colours are assigned in order of appearance. A task keeps its name after the managers prune it. */
-function useTaskLabels(taskName: LogsProps['taskName']): (taskId: string) => TaskLabel {
+function useTaskLabels(taskName: LogsProps['taskName']): (line: LogLine) => TaskLabel {
   const labels = useMemo(() => new Map<string, TaskLabel>(), []);
-  return (taskId) => {
+  return ({ taskId, sidecar }) => {
     if (taskId === '') return { name: 'swarmd', colour: 'var(--bad)' };
     const known = labels.get(taskId);
     const label = {
@@ -138,7 +138,7 @@ function useTaskLabels(taskName: LogsProps['taskName']): (taskId: string) => Tas
       colour: known?.colour ?? `var(--series-${labels.size % COLOURS})`,
     };
     labels.set(taskId, label);
-    return label;
+    return sidecar ? { ...label, name: `${label.name}.${sidecar}` } : label;
   };
 }
 

@@ -4,7 +4,7 @@ import type { ServiceRow } from '../../common/dashboard.ts';
 import type { Resources, ServiceObject } from '../../common/docker/api-types.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { ROUTES_LABEL } from '../../common/routes/route.ts';
-import { Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
+import { Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
@@ -64,12 +64,13 @@ export function ServicePage({ section, id, tab }: Route) {
   if (!service) return <NotFound noun="service" section={section} />;
   const current = tabs.find(({ path }) => path === tab) ?? tabs[0]!;
   const findings = swarm.diagnosis?.findings.filter(({ object }) => object.id === id) ?? [];
-  const status = job ? jobStatus(job) : serviceStatus(service, findings);
+  const status = job && !service.isStopped ? jobStatus(job) : serviceStatus(service, findings);
   return (
     <>
       <PageHeader title={service.name} section={section} status={status}>
         <Scale service={service} />
         <Restart service={service} />
+        <StopOrStart service={service} />
         <RollBack service={service} />
         <RunNow service={service} />
       </PageHeader>
@@ -153,6 +154,13 @@ function specFacts({ Spec: { TaskTemplate, Labels } }: ServiceObject) {
   const labels = labelsText(Labels ?? {});
   return {
     Command: command && <code>{command}</code>,
+    Sidecars:
+      TaskTemplate.Sidecars?.length &&
+      TaskTemplate.Sidecars.map(({ Name, ContainerSpec }) => (
+        <div key={Name}>
+          {Name} <code class="muted">{withoutDigest(ContainerSpec?.Image ?? '')}</code>
+        </div>
+      )),
     Mounts: Mounts.map(({ Source, Type, Target }) => `${Source || Type} → ${Target}`).join('\n'),
     Limits: resourcesText(TaskTemplate.Resources?.Limits),
     Reservations: resourcesText(TaskTemplate.Resources?.Reservations),
@@ -183,10 +191,14 @@ function TaskTerminal({ service }: Props) {
   const choices = swarm.tables.tasks
     .where('serviceId', service.id)
     .filter(({ state, containerId }) => state === 'running' && containerId)
-    .map((task) => ({
-      ...task,
-      label: `${swarm.taskName(task)} on ${swarm.nodeName(task.nodeId)}`,
-    }))
+    .flatMap((task) => {
+      const label = `${swarm.taskName(task)} on ${swarm.nodeName(task.nodeId)}`;
+      const sidecars = (task.sidecars ?? []).map(({ name, containerId }) => ({
+        containerId,
+        label: `${label}: sidecar ${name}`,
+      }));
+      return [{ containerId: task.containerId, label }, ...sidecars];
+    })
     .sort((a, b) => compareNames(a.label, b.label));
   const open = (event: SubmitEvent) => {
     event.preventDefault();
@@ -202,8 +214,8 @@ function TaskTerminal({ service }: Props) {
       ) : (
         <form class="toolbar" onSubmit={open}>
           <select name="container" aria-label="Task">
-            {choices.map(({ id, containerId, label }) => (
-              <option key={id} value={containerId}>
+            {choices.map(({ containerId, label }) => (
+              <option key={containerId} value={containerId}>
                 {label}
               </option>
             ))}

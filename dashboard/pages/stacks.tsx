@@ -92,7 +92,15 @@ export function StackPage({ id: name }: Route) {
         keyOf={({ Name }) => Name}
         textOf={(service) => `${service.Name} ${statusOf(service).label}`}
         columns={[
-          { title: 'Service', cell: ({ ID, Name }) => <ServiceLink id={ID} label={Name} /> },
+          {
+            title: 'Service',
+            cell: ({ ID, Name, Sidecars = [] }) => (
+              <>
+                <ServiceLink id={ID} label={Name} />
+                {Sidecars.length > 0 && <span class="muted"> with {Sidecars.join(', ')}</span>}
+              </>
+            ),
+          },
           { title: 'Status', cell: (service) => <Badge {...statusOf(service)} /> },
           {
             title: 'Up to date',

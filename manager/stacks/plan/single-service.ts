@@ -34,7 +34,7 @@ export async function planServiceWrite(
       after: shown(draft, planned),
       restarts: current !== undefined && restarts(draft, current, planned),
     },
-    warnings: serviceWarnings(draft, planned.spec),
+    warnings: [...stateWarnings(current), ...serviceWarnings(draft, planned.spec)],
   };
 }
 
@@ -44,7 +44,16 @@ function shown(tx: ReadTx, { spec }: Service): ServiceSpec {
   return withoutCredentials(byName(tx, { ...(spec as ServiceSpec), endpoint }));
 }
 
+function stateWarnings(current: Service | undefined): string[] {
+  const name = nameOf(current?.spec);
+  if (current?.stopped) return [`${name} is stopped: the change takes effect when it is started`];
+  return current && isJob(current) && !current.cronStatus
+    ? [`the update runs job ${name} again`]
+    : [];
+}
+
 function restarts(tx: ReadTx, current: Service, planned: Service): boolean {
+  if (current.stopped) return false;
   if (!isJob(current)) return replacesTasks(tx, current, planned.spec as ServiceSpec);
   return planned.jobStatus?.jobIteration?.index !== current.jobStatus?.jobIteration?.index;
 }

@@ -110,6 +110,9 @@ export function taskRow({
     since: rfc3339(status?.timestamp),
     error: status?.err || undefined,
     containerId: status?.container?.containerId || undefined,
+    sidecars: status?.container?.sidecars?.items
+      .filter(({ containerId, hasExited }) => containerId && !hasExited)
+      .map(({ name, containerId }) => ({ name, containerId })),
     addresses: state <= TaskState.RUNNING ? addressesOf(networks) : [],
   };
 }

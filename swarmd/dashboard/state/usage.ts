@@ -82,11 +82,18 @@ export function usageMessage(
   const tasks: Record<string, UsageSample> = {};
   for (const container of usage.containers) {
     const { id, task } = container;
-    if (task && task.serviceId === serviceId) tasks[task.id] = sampleOf(container, before.get(id));
+    if (!task || task.serviceId !== serviceId) continue;
+    tasks[task.id] = sum(sampleOf(container, before.get(id)), tasks[task.id]);
   }
   const { diskUsedBytes, diskSizeBytes } = usage;
   const node = { ...sampleOf(usage, previous), diskUsedBytes, diskSizeBytes };
   return { type: 'usage', nodeId, at, node, tasks };
+}
+
+/** A task's usage includes its sidecars'. */
+function sum(a: UsageSample, b: UsageSample = { memoryBytes: 0 }): UsageSample {
+  const cpu = a.cpu === undefined ? b.cpu : a.cpu + (b.cpu ?? 0);
+  return { cpu, memoryBytes: a.memoryBytes + b.memoryBytes };
 }
 
 function sampleOf(usage: Usage, previous: Usage | undefined): UsageSample {

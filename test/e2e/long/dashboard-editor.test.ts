@@ -53,6 +53,24 @@ function answers(host: string, body: RegExp): Promise<void> {
   );
 }
 
+async function deployShop(): Promise<void> {
+  const api = { image: image('nginx'), environment: { PASSWORD: 'stored-canary' } };
+  const agent = {
+    image: image('busybox'),
+    init: true,
+    network_mode: 'service:api',
+    environment: api.environment,
+    command: ['sh', '-c', 'echo agent started; exec sleep 1d'],
+  };
+  const file = JSON.stringify({ services: { api, agent } });
+  const { code, stderr } = await lab.tryExecWith(
+    file,
+    lab.manager,
+    ...'swarmctl stack deploy -f - shop'.split(' '),
+  );
+  assert.equal(code, 0, stderr);
+}
+
 async function logIn(name: string, flags: string): Promise<void> {
   await swarmctl(`user create ${name} ${flags} --no-certificate`);
   await tab.press('Log out', '.sidebar');
@@ -63,14 +81,7 @@ async function logIn(name: string, flags: string): Promise<void> {
 describe('editing services in the dashboard', { skip: noLab }, () => {
   before(async () => {
     lab = await Lab.up({ workers: 0 });
-    const api = { image: image('nginx'), environment: { PASSWORD: 'stored-canary' } };
-    const file = JSON.stringify({ services: { api } });
-    const { code, stderr } = await lab.tryExecWith(
-      file,
-      lab.manager,
-      ...'swarmctl stack deploy -d -f - shop'.split(' '),
-    );
-    assert.equal(code, 0, stderr);
+    await deployShop();
     browser = await launch();
     tunnel = await Tunnel.open(lab, 'admin');
     tab = await Tab.open(browser, tunnel.link.href);
@@ -184,6 +195,7 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
       Env: ['PASSWORD=stored-canary', 'LEVEL=debug'],
     });
     assert.deepEqual(await specOf('shop_api'), stored);
+    await tab.shows('main', 'update completed');
 
     await tab.go('Services');
     await tab.press('New service');
@@ -197,6 +209,33 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
       assert.match(await inTask('shop_api', 'wget -qO- cache'), /^host=/),
     );
     assert.match(await swarmctl('audit'), /ann .*service\.create .*shop_cache/);
+  });
+
+  test('a sidecar has its image, logs and terminal shown', async () => {
+    await tab.go('Services', 'shop_api');
+    await tab.shows('.facts', /Sidecars\s+agent .*busybox/);
+    await tab.press('Logs');
+    await tab.shows('.log-line', /shop_api\.1\.agent\s+agent started/);
+    await tab.press('Terminal');
+    await tab.shows('main option', 'sidecar agent');
+  });
+
+  test('an edit of a stopped service applies at its start, and a deploy overwrites it', async () => {
+    await tab.begin('Stop');
+    await tab.confirm('Stop');
+    await tab.shows('.page-header', 'stopped');
+    await tab.press('Edit');
+    await tab.type('#image', image('whoami'));
+    assert.doesNotMatch((await review()).join(), /restarts/);
+    await tab.shows('dialog', 'shop_api is stopped');
+    await tab.confirm('Apply');
+    await inspect('stopped');
+    await tab.begin('Start');
+    await tab.confirm('Start');
+    const probe = () => inTask('shop_api', 'echo "level=$LEVEL"; wget -qO- 127.0.0.1');
+    await converges(async () => assert.match(await probe(), /^level=debug\nhost=/));
+    await deployShop();
+    await converges(async () => assert.match(await probe(), /^level=\n.*Welcome/));
   });
 
   test('an operator is offered neither', async () => {

@@ -30,6 +30,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
   moves: ENGINE_FIELDS.volumeMove,
   tasks: {
     $: 'id serviceId slot nodeId state desiredState since containerId',
+    sidecars: 'name containerId',
     error: message,
     addresses: address,
   },
