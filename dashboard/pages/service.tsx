@@ -98,6 +98,10 @@ function Summary({ service }: Props) {
   const job = tables.jobs.get(id);
   const { value, error } = useResource<ServiceObject>(`/services/${id}`, updatedAt);
   const changes = value?.PreviousSpec ? specDiff(value.PreviousSpec, value.Spec) : [];
+  // A finding reports the stop.
+  const warnings = value?.Warnings?.filter((one) => !one.startsWith('the service is stopped')).join(
+    '\n',
+  );
   const rollout = !job && rolloutStatus(service);
   const networks = service.networkIds.flatMap((networkId) => tables.networks.get(networkId) ?? []);
   return (
@@ -105,7 +109,7 @@ function Summary({ service }: Props) {
       {rollout && <Banner tone={rollout.tone}>{rollout.label}</Banner>}
       <FindingsOf id={id} />
       <ErrorMessage error={error} />
-      {value?.Warnings?.length ? <Banner tone="warn">{value.Warnings.join('\n')}</Banner> : null}
+      {warnings && <Banner tone="warn">{warnings}</Banner>}
       <div class="columns">
         <Card title="Details">
           <Facts
@@ -140,7 +144,7 @@ function Summary({ service }: Props) {
       </div>
       {value?.Spec.Labels?.[ROUTES_LABEL] && <ServiceRoutes id={id} />}
       {job && <RunList job={job} />}
-      {(usage.service.cpu.length > 0 || service.running > 0) && (
+      {!service.isStopped && (usage.service.cpu.length > 0 || service.running > 0) && (
         <UsageCharts series={usage.service} />
       )}
       <TaskList of="serviceId" id={id} />

@@ -232,6 +232,15 @@ describe('port-forward', { skip: noLab }, () => {
     await says(command, /port 81 failed: nothing listens/);
   });
 
+  test('a follower forwards ports and plans', async (t) => {
+    await swarmctl('node promote worker-1');
+    await lab.reach(lab.manager, 'worker-1');
+    const [port] = await localPorts(start(t, 'node :7000', { SWARM_HOST: lab.socket('worker-1') }));
+    await assertEchoes(port, 1e6);
+    const dryRun = 'service update --dry-run --limit-cpu 2 shop_db';
+    assert.equal(await lab.swarmctl('worker-1', ...dryRun.split(' ')), await swarmctl(dryRun));
+  });
+
   test('a node of 0.2.0 is named', { skip: noHistory(RELEASE_0_2_0) }, async (t) => {
     const dryRun = `-H ${lab.socket(SPARE)} service create --dry-run --no-resolve-image nginx`;
     await fails(
