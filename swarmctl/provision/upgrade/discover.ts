@@ -37,7 +37,8 @@ export async function discover(
 
   const isNamed = context.targetFlags?.host || context.targetFlags?.context;
   let manager = isNamed ? undefined : listed.find(isActiveManager);
-  const isCurrentContext = !manager;
+  const [own] = contextMachine(context);
+  const isCurrentContext = !manager || listed.some(({ name }) => own && name === machineName(own));
   if (!manager) {
     // An earlier run may have stopped at the context's own manager.
     const { clusterId, candidates } = await entryPoints(context, !isNamed && listed.length > 0);
@@ -79,10 +80,13 @@ export async function discover(
   return { cluster, members: members.sort(upgradeOrder), isCurrentContext };
 }
 
+function contextMachine({ api: { host } }: Context): SshDestination[] {
+  return host.startsWith('ssh://') ? [{ ...parseDestination(host), socket: undefined }] : [];
+}
+
 /** The machines through which the current context's cluster may be reached. */
 async function entryPoints(context: Context, isOptional: boolean) {
-  const { host } = context.api;
-  const own = host.startsWith('ssh://') ? [{ ...parseDestination(host), socket: undefined }] : [];
+  const own = contextMachine(context);
   let clusterId = String(currentContext(context)?.Metadata?.['SwarmClusterID'] ?? '');
   try {
     if (!clusterId && own.length === 0) clusterId = (await readCurrentCluster(context)).info.ID;
