@@ -59,4 +59,6 @@ echo "swarmd is not running" >&2
 exit 1
 `;
 
-export const JOURNAL = 'journalctl -u swarmd -n 12 -o cat --no-pager | cut -c -300';
+/** Not `-u`, with which systemd's notes on each surviving container would displace the cause. */
+export const JOURNAL =
+  'journalctl _SYSTEMD_UNIT=swarmd.service + SYSLOG_IDENTIFIER=swarmd -q -n 12 -o cat --no-pager | cut -c -300';
