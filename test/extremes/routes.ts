@@ -287,6 +287,9 @@ function stackRoute(fixtures: Fixtures): Route {
   const bodies = [
     { Only: [SUBJECT], Keep: [SUBJECT], BaseRevision: 0, Timeout: 60 },
     service({ DependsOn, RegistryAuth, SidecarRegistryAuth: { side: RegistryAuth } }),
+    ...['Secrets', 'Configs'].map((field) =>
+      wrap(field, { Name: SUBJECT, Data: DATA, DataDigest: '' }),
+    ),
     ...specs.map((spec) => service({ Spec: spec })),
     ...specs.map(({ TaskTemplate }) => service({ PreStart: [TaskTemplate.ContainerSpec] })),
     ...objects,
