@@ -39,3 +39,7 @@ export async function nodeVersions(manager: Machine): Promise<string[]> {
     .sort()
     .map((row) => row.split(' ')[1] ?? '');
 }
+
+export async function clusterSpec(manager: Machine): Promise<unknown> {
+  return JSON.parse(await manager.run('swarmctl', 'info', '--format', 'json')).Swarm.Cluster.Spec;
+}

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { systemClock } from '../../../common/async/clock.ts';
+import { sleep, systemClock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
@@ -18,6 +18,12 @@ import { fetchPackages } from '../../provision/provision.ts';
 import { reportProblems } from '../../provision/report.ts';
 import { Surveyor } from '../../provision/surveyor.ts';
 import { type Discovery, discover } from '../../provision/upgrade/discover.ts';
+import {
+  extendHeartbeat,
+  extensionDelayMs,
+  restoreHeartbeat,
+  UPGRADE_HEARTBEAT_S,
+} from '../../provision/upgrade/heartbeat.ts';
 import {
   actionOf,
   isPending,
@@ -92,12 +98,20 @@ async function upgrade(
   if (flags.dryRun) return print(context, 'Dry run: nothing was changed.');
   if (pending.length > 0 && context.input.isTTY) await confirm(context, flags);
   await remember(context, surveyor, discovery);
-  if (pending.length === 0) return;
+  if (pending.length === 0) return driver.updateSpec(restoreHeartbeat);
 
   print(context, '');
   const backup = await prepare(driver, installing, backupSource);
   const timeoutMs = flags.timeout ?? DEFAULT_TIMEOUT_S * 1000;
+  await driver.updateSpec(extendHeartbeat);
+  await sleep(systemClock, extensionDelayMs(discovery.cluster.info.Spec));
   const halt = await rollOut({ clock: systemClock, driver, members, timeoutMs, report });
+  await driver.updateSpec(restoreHeartbeat).catch((error: unknown) => {
+    context.err.write(
+      `\nCannot restore the heartbeat period: ${errorMessage(error)}\nThe next run restores it.\n`,
+    );
+    context.exit.code = 1;
+  });
   if (backup)
     print(
       context,
@@ -127,6 +141,12 @@ function printPlan(
     return;
   }
   print(context, 'This restarts swarmd on one node at a time. Containers keep running.');
+  if (extendHeartbeat(cluster.info.Spec)) {
+    print(
+      context,
+      `Meanwhile, the heartbeat period is ${UPGRADE_HEARTBEAT_S}s. After an interruption, run this again to restore it.`,
+    );
+  }
   if (backupSource) print(context, `First, ${namesOf([backupSource])} backs up the cluster state.`);
   if (
     cluster.info.Spec.EncryptionConfig?.AutoLockManagers &&

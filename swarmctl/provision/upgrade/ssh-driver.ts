@@ -1,8 +1,17 @@
-import type { Info, NodeObject, Swarm, TaskObject } from '../../../common/docker/api-types.ts';
+import { systemClock } from '../../../common/async/clock.ts';
+import { retry } from '../../../common/async/retry.ts';
+import type {
+  ClusterSpec,
+  Info,
+  NodeObject,
+  Swarm,
+  TaskObject,
+} from '../../../common/docker/api-types.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { splitOnce } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
+import { FAILOVER_TIMEOUT_MS } from '../../poll.ts';
 import {
   installPackage,
   type PackageFile,
@@ -132,6 +141,17 @@ export class SshDriver implements ClusterDriver {
     return { swarm: info.Swarm, nowMs: Date.parse(info.SystemTime), invocation, containers };
   }
 
+  /** Writes the cluster's spec, unless `change` returns undefined. */
+  updateSpec(change: (spec: ClusterSpec) => ClusterSpec | undefined): Promise<void> {
+    return retry(systemClock, { delayMs: 1_000, timeoutMs: FAILOVER_TIMEOUT_MS }, () =>
+      this.#onManager(async (manager) => {
+        const { Spec, Version } = await manager.api<Swarm>('GET', '/swarm');
+        const body = change(Spec);
+        if (body) await manager.api('POST', `/swarm/update?version=${Version.Index}`, { body });
+      }),
+    );
+  }
+
   /** Empty if the machine is unreachable. */
   journal(member: Member): Promise<string> {
     return this.#machine(member)
@@ -145,11 +165,15 @@ export class SshDriver implements ClusterDriver {
     return (await this.#read<{ UnlockKey: string }>('/swarm/unlockkey')).UnlockKey;
   }
 
-  async #read<T>(path: string): Promise<T> {
+  #read<T>(path: string): Promise<T> {
+    return this.#onManager((manager) => manager.api<T>('GET', path));
+  }
+
+  async #onManager<T>(request: (manager: Machine) => Promise<T>): Promise<T> {
     let failure: unknown;
     for (const manager of this.#managers) {
       try {
-        const result = await manager.api<T>('GET', path);
+        const result = await request(manager);
         this.#managers = [...new Set([manager, ...this.#managers])];
         return result;
       } catch (cause) {

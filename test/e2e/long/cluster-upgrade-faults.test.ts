@@ -7,7 +7,7 @@ import { LAST_RELEASE } from '../../compat/releases.ts';
 import { type BareHosts, bareHosts } from '../../package/bare-hosts.ts';
 import { processes } from '../../package/installation.ts';
 import type { Machine } from '../../package/machine.ts';
-import { formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
+import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
 import { quickRelease } from '../../package/quick-release.ts';
 import { releasePackage } from '../../package/revision.ts';
 import { converges, noLab } from '../lab.ts';
@@ -25,6 +25,7 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
   let vm1: Machine;
   let vm2: Machine;
   let vm3: Machine;
+  let spec: unknown;
   const installed = (machine: Machine) =>
     machine.run('dpkg-query', '--show', 'swarm-ts').then((line) => line.split('\t')[1]);
 
@@ -41,6 +42,7 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
     await hosts.laptop.installClient(release);
     await formOldCluster(hosts.machines, 1);
     await vm1.run('swarmctl', 'swarm', 'update', '--autolock');
+    spec = await clusterSpec(vm1);
     await hosts.laptop.run(
       'swarmctl',
       'context',
@@ -95,6 +97,7 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
     assert.match(text, /stopped at vm2: swarmd is not running.*injected fault.*Not upgraded: vm3/s);
     assert.match(await failure('--timeout', '1s'), /stopped at vm2/);
     assert.equal(await installed(vm3), OLD);
+    assert.deepEqual(await clusterSpec(vm1), spec);
 
     const wayBack = /apt-get install .*/.exec(text)?.[0].split(' ') ?? [];
     vm2.write(`/swarm-ts_${OLD}_amd64.deb`, readFileSync(releasePackage(LAST_RELEASE)));

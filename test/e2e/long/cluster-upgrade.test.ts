@@ -4,7 +4,7 @@ import { VERSION } from '../../../common/version.ts';
 import { bareHosts, trustedImage } from '../../package/bare-hosts.ts';
 import { processes } from '../../package/installation.ts';
 import type { Machine } from '../../package/machine.ts';
-import { formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
+import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
 import { quickRelease } from '../../package/quick-release.ts';
 import { ask, Requests } from '../../package/requests.ts';
 import { onEnd } from '../../support/cleanup.ts';
@@ -24,10 +24,16 @@ test('cluster upgrade from the last release fails no request and restarts no tas
   // As on Ubuntu, where apt restarts every service whose programs have changed.
   await worker.run('apt-get', 'install', '-y', '--no-install-recommends', 'needrestart');
   worker.write('/etc/needrestart/conf.d/automatic.conf', "$nrconf{restart} = 'a';\n");
+  // A restart that outlasts three default heartbeat periods, as on a busy machine.
+  worker.write(
+    '/etc/systemd/system/swarmd.service.d/slow.conf',
+    '[Service]\nExecStartPre=sleep 17\n',
+  );
   await converges(() => Promise.all(machines.map((machine) => ask(machine))));
   const state = async () => ({
     tasks: await vm1.run('swarmctl', 'service', 'ps', '-q', 'web'),
     processes: await Promise.all(machines.map(processes)),
+    spec: await clusterSpec(vm1),
     configuration: await onAll('cat', '/etc/swarm/swarmd.yaml'),
   });
   const before = await state();
@@ -53,6 +59,8 @@ test('cluster upgrade from the last release fails no request and restarts no tas
   onEnd(t, () => requests.stop());
   const output = await laptop.run(...upgrade);
   t.diagnostic(output);
+  await worker.run('rm', '-r', '/etc/systemd/system/swarmd.service.d');
+  await worker.run('systemctl', 'daemon-reload');
   await worker.run('apt-get', 'install', '-y', '--reinstall', 'containerd', 'runc');
   t.diagnostic(`${await requests.stop()} requests were answered`);
 

@@ -1,9 +1,19 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Info, NodeObject, SwarmInfo, TaskObject } from '../../../common/docker/api-types.ts';
+import type {
+  ClusterSpec,
+  Info,
+  NodeObject,
+  SwarmInfo,
+  TaskObject,
+} from '../../../common/docker/api-types.ts';
 import { VERSION } from '../../../common/version.ts';
 import { type Facts, parseFacts } from '../../../swarmctl/provision/facts/facts.ts';
 import { isError } from '../../../swarmctl/provision/plan/problem.ts';
+import {
+  extendHeartbeat,
+  restoreHeartbeat,
+} from '../../../swarmctl/provision/upgrade/heartbeat.ts';
 import {
   actionOf,
   type Member,
@@ -178,4 +188,16 @@ describe('the rollout of cluster upgrade', () => {
   test('starts with the node at which an earlier run stopped', async () => {
     assert.equal((await roll({ m3: { ...UPGRADED, ...DOWN, local: 'error' } })).order, 'm3');
   });
+});
+
+test('an upgrade restores the heartbeat period, unless a user has changed it', () => {
+  const Labels: ClusterSpec['Labels'] = { team: 'ops' };
+  const spec = { Labels, Dispatcher: { HeartbeatPeriod: 2e9 } } as ClusterSpec;
+  const extended = extendHeartbeat(spec) as ClusterSpec;
+  assert.equal(extended.Dispatcher.HeartbeatPeriod, 30e9);
+  assert.equal(extendHeartbeat(extended), undefined);
+  assert.deepEqual(restoreHeartbeat(extended), spec);
+  assert.equal(restoreHeartbeat(spec), undefined);
+  const Dispatcher = { HeartbeatPeriod: 7e9 };
+  assert.deepEqual(restoreHeartbeat({ ...extended, Dispatcher }), { Labels, Dispatcher });
 });
