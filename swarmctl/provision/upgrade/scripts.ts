@@ -55,7 +55,7 @@ systemctl restart swarmd 2>/dev/null || true
 /** Asked before the API, whose socket accepts connections even while the daemon cannot start. */
 export const INVOCATION = `
 systemctl is-active -q swarmd && exec systemctl show --value -p InvocationID swarmd
-echo "swarmd is not running" >&2
+echo swarmd is not running >&2
 exit 1
 `;
 
