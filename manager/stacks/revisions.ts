@@ -110,9 +110,16 @@ export function appendRevision(
       : revision,
   );
   if (ended.length >= CLUSTER_LIMITS.stackRevisions.max) {
-    ended.splice(ended[0] === ended.findLast(isSuccessful) ? 1 : 0, 1);
+    const onDemand = ended.findIndex(({ isOnDemand }) => isOnDemand);
+    const oldest = ended[0] === ended.findLast(isSuccessful) ? 1 : 0;
+    ended.splice(onDemand >= 0 ? onDemand : oldest, 1);
   }
   return [...ended, next];
+}
+
+/** Such a revision changes no running service, so a default rollback skips it and the history drops it first. */
+export function deploysOnDemand({ action, service }: StackEntry): boolean {
+  return action !== Action.KEEP && service?.isOnDemand === true;
 }
 
 /** Revision `number`, or else the last successful one before the current one. Throws if there is none. */
@@ -120,7 +127,7 @@ export function rollbackTarget({ revisions, spec }: Stack, number?: number): Sta
   const name = spec?.annotations?.name;
   const target =
     number === undefined
-      ? revisions.slice(0, -1).findLast(isSuccessful)
+      ? revisions.filter(({ isOnDemand }) => !isOnDemand).slice(0, -1).findLast(isSuccessful)
       : revisions.find((revision) => revision.number === number);
   if (target) return target;
   const hint = `List its revisions with "swarmctl stack history ${name}".`;

@@ -222,3 +222,11 @@ test("only a removed stack's own, unshared and unused volumes can be removed", a
   assert.throws(() => check('app_shared'), /shared with blog/);
   assert.throws(() => check('app_used'), /outside the stack mounts it/);
 });
+
+test('an on-demand deploy starts nothing, and a rollback still undoes the last real deploy', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  for (const image of ['one', 'two']) await bench.deploy([service('web', { image })]);
+  await bench.deploy([{ ...service('tool'), isOnDemand: true }], { only: ['tool'] });
+  await bench.rollback();
+  assert.deepEqual(bench.images, ['one', 'two', 'one']);
+});
