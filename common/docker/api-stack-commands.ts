@@ -36,6 +36,10 @@ export interface RunRequest {
   readonly ConsoleSize?: readonly number[] | undefined;
   /** The replica whose data it gets. Default: the first. */
   readonly Index?: number | undefined;
+  /** Copy this sidecar instead of the main container. Implies `JoinTask`. */
+  readonly Sidecar?: string | undefined;
+  /** Use the network namespace of the replica's running task, where its sidecars are. */
+  readonly JoinTask?: boolean;
   /** Start at once, and outlive the request. */
   readonly Detach?: boolean | undefined;
   /** Remove a detached job as soon as it has ended. */

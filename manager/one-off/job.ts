@@ -5,6 +5,7 @@ import { ONE_OFF_LABEL } from '../../common/docker/api-stack-commands.ts';
 import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { failedPrecondition } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { sidecarsIn } from '../../common/task-containers.ts';
 import type { CreateOneOffRequest } from '../../proto/gen/swarm/control.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
 import {
@@ -15,7 +16,8 @@ import {
   ServiceSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import { isGlobal } from '../model/modes.ts';
-import { containerOf, nameOf, networksOf } from '../model/specs.ts';
+import { containerNamed } from '../model/sidecars.ts';
+import { nameOf, networksOf } from '../model/specs.ts';
 import { withoutPolicies } from '../model/volumes/declared-policies.ts';
 import { hasOneSlot, servicePolicy } from '../model/volumes/local-volumes.ts';
 import { withServiceName } from '../model/volumes/named-mounts.ts';
@@ -35,7 +37,7 @@ export function oneOffJob(
 ): Service {
   const { owner, pinsByDefault, volumeDefaults } = service;
   const name = nameOf(service.spec);
-  const { isDetached, removesOnExit } = request;
+  const { isDetached, removesOnExit, sidecar } = request;
   const rules = volumeDefaults?.mounts.map((one) => ({
     ...one,
     source: withServiceName(one.source, name),
@@ -46,7 +48,7 @@ export function oneOffJob(
     specVersion: { index: 0 },
     jobStatus: { jobIteration: { index: 0 } },
     stackStamp: { preStartOf: name },
-    oneOff: { isDetached, removesOnExit, hasOneSlot: hasOneSlot(service) },
+    oneOff: { isDetached, removesOnExit, sidecar, hasOneSlot: hasOneSlot(service) },
     owner,
     pinsByDefault,
     volumeDefaults: volumeDefaults && { ...volumeDefaults, mounts: rules ?? [] },
@@ -55,7 +57,8 @@ export function oneOffJob(
 
 /** The service's container with the request's overrides. */
 export function oneOffContainer({ spec }: Service, request: CreateOneOffRequest): ContainerSpec {
-  const main = containerOf(spec && withoutPolicies(spec)) as ContainerSpec;
+  const main = containerNamed(spec && withoutPolicies(spec), request.sidecar);
+  if (!main) throw failedPrecondition(`service ${nameOf(spec)} has no such container`);
   const { entrypoint, args, env, tty, openStdin } = request;
   const variables = [
     ...main.env.map((one) => withServiceName(one, nameOf(spec))),
@@ -82,11 +85,14 @@ export function oneOffContainer({ spec }: Service, request: CreateOneOffRequest)
 function jobSpec(
   service: Service,
   request: CreateOneOffRequest,
-  { nodeId }: Replica,
+  { nodeId, joined }: Replica,
   id: string,
 ): ServiceSpec {
   const name = nameOf(service.spec);
-  const { placement, resources, logDriver } = service.spec?.task ?? {};
+  const task = service.spec?.task;
+  const placement = task?.placement;
+  const sidecar = sidecarsIn(task).find((one) => one.name === request.sidecar);
+  const { resources, logDriver = task?.logDriver } = sidecar ?? task ?? {};
   const suffix = `-run-${id.slice(-NAME_ID_LENGTH)}`;
   const labels = { [STACK_LABEL]: stackOf('service', service) ?? '', [ONE_OFF_LABEL]: name };
   const policy = servicePolicy(service);
@@ -120,7 +126,7 @@ function jobSpec(
         constraints: [...(placement?.constraints ?? []), ...(nodeId ? [`node.id==${nodeId}`] : [])],
       },
       logDriver,
-      networks: networksOf(service.spec).map(({ target }) => ({ target })),
+      networks: joined ? [] : networksOf(service.spec).map(({ target }) => ({ target })),
     },
   });
 }

@@ -23,7 +23,8 @@ import { type ControlContext, requireObject, writeObject, writeOnce } from '../a
 import { allocateService } from '../allocator/service.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isGlobal } from '../model/modes.ts';
-import { nameOf, withContainer } from '../model/specs.ts';
+import { mapContainers } from '../model/sidecars.ts';
+import { nameOf } from '../model/specs.ts';
 import { newTask } from '../orchestrator/plan.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -40,7 +41,7 @@ export async function createOneOff(
   if (reserved) throw invalid(`the label ${reserved} is reserved`);
   const created = await writeObject(context, 'service', (tx) => {
     const service = requireObject(tx, 'service', request.serviceId);
-    const replica = chooseReplica(tx, service, request.index);
+    const replica = chooseReplica(tx, service, request);
     const draft = oneOffJob(service, request, replica, newId(random));
     admit(tx, service, draft);
     const job = allocateService(tx, draft);
@@ -56,7 +57,8 @@ export async function createOneOff(
       endpoint: { spec: job.spec?.endpoint, ports: [], virtualIps: [] },
       listenWait: undefined,
     });
-    tx.create('task', { ...task, oneOff: { consoleSize: request.consoleSize } });
+    const joinedContainerId = replica.joined?.status?.container?.containerId ?? '';
+    tx.create('task', { ...task, oneOff: { joinedContainerId, consoleSize: request.consoleSize } });
     return job;
   });
   return { service: created };
@@ -80,9 +82,16 @@ export function authorizeOneOff(actor: Actor, request: CreateOneOffRequest): voi
   if (!service?.spec) return;
   const stored = service.spec;
   const unexposed = { ...stored, endpoint: undefined, routing: undefined };
-  const spec = withContainer(unexposed, oneOffContainer(service, request));
-  const violations = judge(scopeOf(actor.tx, actor.caller), { kind: 'service', spec, stored });
-  refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, violations);
+  const container = oneOffContainer(service, request);
+  const { joined } = chooseReplica(actor.tx, service, request);
+  const violations = [
+    mapContainers(unexposed, (_, name) => (name === request.sidecar ? container : {})),
+    // The running task may have an earlier spec, with other networks.
+    ...(joined ? [{ ...unexposed, task: joined.spec }] : []),
+  ].flatMap((spec) => judge(scopeOf(actor.tx, actor.caller), { kind: 'service', spec, stored }));
+  refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, [
+    ...new Set(violations),
+  ]);
 }
 
 /** The service's references, volume policies and grants were admitted with it, and must not change. */

@@ -37,7 +37,13 @@ import type { StackPlan } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
-import { appendRevision, findStack, serviceOf, splitContent, deploysOnDemand } from './revisions.ts';
+import {
+  appendRevision,
+  deploysOnDemand,
+  findStack,
+  serviceOf,
+  splitContent,
+} from './revisions.ts';
 import { checkHosts, retainsRoutes, stackAcmeWarnings } from './routes.ts';
 import { findByName } from './specs.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';

@@ -127,7 +127,10 @@ export function rollbackTarget({ revisions, spec }: Stack, number?: number): Sta
   const name = spec?.annotations?.name;
   const target =
     number === undefined
-      ? revisions.filter(({ isOnDemand }) => !isOnDemand).slice(0, -1).findLast(isSuccessful)
+      ? revisions
+          .filter(({ isOnDemand }) => !isOnDemand)
+          .slice(0, -1)
+          .findLast(isSuccessful)
       : revisions.find((revision) => revision.number === number);
   if (target) return target;
   const hint = `List its revisions with "swarmctl stack history ${name}".`;

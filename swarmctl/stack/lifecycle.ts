@@ -24,13 +24,9 @@ export function fetchMembers(context: Context, stack: string): Promise<StackMemb
   return context.api.get<StackMember[]>(stackPath(stack, 'services')).catch(explainOldDaemon);
 }
 
-/** The key of a deployed service, for a command that acts on whole tasks. */
+/** The key of a deployed service, which also stands for its sidecars. */
 export function serviceKey(stack: StackObject, word: string): string {
   const { ID, Key, Name } = requireMember(stack, word);
-  if (word !== Key && word !== Name)
-    throw new CliError(
-      escapeLine(`${word} is a sidecar, and runs only with its service: name ${Key}`),
-    );
   if (!ID) throw new CliError(`service ${Name} is not deployed: run "swarmctl stack deploy"`);
   return Key;
 }

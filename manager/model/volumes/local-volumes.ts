@@ -21,6 +21,7 @@ import {
   type ContainerSpec,
   type Mount,
   Mount_MountType,
+  type Sidecar,
   type TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
@@ -76,17 +77,18 @@ export function slotVolumesOf(service: Service, task: SlotTask): LocalVolume[] {
   if (policy === 'any') return [];
   const { slotTargets = [], sidecarTargets = [] } = service.volumeDefaults ?? {};
   const owner = ownerOf(service, task);
-  const ofSidecars = sidecarsIn(task.spec).flatMap(({ name, container }) =>
+  const ofSidecar = ({ name, container }: Pick<Sidecar, 'name' | 'container'>) =>
     containerSlotVolumes(
       container,
       sidecarTargets.filter(({ sidecar }) => sidecar === name).map(({ target }) => target),
       { ...owner, service: qualifiedName(service.spec, name) },
       servicePolicy(service) ? policy : 'pin',
-    ),
-  );
+    );
+  if (service.oneOff?.sidecar)
+    return ofSidecar({ name: service.oneOff.sidecar, container: containerIn(task.spec) });
   return [
     ...containerSlotVolumes(containerIn(task.spec), slotTargets, owner, policy),
-    ...ofSidecars,
+    ...sidecarsIn(task.spec).flatMap(ofSidecar),
   ];
 }
 

@@ -18,6 +18,7 @@ export function register(stack: Command, context: Context): void {
     .argument('<destination>', 'SERVICE:PATH, a local PATH, or - to write a tar archive to stdout')
     .addOption(indexOption());
   refuseFlag(command, '--all', 'for a container of "stack run", use "swarmctl --cluster cp"');
+  refuseFlag(command, '--dry-run', 'a copy has no plan');
   addProjectOptions(command).action((source: string, destination: string, flags: Flags) =>
     copyFiles(context, source, destination, flags),
   );

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { DETACH_KEYS } from '../../container/flags.ts';
 import type { Context } from '../../context.ts';
+import { refuseFlag } from '../../options/docker-flags.ts';
 import { indexOption, memberContainers, onAllNodes } from '../../stack/members.ts';
 import {
   addProcessOptions,
@@ -19,6 +20,7 @@ export function register(stack: Command, context: Context): void {
     .option(...DETACH_KEYS)
     .addOption(indexOption())
     .option('--privileged', 'grant all Linux capabilities');
+  refuseFlag(command, '--dry-run', 'the effect of a command cannot be predicted');
   addProjectOptions(command).action(
     async (service: string, words: string[], flags: ProcessFlags & ProjectFlags) => {
       const { tty, stdin } = streamsOf(context, flags);

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 import { SERVICE_ACTIONS, type ServiceAction } from '../../../common/docker/api-stack-commands.ts';
+import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
 import { waitForRoutes } from '../../service/route-wait.ts';
 import { parseTimeout } from '../../stack/apply.ts';
 import { applyActions, fetchMembers, serviceKey, type WaitFlags } from '../../stack/lifecycle.ts';
 import { planActions } from '../../stack/lifecycle-plan.ts';
+import { requireMember } from '../../stack/members.ts';
 import {
   addProjectOptions,
   type ProjectFlags,
@@ -59,6 +61,11 @@ async function act(
 ): Promise<void> {
   const stack = await projectStack(context, flags);
   const named = words.map((word) => serviceKey(stack, word));
+  for (const word of action === 'stop' ? words : []) {
+    const { Key, Sidecar } = requireMember(stack, word);
+    if (Sidecar && !words.includes(Key))
+      throw new CliError(`${word} is a sidecar, and stops only with its service: name ${Key}`);
+  }
   const actions = planActions(action, await fetchMembers(context, stack.Name), named, flags.deps);
   if (flags.dryRun) {
     for (const [key, planned] of actions) print(context, `Would ${planned} ${key}`);

@@ -72,6 +72,7 @@ export function register(stack: Command, context: Context): void {
     .option('--services', 'print the names of the services only')
     .action((_name, _keys, flags, { args }: Command) => ps(context, args, flags));
   refuseFlag(psCommand, '--status <state>', 'use --filter desired-state=running or =shutdown');
+  refuseFlag(psCommand, '--orphans <bool>', 'name the services to list', ['true']);
   const logsCommand = addProjectOptions(addLogsOptions(stack.command('logs')))
     .description("Print the logs of a stack's services, from all nodes")
     .argument(...STACK_ARGUMENT)

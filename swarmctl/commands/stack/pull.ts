@@ -19,6 +19,7 @@ import { explainOldDaemon, stackPath } from '../../stack/api.ts';
 import { SERVICES_ARGUMENT } from '../../stack/project.ts';
 
 interface PullFlags extends ComposeOptions {
+  readonly dryRun?: boolean;
   readonly ignorePullFailures?: boolean;
   readonly includeDeps?: boolean;
   readonly quiet?: boolean;
@@ -30,6 +31,7 @@ export function register(stack: Command, context: Context): void {
   const command = addComposeOptions(stack.command('pull'))
     .description("Pull a project's images on the nodes that may run them, for the next deploy")
     .argument(...SERVICES_ARGUMENT)
+    .option('--dry-run', 'print the images, and pull nothing')
     .option('--ignore-buildable', 'skip the images that a deploy builds (the default)')
     .option('--ignore-pull-failures', 'exit with 0 even if a pull fails')
     .option('--include-deps', "also pull the images of the services' dependencies")
@@ -59,6 +61,7 @@ async function pull(context: Context, keys: readonly string[], flags: PullFlags)
       .filter((image) => !built.includes(imageName(image)));
     if (images.length === 0) return say('skipped: a deploy builds its image');
     if (service.pull_policy === 'never') return say('skipped: its pull_policy is never');
+    if (flags.dryRun) return say(`would pull ${images.join(', ')}`);
     for (const image of new Set(images)) {
       say(`pulling ${image}`);
       const outcomes = await pullImage(context, project, service, image).catch((error) => {

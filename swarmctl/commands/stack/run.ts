@@ -42,6 +42,7 @@ const REFUSED = {
   '--build': AS_DEPLOYED,
   '--cap-add <list>': AS_DEPLOYED,
   '--cap-drop <list>': AS_DEPLOYED,
+  '--dry-run': 'the effect of a command cannot be predicted',
   '--name <name>': 'the managers name the job, and --detach prints that name',
   '--publish <port>': NO_TRAFFIC,
   '--remove-orphans': 'use "swarmctl stack deploy --prune"',
@@ -62,7 +63,7 @@ export function register(stack: Command, context: Context): void {
     .option('--env-from-file <file>', 'read environment variables from a file', collect, [])
     .addOption(indexOption())
     .option('-l, --label <key=value>', 'add a label to the container', collect, [])
-    .option('--no-deps', 'do not start stopped dependencies')
+    .option('--no-deps', 'do not start stopped dependencies, nor use sidecars')
     .option('-q, --quiet', 'print no progress')
     .option('--rm', 'remove a detached job when it exits; others are always removed')
     .option('--with-registry-auth', 'send registry credentials if the service is not deployed yet');
@@ -92,7 +93,9 @@ async function run(
     out: { value: context.err },
     isTerminal: { value: false },
   });
-  const { ID } = await prepareService(aside, word, flags);
+  const { ID, Sidecars = [] } = await prepareService(aside, word, flags);
+  const Sidecar =
+    Sidecars.length > 0 ? findMember(await projectStack(context, flags), word)?.Sidecar : undefined;
   await runOneOff(context, ID, {
     ...(clearsEntrypoint ? { Entrypoint: words } : { Entrypoint: flags.entrypoint, Cmd: words }),
     Env,
@@ -103,6 +106,8 @@ async function run(
     OpenStdin: stdin,
     ConsoleSize: tty ? consoleSize(context) : undefined,
     Index: flags.index,
+    Sidecar,
+    JoinTask: Sidecars.length > 0 && flags.deps,
     Detach: flags.detach,
     AutoRemove: flags.rm,
   });

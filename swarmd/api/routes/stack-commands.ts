@@ -61,6 +61,8 @@ function runRequestFromApi(serviceId: string, json: JsonReader): CreateOneOffReq
     consoleSize: isSize
       ? size
       : json.fail('ConsoleSize', `a height and a width of at most ${UINT16_MAX}`),
+    sidecar: json.string('Sidecar'),
+    joinsTask: json.boolean('JoinTask'),
     isDetached: json.boolean('Detach'),
     removesOnExit: json.boolean('AutoRemove'),
   };

@@ -66,6 +66,13 @@ function compose(dbRole: string): void {
       depends_on: ['db'],
       deploy: { update_config, replicas: 2 },
     },
+    proxy: {
+      ...base,
+      network_mode: 'service:api',
+      volumes: ['/cache'],
+      command: 'httpd -f -h /cache',
+    },
+    api: { ...base, extra_hosts: ['old:192.0.2.1'] },
     agent: { ...base, volumes: ['/state'], deploy: { mode: 'global' } },
     tool: { ...base, profiles: ['tools'], volumes: ['data:/data'], command: 'cat /data/row' },
   };
@@ -133,6 +140,20 @@ test("run has the service's environment, secrets, network and data", { skip }, a
   assert.equal(await sh('stack run --index 2 agent cat /state/row'), 'second');
 });
 
+test('run reaches sidecars on localhost, and a sidecar never runs alone', { skip }, async () => {
+  assert.equal(
+    await sh(`stack run proxy sh -c 'echo cached >/cache/index.html; wget -qO- web'`),
+    'page',
+  );
+  assert.equal(await sh('stack run api wget -qO- 127.0.0.1'), 'cached');
+  await fails('stack stop proxy', 1, /stops only with its service: name api/);
+  await sh('stack stop api');
+  await fails('stack run --no-deps proxy true', 1, /that replica is not running/);
+  await fails('stack run api true', 1, /add --no-deps/);
+  await sh('stack run --no-deps api true && stack restart proxy');
+  assert.equal(await sh('stack exec proxy cat /cache/index.html'), 'cached');
+});
+
 test('run has a terminal if the caller has one', { skip }, async () => {
   const terminal = talk(
     `script -qec 'stty rows 31 cols 99; stack run db sh -c "stty size; exec sh"' /dev/null`,
@@ -184,7 +205,7 @@ test('stop and start keep replicas, VIPs and data, and restart leaves no drift',
   const before = await vips();
   await sh('stack stop', 'ops');
   assert.equal(await root('--cluster ps -q'), '');
-  assert.match(await sh('stack ls; stack services'), /shop +4 +stopped.*0\/2 \(stopped\)/s);
+  assert.match(await sh('stack ls; stack services'), /shop +5 +stopped.*0\/2 \(stopped\)/s);
   assert.match(await root('why shop_web'), /the service is stopped/);
   assert.equal(await sh('stack run db cat /data/row /anonymous/row'), 'one\ntwo');
   await sh('stack start', 'ops');

@@ -177,6 +177,8 @@ export class ContainerController implements Controller {
   async #enableService(): Promise<boolean> {
     const container = this.#main.find();
     if (container?.state.status !== 'running') return this.#main.isAlive;
+    // It has no sandbox of its own.
+    if (this.#task.oneOff?.joinedContainerId) return true;
     try {
       await this.#components.netdriver.enableService(container.id);
       return true;

@@ -18,6 +18,7 @@ export function mainBody(
   spec: ContainerSpec,
   scope: TemplateScope,
 ): ContainerCreateBody {
+  if (task.oneOff?.joinedContainerId) return joiningBody(task, spec, scope);
   const body = createBody(task, spec, scope);
   if (!task.spec?.sidecars) return body;
   const sysctls = containersIn(task.spec).flatMap((one) => Object.entries(one.sysctls));
@@ -49,6 +50,16 @@ export function sidecarBody(
     Sysctls: Object.fromEntries(Object.entries(spec.sysctls).filter((one) => !isOfNetwork(one))),
   };
   return { ...body, Labels: { ...body.Labels, [SIDECAR_LABEL]: sidecar.name }, HostConfig };
+}
+
+/** A one-off job in another task's network namespace, which has its settings already. */
+function joiningBody(task: Task, spec: ContainerSpec, scope: TemplateScope): ContainerCreateBody {
+  const sysctls = Object.fromEntries(
+    Object.entries(spec.sysctls).filter((one) => !isOfNetwork(one)),
+  );
+  const body = createBody(task, { ...spec, sysctls, hosts: [], dnsConfig: undefined }, scope);
+  const NetworkMode = `container:${task.oneOff?.joinedContainerId}`;
+  return { ...body, HostConfig: { ...body.HostConfig, NetworkMode } };
 }
 
 /** The network driver must not undo the routes and rules that a VPN sidecar or a privileged hook sets. */
