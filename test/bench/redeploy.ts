@@ -109,6 +109,8 @@ async function change(
   };
   directory.compose({ version: '3.8', services: { web } });
   directory.write('src/version', version);
+  // Otherwise this side's fsyncs would wait for the layers that the other side has written.
+  await run('sync', '--file-system', directory.path);
   const urls = swarm.hosts.map(
     (host) => `http://${inUrl(swarm.address(host))}:${port}/src/version`,
   );
