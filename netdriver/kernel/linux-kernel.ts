@@ -23,6 +23,7 @@ import {
   connectedPeers,
   connectionsTo,
   listeners,
+  receivedPackets,
 } from './sockets/listeners.ts';
 import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
@@ -211,6 +212,11 @@ export class LinuxKernel implements Kernel {
   acceptedConnections(netns: Netns): number {
     if (!this.#namespaces.exists(netns)) return 0;
     return this.#namespaces.inside(netns, acceptedConnections);
+  }
+
+  receivedPackets(netns: Netns, devices: readonly string[]): number {
+    if (!this.#namespaces.exists(netns)) return 0;
+    return this.#namespaces.inside(netns, () => receivedPackets(devices));
   }
 
   connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[] {

@@ -329,6 +329,8 @@ export interface Kernel {
   sysctl(netns: Netns, key: string): string | undefined;
   /** The number of TCP connections accepted in a namespace so far; 0 if it does not exist. */
   acceptedConnections(netns: Netns): number;
+  /** The same for the packets that these devices have received. */
+  receivedPackets(netns: Netns, devices: readonly string[]): number;
   /** The IPv4 peers of the open TCP connections to these local ports; none if the namespace is gone. */
   connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[];
 

@@ -81,6 +81,7 @@ export class Announcer {
     for (const endpoint of backends) this.announce(sandbox, endpoint);
     await drained(this.#components, {
       netns: sandbox.netns,
+      devices: backends.map(({ ifname }) => ifname),
       convergenceMs: this.#convergenceMs(sandbox),
       followed: Promise.all(backends.map(({ config }) => overlays.refresh(config.network.id))),
     });

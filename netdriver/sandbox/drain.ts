@@ -15,7 +15,7 @@ const REQUEST_POLL_MIN_MS = 50;
 const REQUEST_POLL_MAX_MS = 500;
 
 export interface DrainComponents {
-  readonly kernel: Pick<Kernel, 'acceptedConnections'>;
+  readonly kernel: Pick<Kernel, 'acceptedConnections' | 'receivedPackets'>;
   readonly clock: Clock;
 }
 
@@ -42,20 +42,27 @@ export async function drained(
   { clock, kernel }: DrainComponents,
   init: {
     readonly netns: Netns;
+    /** Its devices on the networks with load balancers. */
+    readonly devices: readonly string[];
     readonly convergenceMs: number;
     readonly followed: Promise<unknown>;
   },
 ): Promise<void> {
-  const { followed, netns, convergenceMs } = init;
+  const { devices, followed, netns, convergenceMs } = init;
   await Promise.all([
     sleep(clock, Math.max(0, convergenceMs - QUIET_MS)),
     endsWithin(clock, DRAIN_TIMEOUT_MS, followed),
   ]);
-  let before = kernel.acceptedConnections(netns);
+  const count = () => ({
+    connections: kernel.acceptedConnections(netns),
+    packets: kernel.receivedPackets(netns, devices),
+  });
+  let before = count();
   for (let waited = 0; waited < DRAIN_TIMEOUT_MS; waited += QUIET_MS) {
     await sleep(clock, QUIET_MS);
-    const now = kernel.acceptedConnections(netns);
-    if (now === before) return;
+    const now = count();
+    // Connections through a host port or loopback never cease, and pass none of the devices.
+    if (now.connections === before.connections || now.packets === before.packets) return;
     before = now;
   }
 }

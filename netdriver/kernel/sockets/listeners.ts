@@ -91,6 +91,15 @@ export function acceptedConnections(): number {
   return Number(values[names.indexOf('PassiveOpens')] ?? 0);
 }
 
+/** The number of packets that these devices of the current namespace have received so far. */
+export function receivedPackets(devices: readonly string[]): number {
+  return readFileSync('/proc/thread-self/net/dev', 'utf8')
+    .split('\n')
+    .map((line) => line.trim().split(/[:\s]+/))
+    .filter(([name = '']) => name !== '' && devices.includes(name))
+    .reduce((sum, [, , packets]) => sum + Number(packets), 0);
+}
+
 /** An IPv6 socket can have an IPv4 peer, shown as an IPv4-mapped address. */
 export function countConnections(text: string, address: string, port: number): number {
   const bytes = ipBytes(address).swap32().toString('hex').toUpperCase();

@@ -186,6 +186,7 @@ describe('the kernel adapter', { skip: noRoot }, () => {
 
   test('accepted connections are counted', async () => {
     const before = kernel.acceptedConnections('b');
+    const packets = kernel.receivedPackets('b', ['lo']);
     const init = { protocol: 'tcp', address: '127.0.0.1' } as const;
     const { fd, port } = kernel.openSocket('b', { ...init, port: 0 });
     const server = createServer((socket) => socket.end()).listen({ fd });
@@ -194,6 +195,8 @@ describe('the kernel adapter', { skip: noRoot }, () => {
     await new ProgramRunner().run(kernel.netnsPath('b'), connect);
     server.close();
     assert.equal(kernel.acceptedConnections('b'), before + 1);
+    assert.ok(kernel.receivedPackets('b', ['lo']) >= packets + 3);
+    assert.equal(kernel.receivedPackets('b', ['absent']), 0);
     assert.equal(kernel.acceptedConnections('gone'), 0);
   });
 

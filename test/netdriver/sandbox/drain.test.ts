@@ -9,7 +9,9 @@ async function timeOf({
   busyMs,
   followed = Promise.resolve(),
   convergenceMs,
+  device = 'eth0',
 }: {
+  device?: string;
   busyMs: number;
   followed?: Promise<unknown>;
   convergenceMs: number;
@@ -18,9 +20,14 @@ async function timeOf({
   const start = clock.now();
   const kernel = {
     acceptedConnections: () => Math.floor(Math.min(clock.now() - start, busyMs) / 50),
+    receivedPackets: (_: unknown, devices: readonly string[]) =>
+      devices.includes(device) ? clock.now() : 0,
   };
   let end: number | undefined;
-  void drained({ clock, kernel }, { netns: 'task', convergenceMs, followed }).then(() => {
+  void drained(
+    { clock, kernel },
+    { netns: 'task', devices: ['eth0'], convergenceMs, followed },
+  ).then(() => {
     end = clock.now();
   });
   while (end === undefined) await clock.advance(10);
@@ -36,6 +43,10 @@ test('a container that gets no more connections is drained when all had time to 
 test('and later while a node still sends some', async () => {
   const end = await timeOf({ convergenceMs: 700, busyMs: 1_500 });
   assert.ok(end >= 1_700 && end <= 1_900, `${end} ms`);
+});
+
+test('connections through a host port do not delay it', async () => {
+  assert.equal(await timeOf({ convergenceMs: 700, busyMs: 60_000, device: 'eth1' }), 700);
 });
 
 test('but not for ever: connections may be its own', async () => {

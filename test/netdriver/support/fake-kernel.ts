@@ -194,6 +194,10 @@ export class FakeKernel implements Kernel {
   /** By namespace. */
   readonly clients = new Map<Netns, number>();
 
+  receivedPackets(netns: Netns): number {
+    return this.acceptedConnections(netns);
+  }
+
   acceptedConnections(netns: Netns): number {
     return this.clients.get(netns) ?? 0;
   }
