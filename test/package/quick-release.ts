@@ -35,6 +35,7 @@ function removeUnused(): void {
     const path = join(CACHE, name);
     const usedAt = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;
     if (Date.now() - usedAt < MAX_UNUSED_MS) continue;
-    for (const suffix of ['.built', '', '.lock']) rmSync(path + suffix, { recursive: true, force: true });
+    for (const suffix of ['.built', '', '.lock'])
+      rmSync(path + suffix, { recursive: true, force: true });
   }
 }

@@ -22,7 +22,10 @@ test('create continues after apt failed, on IPv6-only machines with options', {
 
   const sources = vm2.file('/etc/apt/sources.list');
   renameSync(sources, `${sources}.off`);
-  assert.match(await cluster(laptop, create, 1), /22: the installation failed.*no installation candidate/s);
+  assert.match(
+    await cluster(laptop, create, 1),
+    /22: the installation failed.*no installation candidate/s,
+  );
   assert.match(await vm1.run('swarmctl', 'info'), /Swarm: inactive/);
   renameSync(`${sources}.off`, sources);
 
