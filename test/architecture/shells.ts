@@ -3,6 +3,7 @@ import ts from 'typescript';
 /** These make the command lines of containers, where a shell is the image's own. */
 const FOR_CONTAINERS = [
   'common/backups/policy.ts',
+  'common/docker/hooks.ts',
   'swarmctl/compose/load/volume-policies.ts',
   'worker/engine/container/health-rules.ts',
   'worker/runtime/image/changes.ts',
