@@ -91,3 +91,24 @@ test('rm returns when everything is gone', { skip }, async () => {
     assert.equal(await lab.swarmctl(lab.manager, kind, 'ls', '-q', '-f', filter), '', kind);
   }
 });
+
+test('sidecars, hooks, exec, stop, run and down --volumes', { skip }, async () => {
+  const base = { image: image('busybox'), init: true };
+  const db = {
+    ...base,
+    command: 'httpd -f -h /data',
+    volumes: ['data:/data'],
+    post_start: [{ command: ['sh', '-c', 'echo row >/data/index.html'] }],
+    deploy: { update_config: { monitor: '100ms' } },
+  };
+  const side = { ...base, command: 'sleep 1d', network_mode: 'service:db' };
+  project.compose({ name: 'pod', services: { db, side }, volumes: { data: null } });
+  const inProject = (line: string) => stack('-f', project.file, ...line.split(' '));
+  await inProject('deploy');
+  assert.equal(await inProject('exec side wget -qO- 127.0.0.1'), 'row');
+  assert.equal(await inProject('run db cat /data/index.html'), 'row');
+  await inProject('stop');
+  assert.equal(await lab.swarmctl(lab.manager, 'ps', '-q'), '');
+  await inProject('down --volumes');
+  assert.equal(await lab.swarmctl(lab.manager, 'volume', 'ls', '-q'), '');
+});
