@@ -70,6 +70,8 @@ async function refuseServiceNames(
     (one) => stack && findMember(stack, one) && (flags.volumes || one !== stack.Name),
   );
   if (word === undefined) return;
+  // Scripts for 0.2.0 use `down` as an alias of `rm`.
+  if (!flags.volumes && !context.input.isTTY && (await findStack(context, word))) return;
   throw new CliError(
     `${word} is a service of stack ${stack?.Name}, and stack down removes whole stacks. ` +
       `Stop the service with "swarmctl stack stop ${word}", or remove a stack of that name with "swarmctl stack down -p ${word}".`,

@@ -7,7 +7,7 @@ import { loadExternalVolumes } from '../../../swarmctl/compose/load/load-project
 import { dueMembers, planActions } from '../../../swarmctl/stack/lifecycle-plan.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { FakeEngine } from '../fake-engine.ts';
-import { run } from '../run.ts';
+import { FakeTerminal, run } from '../run.ts';
 
 const project = new ProjectDirectory();
 let engine: FakeEngine;
@@ -80,7 +80,8 @@ test('the first word is a stack if one has that name, and else a service of the 
 
 test('an ambiguous or empty name removes nothing', async () => {
   for (const line of [
-    'down db',
+    'down web',
+    'down -v db',
     'down -v shop web',
     'down -p shop db',
     'down -p ',
@@ -92,6 +93,14 @@ test('an ambiguous or empty name removes nothing', async () => {
   assert.deepEqual(removals(), []);
   for (const line of ['down', 'down shop', 'rm db', 'down -p db']) await stack(line);
   assert.deepEqual(removals(), ['/stacks/shop', '/stacks/shop', '/stacks/db', '/stacks/db']);
+});
+
+test('a stack with the name of a service is removed by a script, but not on a terminal', async () => {
+  const options = { env: { COMPOSE_FILE: project.file }, terminal: new FakeTerminal() };
+  assert.equal((await run(engine, ['stack', 'down', 'db'], options)).code, 1);
+  assert.deepEqual(removals(), []);
+  await stack('down db');
+  assert.deepEqual(removals(), ['/stacks/db']);
 });
 
 test('external volumes are read without the variables of services', () => {
