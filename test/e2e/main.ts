@@ -79,8 +79,8 @@ async function prepare(names: readonly string[]): Promise<void> {
   run('./cluster.sh', 'prepare');
   fetchDebianImage('postgres');
   const sources = names.map((name) => readFileSync(join(directory, name), 'utf8')).join();
-  if (sources.includes('/bare-hosts.ts')) systemImage();
-  if (sources.includes('/quick-release.ts')) quickRelease();
+  if (/\/(bare-hosts|provisioning)\.ts/.test(sources)) systemImage();
+  if (/\/(quick-release|provisioning)\.ts/.test(sources)) quickRelease();
   if (sources.includes('/old-cluster.ts')) releasePackage(LAST_RELEASE);
   if (names.some((name) => stem(name).startsWith('import'))) await fetchDocker();
   for (const { commit } of RELEASES) {

@@ -104,10 +104,10 @@ export function serviceSamples(fixtures: Fixtures): Sample[] {
         Runtime: 'container',
         ForceUpdate: 1,
         Sidecars: [
-          { Name: 'first', ContainerSpec: { Image: 'busybox' } },
+          { Name: 'first', ContainerSpec: { Image: fixtures.image } },
           {
             Name: 'side',
-            ContainerSpec: { Image: 'busybox' },
+            ContainerSpec: { Image: fixtures.image },
             Completion: 'allowed',
             AwaitsMain: true,
             Awaits: ['first'],
