@@ -23,7 +23,7 @@ const SIGNS: readonly (readonly [RegExp, string])[] = [
   ],
   [/\b(experimental|symbols)\.\w/, 'logger[symbols.streamSym]'],
   [/\bsetFlagsFromString\(|\b_ZN\d/, "setFlagsFromString('--lazy')"],
-  [/\bonLoad\(\{ filter: \/\\\//, 'onLoad({ filter: /\\/library\\/file/ }, patch)'],
+  [/\bonLoad\(\{ filter: \/\\\/(?!swarmctl\b)/, 'onLoad({ filter: /\\/library\\/file/ }, patch)'],
 ];
 
 /** Their casts reach documented APIs that the type declarations lack. */
@@ -71,6 +71,7 @@ test('the check tells private APIs from public ones', () => {
     "import 'preact/hooks';",
     "join(volume, '_data')",
     '// socket._handle',
+    'onLoad({ filter: /\\/swarmctl\\/own-file/ }, replace)',
   ];
   assert.deepEqual(harmless.filter(isPrivateUse), []);
 });
