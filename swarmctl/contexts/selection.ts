@@ -11,9 +11,9 @@ const VARIABLES = ['SWARM_HOST', 'SWARM_CONTEXT', 'DOCKER_HOST', 'DOCKER_CONTEXT
 export function selectContext({ host, context }: TargetFlags, caller: Caller): string {
   if (host && context) throw new CliError('--host conflicts with --context: use one of them');
   if (context) return context;
-  const variable = overridingVariable(caller.env);
-  if (host || variable?.endsWith('_HOST')) return DEFAULT_CONTEXT;
-  return (variable && caller.env[variable]) ?? configuredContext(caller);
+  const { env } = caller;
+  if (host || overridingVariable(env)?.endsWith('_HOST')) return DEFAULT_CONTEXT;
+  return env['SWARM_CONTEXT']?.trim() || env['DOCKER_CONTEXT']?.trim() || configuredContext(caller);
 }
 
 /** The host of the default context, unless that is the local socket. */
