@@ -2,6 +2,7 @@
 
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { judge, scopeOf } from '../../../manager/index.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { requireManager } from '../guards.ts';
 import { readJson } from '../http/json-body.ts';
@@ -44,10 +45,25 @@ function localNetworkViolations(json: JsonReader): string[] {
   return json.string('Driver') === 'overlay' ? [] : ['its driver is not overlay'];
 }
 
-/** A shell in a task has what its spec grants, so the caller must be allowed to deploy that spec. */
+/** A one-off job also gives access to the task whose network namespace it joined. */
 async function judgedTask(access: Access, target: Target | undefined): Promise<string[]> {
   const task = target?.task;
   if (!task) return ['it is not the container of a task'];
+  const violations = await judgedSpec(access, task);
+  const joinedId = task.oneOff?.joinedContainerId;
+  if (!joinedId || violations.length > 0) return violations;
+  const joined = await requireManager(access.node).read((tx) =>
+    tx
+      .find('task', { nodeId: task.nodeId })
+      .find(({ status }) => status?.container?.containerId === joinedId),
+  );
+  return joined
+    ? judgedSpec(access, joined)
+    : ['the task whose network namespace it joined no longer exists'];
+}
+
+/** A shell in a task has what its spec grants, so the caller must be allowed to deploy that spec. */
+async function judgedSpec(access: Access, task: Task): Promise<string[]> {
   const spec = {
     ...ServiceSpec.fromPartial({}),
     annotations: task.serviceAnnotations,

@@ -5,6 +5,7 @@ import {
   sidecarText,
   withoutCheckOutput,
 } from '../../../../common/docker/task-errors.ts';
+import { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { serviceSpec, upgradeNodes, user, world } from './world.ts';
 
 const withSidecar = (container: object, fields: object = {}) =>
@@ -41,6 +42,28 @@ test('admission and the deployer policy apply to sidecars and hooks', async (t) 
   ];
   for (const [spec, answer] of cases)
     assert.match((await send('node', 'POST', '/services/create', spec)).text, answer);
+});
+
+test('a deployer enters a one-off job only if it may enter the task that the job joined', async (t) => {
+  const { actAs, manager, objects, send, workload } = await world(t);
+  await upgradeNodes(manager);
+  const change = (id: string, fields: object) =>
+    manager.control.store.update((tx) =>
+      tx.update('task', Task.fromPartial({ ...tx.get('task', id), ...fields })),
+    );
+  const vpn = await workload(withSidecar({ CapabilityAdd: ['NET_ADMIN'] }));
+  const job = await workload(serviceSpec('a', 'job'));
+  await change(vpn.task, { status: { container: { containerId: 'vpn' } } });
+  await change(objects.a['task'] ?? '', { status: { container: { containerId: 'web' } } });
+  actAs(user('deployer'));
+  const answers = { web: /"Id"/, vpn: /adds the capability/, gone: /no longer exists/ };
+  for (const [joinedContainerId, answer] of Object.entries(answers)) {
+    await change(job.task, { oneOff: { joinedContainerId } });
+    const { text } = await send('node', 'POST', `/containers/${job.container}/exec`, {
+      Cmd: ['true'],
+    });
+    assert.match(text, answer);
+  }
 });
 
 test("an operator's client keeps the sidecars that it drops or reads redacted", async (t) => {
