@@ -8,7 +8,7 @@ import type {
   Empty,
   ServiceActionRequest,
 } from '../../proto/gen/swarm/control.ts';
-import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { type Actor, authorizeTarget } from '../admission/policy/authorize.ts';
@@ -25,6 +25,10 @@ import { nextLogicalTime } from '../model/logical-time.ts';
 import { isGlobal } from '../model/modes.ts';
 import { mapContainers } from '../model/sidecars.ts';
 import { nameOf } from '../model/specs.ts';
+import { volumeNames } from '../model/volumes/holds.ts';
+import { locateVolumes } from '../model/volumes/locate-volume.ts';
+import { requireNoRestore } from '../model/volumes/restores.ts';
+import { requireNoTransfer } from '../model/volumes/transfers.ts';
 import { newTask } from '../orchestrator/plan.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -57,6 +61,7 @@ export async function createOneOff(
       endpoint: { spec: job.spec?.endpoint, ports: [], virtualIps: [] },
       listenWait: undefined,
     });
+    refuseDuringTransfer(tx, task);
     const joinedContainerId = replica.joined?.status?.container?.containerId ?? '';
     tx.create('task', { ...task, oneOff: { joinedContainerId, consoleSize: request.consoleSize } });
     return job;
@@ -92,6 +97,16 @@ export function authorizeOneOff(actor: Actor, request: CreateOneOffRequest): voi
   refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, [
     ...new Set(violations),
   ]);
+}
+
+/** A transfer's hold would stop the service, and then wait for the job's command. */
+function refuseDuringTransfer(tx: ReadTx, task: Task): void {
+  const copies = locateVolumes(tx, task).flatMap(({ location }) =>
+    location.kind === 'new' ? [] : location.copies,
+  );
+  for (const copy of copies) requireNoTransfer(tx, copy);
+  // A restore also replaces volumes that no slot claims, such as those of a global service.
+  for (const volume of volumeNames(tx, task)) requireNoRestore(tx, volume);
 }
 
 /** The service's references, volume policies and grants were admitted with it, and must not change. */

@@ -1,14 +1,16 @@
 import { failedPrecondition } from '../../common/errors.ts';
+import { sidecarsIn } from '../../common/task-containers.ts';
 import type { CreateOneOffRequest } from '../../proto/gen/swarm/control.ts';
-import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal } from '../model/modes.ts';
-import { acceptsTasks, isInvalid } from '../model/nodes.ts';
+import { nodeName } from '../model/node-name.ts';
+import { acceptsTasks, isInvalid, keepsTasks } from '../model/nodes.ts';
 import { slotKey } from '../model/slots.ts';
 import { containerOf, nameOf } from '../model/specs.ts';
-import { byAge, isRunnable, isRunning } from '../model/tasks.ts';
-import { taskVolumes } from '../model/volumes/claims.ts';
+import { byAge, isRunnable, isRunning, occupies, stateOf } from '../model/tasks.ts';
+import { pinningClaims, taskVolumes } from '../model/volumes/claims.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -51,18 +53,21 @@ function replicaAt(tx: ReadTx, service: Service, index: number): Replica {
   const missing = (what: string) =>
     failedPrecondition(`service ${nameOf(service.spec)} has no ${what}`);
   if (isGlobal(service)) {
-    const used = new Set(tasks.map(({ nodeId }) => nodeId));
-    const eligible = [...tx.all('node')]
-      .filter((node) => acceptsTasks(service, node) && (used.size === 0 || used.has(node.id)))
-      .map(({ id }) => id);
-    const nodeId = eligible.sort()[Math.max(0, index - 1)];
-    if (!nodeId) throw missing(index ? `replica ${index}` : 'replica on an available node');
-    return { slot: 0, nodeId };
+    const node = replicaNodes(tx, service, tasks)[Math.max(0, index - 1)];
+    if (!node) throw missing(index ? `replica ${index}` : 'replica on an available node');
+    if (acceptsTasks(service, node)) return { slot: 0, nodeId: node.id };
+    throw failedPrecondition(
+      `replica ${index || 1} of ${nameOf(service.spec)} is on node ${nodeName(tx, node.id)}, which accepts no tasks`,
+      'Activate the node, or choose another replica with --index.',
+    );
   }
   const first = firstTask(service);
   const slots = tasks.length > 0 ? tasks.map(({ slot }) => slot) : [first.slot];
   if (index && !slots.includes(index)) throw missing(`replica ${index}`);
   const slot = index || slots.reduce((a, b) => Math.min(a, b));
+  // The scheduler sees only the job's mounts, and would put new volumes apart from the sidecars' data.
+  const [pin] = sidecarsIn(first.spec).length > 0 ? pinningClaims(tx, { ...first, slot }) : [];
+  if (pin) return { slot, nodeId: pin.nodeId };
   const hasMounts = containerOf(service.spec)?.mounts.some(({ type }) => type !== MountType.TMPFS);
   if (
     !hasMounts ||
@@ -74,4 +79,19 @@ function replicaAt(tx: ReadTx, service: Service, index: number): Replica {
     (task) => task.slot === slot && !isInvalid(tx.get('node', task.nodeId)),
   );
   return { slot, nodeId: (placed.findLast(isRunning) ?? placed.at(-1))?.nodeId };
+}
+
+/** The nodes of a global service: those that run it, as `stack exec` counts them, and then those that did. */
+function replicaNodes(tx: ReadTx, service: Service, tasks: readonly Task[]): Node[] {
+  const nodes = [...tx.all('node')].sort((a, b) => (a.id < b.id ? -1 : 1));
+  if (tasks.length === 0) return nodes.filter((node) => acceptsTasks(service, node));
+  const used = new Set(tasks.map(({ nodeId }) => nodeId));
+  const started = tasks.filter((task) => occupies(task) && stateOf(task) >= TaskState.STARTING);
+  const running = new Set(started.map(({ nodeId }) => nodeId));
+  return [
+    ...nodes.filter(({ id }) => running.has(id)),
+    ...nodes.filter(
+      (node) => used.has(node.id) && !running.has(node.id) && keepsTasks(service, node),
+    ),
+  ];
 }

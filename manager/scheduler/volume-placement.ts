@@ -1,9 +1,10 @@
 // What an assigned task tells its node, and its user, about its data.
 
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
-import { type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
+import { type Service, type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
 import { VolumeUse } from '../../proto/gen/swarm/volumes.ts';
 import { raiseRequiredLevel } from '../model/cluster-level.ts';
+import { isJob } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
 import { isConfirmed } from '../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../model/volumes/claims.ts';
@@ -32,7 +33,7 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
     : located.map((one) => volumeUse(one, nodeId));
   // A job often borrows a database's image for its client, and would be pinned to an empty volume.
   const keepsImageVolumes =
-    (mode === 'replicated' || mode === 'global') && slotVolumePolicy(service) !== 'any';
+    !isJob(parentOf(tx, service) ?? service) && slotVolumePolicy(service) !== 'any';
   const permits = permitsOf(tx, task);
   // A node takes a stack's task without an owner for one from before the upgrade.
   if ((volumes.length + permits.length > 0 || stackOf('task', task)) && hasStamps(tx, nodeId)) {
@@ -49,6 +50,12 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   coverUnlabelledCopies(tx, task);
   if (required.length + warnings.length === 0) return undefined;
   return VolumePlacement.fromPartial({ required, warnings });
+}
+
+/** The service of a one-off job. Not for a sidecar's job: its node would name new volumes after the main container. */
+function parentOf(tx: ReadTx, { oneOff, stackStamp }: Service): Service | undefined {
+  if (!oneOff || oneOff.sidecar || !stackStamp) return undefined;
+  return tx.find('service', { name: stackStamp.preStartOf })[0];
 }
 
 function mustExist({ volume, location }: LocatedVolume, nodeId: string): boolean {

@@ -22,7 +22,7 @@ import { disown, updateClaim } from '../model/volumes/claims.ts';
 import { endPolicies } from '../model/volumes/protection.ts';
 import { standbyOf, updateStandby, withReleased } from '../model/volumes/standby.ts';
 import type { ReadTx } from '../store/types.ts';
-import { requireNoTransfer } from './moves/plan.ts';
+import { requireNoTransferOrHold } from './moves/plan.ts';
 
 export interface OwnedVolume {
   readonly name: string;
@@ -50,7 +50,7 @@ export function* volumesOfStack(tx: ReadTx, stack: string): Steps<OwnedVolume[]>
     const volume = assess(tx, stack, name, index);
     if (volume) volumes.push(volume);
     if (volume && !volume.refusal && !volume.isExternal)
-      for (const copy of volume.copies) requireNoTransfer(tx, copy);
+      for (const copy of volume.copies) requireNoTransferOrHold(tx, copy);
     yield;
   }
   return volumes;
@@ -64,7 +64,7 @@ export function removableVolume(tx: ReadTx, stack: string, name: string): OwnedV
   const volume = assess(tx, stack, name, indexMounts(tx));
   const refusal = volume ? volume.refusal : `stack ${stack} does not own it`;
   if (!volume || refusal) throw failedPrecondition(`volume ${name} is not removed: ${refusal}`);
-  for (const copy of volume.copies) requireNoTransfer(tx, copy);
+  for (const copy of volume.copies) requireNoTransferOrHold(tx, copy);
   return volume;
 }
 

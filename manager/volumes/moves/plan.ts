@@ -16,10 +16,9 @@ import { claimId, ownerName } from '../../model/volumes/claims.ts';
 import { copyState, hasStamps } from '../../model/volumes/copy-state.ts';
 import { slotOf } from '../../model/volumes/holds.ts';
 import { localVolumesOf } from '../../model/volumes/local-volumes.ts';
-import { isActive } from '../../model/volumes/moves.ts';
-import { requireNoRestore } from '../../model/volumes/restores.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../model/volumes/slot-group.ts';
-import { runningPromotion, standbyOf } from '../../model/volumes/standby.ts';
+import { standbyOf } from '../../model/volumes/standby.ts';
+import { requireNoTransfer } from '../../model/volumes/transfers.ts';
 import { notFound } from '../../store/errors.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
@@ -119,7 +118,7 @@ export function requireUp(tx: ReadTx, nodeId: string): Node {
 
 /** Throws SWM_CONFLICT while a copy is part of a move, a restore or a promotion, or has a leased hold. */
 export function requireIdle(tx: ReadTx, copy: Copy): void {
-  requireNoTransfer(tx, copy);
+  requireNoTransferOrHold(tx, copy);
   // A hold would stop the service, and then wait for a command that may be an open shell.
   const task = tasksMounting(tx, copy).find((one) => one.oneOff && isRunnable(one));
   if (!task) return;
@@ -132,21 +131,8 @@ export function requireIdle(tx: ReadTx, copy: Copy): void {
   );
 }
 
-export function requireNoTransfer(tx: ReadTx, copy: Copy): void {
-  const move = tx
-    .find('move', { volume: copy.volume })
-    .find((each) => isActive(each) && [each.fromNodeId, each.toNodeId].includes(copy.nodeId));
-  if (move) {
-    const [from, to] = [move.fromNodeId, move.toNodeId].map((id) => nodeName(tx, id));
-    const message = `volume ${copy.volume} is being moved from ${from} to ${to}`;
-    const hint = `Wait for the move, or run: swarmctl volume move --cancel ${from}/${copy.volume}`;
-    throw new SwarmError('SWM_CONFLICT', message, { hint });
-  }
-  requireNoRestore(tx, copy.volume);
-  if (runningPromotion(tx.get('protection', copy.volume))) {
-    const hint = `Wait for that, or run: swarmctl volume promote --cancel ${copy.volume}`;
-    throw new SwarmError('SWM_CONFLICT', `volume ${copy.volume} is being promoted`, { hint });
-  }
+export function requireNoTransferOrHold(tx: ReadTx, copy: Copy): void {
+  requireNoTransfer(tx, copy);
   const hold = holdOf(tx, copy);
   if (hold?.isLeased) throw heldError(tx, hold);
 }

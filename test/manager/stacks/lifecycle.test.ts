@@ -8,15 +8,21 @@ import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { taskVolumes } from '../../../manager/model/volumes/claims.ts';
 import { oneOffStatus } from '../../../manager/one-off/status.ts';
 import { removableVolume } from '../../../manager/volumes/stack-volumes.ts';
+import { BackupRun, BackupRun_Type } from '../../../proto/gen/swarm/backups.ts';
 import { CreateOneOffRequest } from '../../../proto/gen/swarm/control.ts';
-import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { Mount } from '../../../proto/gen/swarm/specs.ts';
+import { type Service, VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import {
+  NodeSpec_Availability as Availability,
+  Mount,
+  NodeSpec,
+} from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_FailureAction as FailureAction } from '../../../proto/gen/swarm/types.ts';
 import { serviceSpec } from '../control-fixture.ts';
 import { DENIED, originOf } from '../policy/fixture.ts';
 import { StackBench } from './bench.ts';
 import { BIND, mount, service } from './models.ts';
 
+const GLOBAL = { mode: { $case: 'global', global: {} } } as const;
 const idOf = (bench: StackBench, key: string) => bench.service(key)?.id ?? '';
 const tasksOf = ({ plane }: StackBench, serviceId: string) =>
   plane.store.view((tx) => tx.find('task', { serviceId }).filter(isRunnable));
@@ -51,7 +57,7 @@ test('a stop outlasts a failover, and a start resumes every slot at its data', a
   const task = { restart: { condition: 0 } };
   await bench.deploy([
     service('db', { replicas: 3, volume: 'app_{{.Task.Slot}}', task }),
-    service('agent', { spec: { mode: { $case: 'global', global: {} } }, task }),
+    service('agent', { spec: GLOBAL, task }),
     service('done', { isJob: true }),
   ]);
   const before = keys.map((key) => places(bench, key));
@@ -148,6 +154,71 @@ test("a one-off job has its replica's volumes, and waits rather than run elsewhe
   await bench.plane.nodes.find(({ id }) => id === home?.nodeId)?.powerOff();
   await bench.plane.run(30_000);
   assert.equal(stateOf(bench, await oneOff(bench, 'web', { index: 2 })), 'pending');
+});
+
+test("a one-off job keeps its image's volumes if its service does", async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const services = [service('db'), service('dump', { isJob: true })];
+  await bench.deploy(services.map((one) => ({ ...one, isOnDemand: true })));
+  const keeps = async (key: string) =>
+    tasksOf(bench, (await oneOff(bench, key)).id)[0]?.volumePlacement?.keepsImageVolumes;
+  assert.deepEqual([await keeps('db'), await keeps('dump')], [true, false]);
+});
+
+test('a one-off job is refused during a move or restore of its volumes', async (t) => {
+  const bench = await StackBench.start(t, 2);
+  const { store, nodes } = bench.plane;
+  await bench.deploy([
+    service('db', { volume: 'app_data' }),
+    { ...service('tool', { volume: 'app_data' }), isOnDemand: true },
+    service('agent', { volume: 'app_state', spec: GLOBAL }),
+  ]);
+  const fromNodeId = tasksOf(bench, idOf(bench, 'db'))[0]?.nodeId;
+  const toNodeId = nodes.find(({ id }) => id !== fromNodeId)?.id;
+  await store.update((tx) => {
+    tx.create(
+      'move',
+      VolumeMove.fromPartial({ id: 'move', volumes: ['app_data'], fromNodeId, toNodeId }),
+    );
+    tx.create(
+      'backupRun',
+      BackupRun.fromPartial({
+        id: 'run',
+        type: BackupRun_Type.RESTORE,
+        volumes: [{ name: 'app_state' }],
+      }),
+    );
+  });
+  await Promise.all([
+    assert.rejects(oneOff(bench, 'db'), /app_data is being moved/),
+    assert.rejects(oneOff(bench, 'tool'), /app_data is being moved/),
+    assert.rejects(oneOff(bench, 'agent'), /app_state is being restored/),
+  ]);
+});
+
+test('a one-off job without its sidecars runs at their data', async (t) => {
+  const bench = await StackBench.start(t);
+  const items = [{ name: 'side', container: { image: 'side', mounts: [mount('app_side')] } }];
+  await bench.deploy([service('db', { task: { sidecars: { items } } })]);
+  const nodeOf = (id: string) => tasksOf(bench, id).map(({ nodeId }) => nodeId);
+  assert.deepEqual(nodeOf((await oneOff(bench, 'db')).id), nodeOf(idOf(bench, 'db')));
+});
+
+test("a one-off job's index counts the paused nodes of a global service", async (t) => {
+  const bench = await StackBench.start(t);
+  await bench.deploy([service('agent', { spec: GLOBAL })]);
+  const [first = '', second] = bench.plane.nodes.map(({ id }) => id).sort();
+  await bench.plane.store.update((tx) => {
+    const node = tx.get('node', first);
+    assert.ok(node);
+    tx.update('node', {
+      ...node,
+      spec: NodeSpec.fromPartial({ ...node.spec, availability: Availability.PAUSE }),
+    });
+  });
+  const job = await oneOff(bench, 'agent', { index: 2 });
+  assert.equal(tasksOf(bench, job.id)[0]?.nodeId, second);
+  await assert.rejects(oneOff(bench, 'agent', { index: 1 }), /accepts no tasks/);
 });
 
 test('a one-off job waits for its client, survives a deploy, and expires with its lease', async (t) => {
