@@ -78,6 +78,9 @@ test("a build is requested under the service's image, which pre_start inherits",
       context: '/app',
       dockerfile: { path: '/app/Dockerfile' },
       query,
+      contexts: [],
+      secrets: [],
+      secretFiles: [],
     },
   ]);
   assert.equal(spec.Services[0]?.Spec.TaskTemplate.ContainerSpec?.Image, 'app-web:latest');

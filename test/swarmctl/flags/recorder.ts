@@ -29,6 +29,8 @@ export class Recorder {
   private constructor(socket: string) {
     this.host = `unix://${socket}`;
     this.#server = createServer(async (request, response) => {
+      // Like Docker, this daemon has no cache of build contexts.
+      if (request.url === '/build/context') return void response.writeHead(404).end();
       const found = await this.#record(request);
       const headers = {
         'Content-Type': 'application/json',
