@@ -16,7 +16,7 @@ export interface LoopbackListener {
   close(): void;
 }
 
-/** Both families must be free: otherwise `localhost` could reach another server without notice. */
+/** The port must be free on IPv4 and IPv6: otherwise `localhost` could reach another server. */
 export async function listenOnLoopback(
   mapping: PortMapping,
   accept: (socket: Socket) => void,
