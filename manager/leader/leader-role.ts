@@ -9,11 +9,12 @@ import { Dispatcher } from '../dispatcher/dispatcher.ts';
 import { rotateGrantKeys } from '../dispatcher/grant-keys.ts';
 import { isHostUp } from '../dispatcher/host-probe.ts';
 import { LogBroker } from '../logbroker/log-broker.ts';
+import { SampleFeed } from '../samples/sample-feed.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
 import type { LeaderComponents } from './components.ts';
 import { type AllControllerComponents, CONTROLLERS } from './controllers.ts';
 
-export type LeaderRoleComponents = AllControllerComponents &
+export type LeaderRoleComponents = Omit<AllControllerComponents, 'samples'> &
   LeaderComponents & {
     readonly consensus: Consensus;
     /** How CAs outside of the swarm are asked to sign. */
@@ -32,6 +33,7 @@ export class LeaderRole implements Startable {
   readonly dispatcher: Dispatcher;
   readonly authority: CertificateAuthority;
   readonly logBroker: LogBroker;
+  readonly samples = new SampleFeed();
   readonly #components: LeaderRoleComponents;
   readonly #init: LeaderRoleInit;
   readonly #runners: readonly ControllerRunner[];
@@ -44,6 +46,7 @@ export class LeaderRole implements Startable {
     const { clusterId, nodeId } = components.securityConfig.identity;
     const named = (module: string) => ({
       ...components,
+      samples: this.samples,
       logger: components.logger.child({ module }),
     });
     this.authority = new CertificateAuthority(named('ca'), { clusterId });
