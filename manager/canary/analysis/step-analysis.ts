@@ -1,0 +1,161 @@
+import { quantileMs } from '../../../common/samples/latency.ts';
+import { plural } from '../../../common/text.ts';
+import {
+  type CanaryComparison,
+  CanaryComparison_Verdict as Verdict,
+  type VersionFigures,
+} from '../../../proto/gen/swarm/canary.ts';
+import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
+import { BaselineCheck } from './baseline-check.ts';
+import { addCounts, type Counts, errorRate, noCounts, type Versions } from './counts.ts';
+import { describeErrors, describeLatency, failedRequests } from './reasons.ts';
+import { restartFailure, type TaskCounts } from './restarts.ts';
+import { TrafficComparison } from './traffic-comparison.ts';
+
+export interface StepInit {
+  readonly canaryId: string;
+  /** In percent. */
+  readonly share: number;
+  readonly intervalMs: number;
+  readonly hasRoutes: boolean;
+  /** Sticky clients stay on the old version, so the new one may get less than its share. */
+  readonly isSticky: boolean;
+  /** The previous step's result, which is the baseline at 100 %. */
+  readonly previous?: CanaryComparison | undefined;
+}
+
+export interface StepProgress extends Versions<TaskCounts> {
+  readonly elapsedMs: number;
+  /** The whole interval was observed. Until then the verdict is pending or failed. */
+  readonly isComplete: boolean;
+}
+
+/** Per version. With fewer, even 20 % of errors would often go unnoticed. */
+export const MIN_MEASURED_REQUESTS = 50;
+const OUTAGE_ERROR_RATE = 0.8;
+const MIN_SILENCE_MS = 10_000;
+/** As a multiple of the old version's 95th percentile: slow requests may still be in flight. */
+const MIN_SILENCE_LATENCIES = 4;
+/** Small, because every response starts another test. */
+const SILENCE_ALPHA = 1e-9;
+
+/** Judges one step of a canary in bounded memory. See docs/internals/canary-analysis.md. */
+export class StepAnalysis {
+  readonly #init: StepInit;
+  readonly #totals: Versions<Counts> = { stable: noCounts(), canary: noCounts() };
+  readonly #traffic: TrafficComparison;
+  readonly #baseline: BaselineCheck;
+  /** Since the new version's last response. */
+  #silence = { sinceMs: 0, stableRequests: 0 };
+
+  constructor(init: StepInit) {
+    this.#init = init;
+    this.#traffic = new TrafficComparison(init.intervalMs);
+    this.#baseline = new BaselineCheck(init.intervalMs, init.previous);
+  }
+
+  add(nodeId: string, sample: TrafficSample, elapsedMs: number): void {
+    const { canaryId, share } = this.#init;
+    const { stable } = sample;
+    const canary = sample.canaryId === canaryId ? sample.canary : undefined;
+    addCounts(this.#totals.stable, stable);
+    addCounts(this.#totals.canary, canary);
+    if (canary?.requests) this.#silence = { sinceMs: elapsedMs, stableRequests: 0 };
+    else this.#silence.stableRequests += stable?.requests ?? 0;
+    // Requests that chose the new version by header are no random sample.
+    if (share > 0) this.#traffic.add(nodeId, { stable, canary }, elapsedMs);
+    if (share === 100) this.#baseline.add(canary, elapsedMs);
+  }
+
+  compare(progress: StepProgress): CanaryComparison {
+    this.#traffic.closeStrata(progress.elapsedMs, progress.isComplete);
+    return {
+      share: this.#init.share,
+      durationMs: Math.round(progress.elapsedMs),
+      stable: figures(this.#totals.stable, progress.stable),
+      canary: figures(this.#totals.canary, progress.canary),
+      ...this.#judge(progress),
+    };
+  }
+
+  #judge(progress: StepProgress): Pick<CanaryComparison, 'verdict' | 'reason'> {
+    const { isComplete } = progress;
+    const failure =
+      restartFailure(progress, isComplete) ??
+      this.#trafficFailure(isComplete) ??
+      this.#silenceFailure(progress);
+    if (failure) return { verdict: Verdict.FAILED, reason: failure };
+    if (!isComplete) return { verdict: Verdict.PENDING, reason: '' };
+    const cause = this.#whyUnmeasured();
+    return cause
+      ? { verdict: Verdict.PASSED_BY_HEALTH, reason: `${cause}; judged by health and restarts` }
+      : {
+          verdict: Verdict.PASSED,
+          reason: 'no significant increase in errors, latency or restarts',
+        };
+  }
+
+  #trafficFailure(isComplete: boolean): string | undefined {
+    if (this.#traffic.hasMoreErrors(isComplete)) return describeErrors(this.#totals);
+    const slowBucket = this.#traffic.slowBucket(isComplete);
+    if (slowBucket !== undefined) return describeLatency(this.#totals, slowBucket);
+    if (!this.#baseline.hasMoreErrors(isComplete)) return undefined;
+    const before = this.#init.previous?.stable;
+    const baseline = before?.requests
+      ? `, the old one ${failedRequests(before)} in the previous step`
+      : '';
+    return `the new version failed ${failedRequests(this.#totals.canary)}${baseline}`;
+  }
+
+  /** Requests that hang are in no count yet. An exact binomial test notices that they are missing. */
+  #silenceFailure({ elapsedMs, isComplete }: StepProgress): string | undefined {
+    const { share, isSticky } = this.#init;
+    const { sinceMs, stableRequests } = this.#silence;
+    if (isSticky || stableRequests < MIN_MEASURED_REQUESTS) return undefined;
+    if ((1 - share / 100) ** stableRequests > SILENCE_ALPHA) return undefined;
+    const silentMs = elapsedMs - sinceMs;
+    const neverAnswered = isComplete && this.#totals.canary.requests === 0;
+    if (silentMs < MIN_SILENCE_MS && !neverAnswered) return undefined;
+    if (silentMs < MIN_SILENCE_LATENCIES * quantileMs(this.#totals.stable.latency, 0.95))
+      return undefined;
+    return (
+      `the new version answered no request for ${Math.round(silentMs / 1000)}s ` +
+      `at a share of ${share}%, while the old one answered ${stableRequests}`
+    );
+  }
+
+  #whyUnmeasured(): string | undefined {
+    const { share, hasRoutes } = this.#init;
+    const { stable, canary } = this.#totals;
+    if (!hasRoutes) return 'the service has no routes, so requests were not measured';
+    if (share === 0) return 'requests are not compared at a share of 0%';
+    if (share === 100) return 'at a share of 100% the old version has no traffic to compare with';
+    if (Math.min(stable.requests, canary.requests) < MIN_MEASURED_REQUESTS) {
+      return (
+        `too little traffic to measure (${plural(canary.requests, 'request')} to the new version, ` +
+        `${stable.requests} to the old one; each needs ${MIN_MEASURED_REQUESTS})`
+      );
+    }
+    if (this.#traffic.comparedRequests < MIN_MEASURED_REQUESTS) {
+      return 'too little traffic reached both versions at the same time and entry node to measure';
+    }
+    if (errorRate(canary) >= OUTAGE_ERROR_RATE) {
+      return `both versions failed too many requests to measure: ${describeErrors(this.#totals)}`;
+    }
+    return undefined;
+  }
+}
+
+function figures(
+  { requests, errors, latency }: Counts,
+  { tasks, restarts }: TaskCounts,
+): VersionFigures {
+  return {
+    tasks,
+    restarts,
+    requests,
+    errors,
+    medianMs: quantileMs(latency, 0.5),
+    p95Ms: quantileMs(latency, 0.95),
+  };
+}
