@@ -3,6 +3,7 @@ import { SHARED_LABEL } from '../access.ts';
 import { POLICY_LABELS } from '../backups/policy-labels.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../service-policies/labels.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
 import { ONE_OFF_LABEL } from './api-stack-commands.ts';
 import { VERSION_LABEL, VERSION_OF_LABEL } from './file-versions.ts';
@@ -51,6 +52,8 @@ const ROWS: readonly Row[] = [
   [CRON_LABELS.history, 'deployer', ['service'], 'The number of runs to keep'],
   [CRON_LABELS.suspend, 'deployer', ['service'], 'Suspends the schedule'],
   [ROUTES_LABEL, 'deployer', ['service'], 'The HTTP routes of a service'],
+  [CANARY_LABEL, 'deployer', ['service'], 'The canary policy of updates'],
+  [AUTOSCALE_LABEL, 'deployer', ['service'], 'The range and targets of autoscaling'],
   [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
   [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],

@@ -13,6 +13,10 @@ import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
+import {
+  SERVICE_POLICIES_FEATURE_LEVEL,
+  type ServicePolicyName,
+} from '../../common/service-policies/labels.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
@@ -42,6 +46,23 @@ export const ROUTES: Feature = feature(
   'a route',
   ({ spec }) => Boolean(spec?.routing),
 );
+
+export const POLICY_FEATURES: Readonly<Record<ServicePolicyName, Feature>> = {
+  canary: feature(
+    SERVICE_POLICIES_FEATURE_LEVEL,
+    'nodes',
+    'service',
+    'a canary policy',
+    ({ spec }) => Boolean(spec?.canary),
+  ),
+  autoscale: feature(
+    SERVICE_POLICIES_FEATURE_LEVEL,
+    'nodes',
+    'service',
+    'autoscaling',
+    ({ spec }) => Boolean(spec?.autoscale),
+  ),
+};
 
 /** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0, level 3 is 0.3.0. */
 export const FEATURES: readonly Feature[] = [
@@ -103,6 +124,7 @@ export const FEATURES: readonly Feature[] = [
     Boolean(spec?.task?.sidecars),
   ),
   ROUTES,
+  ...Object.values(POLICY_FEATURES),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),

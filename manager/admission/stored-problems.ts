@@ -21,6 +21,7 @@ import { fileOverLimits } from './secret.ts';
 import { containerWarnings } from './service/container.ts';
 import { footprintOverLimits, specOverLimits } from './service/limits.ts';
 import { optionWarnings } from './service/options.ts';
+import { policyLabelWarnings } from './service/policy-labels.ts';
 import { attachmentsOf, attachmentViolations, attachmentWarnings } from './service/references.ts';
 import { serviceViolations } from './service/spec.ts';
 import { volumePolicyWarnings } from './service/volume-policy.ts';
@@ -114,6 +115,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
     yield `The service label ${INCLUDE_UNREADY_LABEL} is ignored: set it as a container label`;
   }
   yield* routeLabelWarnings(spec);
+  yield* policyLabelWarnings(spec);
   yield* optionWarnings(spec);
   yield* volumePolicyWarnings(tx, spec);
   yield* protectionWarnings(tx, spec);

@@ -7,6 +7,7 @@ import { about } from '../admission/about.ts';
 import { withDerivedRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
 import { acmeWarnings } from '../admission/routes/warnings.ts';
+import { withDerivedPolicies } from '../admission/service/policy-labels.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { entryPortClashes, publishedEntryPorts } from '../model/routes/entry-ports.ts';
 import { claimsOfHost, routesOf } from '../model/routes/hosts.ts';
@@ -15,7 +16,7 @@ import type { ReadTx } from '../store/types.ts';
 import type { FileVersions } from './files.ts';
 import { findByName } from './specs.ts';
 
-/** A spec of a model, with the routes of its label. Without `versions`, secrets keep their base names. */
+/** A spec of a model, with the routes and policies of its labels. Without `versions`, secrets keep their base names. */
 export function withPlannedRoutes(
   tx: ReadTx,
   spec: ServiceSpec,
@@ -23,7 +24,7 @@ export function withPlannedRoutes(
 ): ServiceSpec {
   const current = findByName(tx, 'service', nameOf(spec))?.spec;
   return about(`service ${nameOf(spec)}`, () =>
-    withDerivedRoutes(spec, current, ({ name }) => ({
+    withDerivedRoutes(withDerivedPolicies(spec, current), current, ({ name }) => ({
       name: versions?.resolve('secret', name) ?? name,
       id: '',
     })),

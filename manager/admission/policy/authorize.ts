@@ -115,5 +115,10 @@ export function withOperatedFields(stored: ServiceSpec, sent: ServiceSpec): Serv
 
 function onlyScalesOrRestarts(stored: ServiceSpec, sent: ServiceSpec): boolean {
   const operated = withOperatedFields(stored, sent);
-  return isSameMessage(ServiceSpec, withRouting(operated, []), withRouting(sent, []));
+  return isSameMessage(ServiceSpec, withoutDerived(operated), withoutDerived(sent));
+}
+
+/** Clients send only the labels of these fields. */
+function withoutDerived(spec: ServiceSpec): ServiceSpec {
+  return { ...withRouting(spec, []), canary: undefined, autoscale: undefined };
 }

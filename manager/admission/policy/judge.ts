@@ -125,6 +125,8 @@ const service = fields<ServiceSpec>({
   networks: each(attachmentFields),
   endpoint: fields<EndpointSpec>({ routed: harmless, mode: harmless, ports: each(port) }),
   routing: routingFields,
+  canary: harmless,
+  autoscale: harmless,
 });
 
 const file = fields<SecretSpec>({

@@ -19,6 +19,7 @@ import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
 import { serverLabelViolations } from './labels.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
+import { withDerivedPolicies } from './policy-labels.ts';
 import {
   attachmentsOf,
   attachmentViolations,
@@ -56,8 +57,8 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   // Defaults: what a client cannot express stays as it is stored.
   if (write.source === 'client') {
     spec = withSettledPorts(withoutInheritedOptions(spec, base.spec), base.spec);
-    // A stack's plan has derived its routes, and a previous spec has its own.
-    spec = withClientRoutes(tx, spec, base.spec);
+    // A stack's plan has derived its routes and policies, and a previous spec has its own.
+    spec = withDerivedPolicies(withClientRoutes(tx, spec, base.spec), base.spec);
   }
 
   // The spec and its references. That of a rollback was valid once, so only the limits apply to it.

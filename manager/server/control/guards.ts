@@ -1,6 +1,7 @@
 // The checks that a manager makes before it forwards a request to a leader of an older release, which
 // would accept the request and drop the fields that it does not know.
 
+import { isNoPolicy, SERVICE_POLICIES } from '../../../common/service-policies/labels.ts';
 import type {
   CreateConfigRequest,
   CreateServiceRequest,
@@ -11,9 +12,10 @@ import type {
 } from '../../../proto/gen/swarm/control.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { checkFeatures, checkPromotion, requireLevel } from '../../admission/feature-gate.ts';
-import { ROUTES } from '../../admission/features.ts';
+import { POLICY_FEATURES, ROUTES } from '../../admission/features.ts';
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
+import { policyLabelOf } from '../../admission/service/policy-labels.ts';
 import { nameOf } from '../../model/specs.ts';
 import { refuseRotatedName } from '../../secrets/operations.ts';
 import { emptyObject } from '../../store/kinds.ts';
@@ -53,17 +55,17 @@ export function changedSpec<K extends Kind>(kind: K): Guard<WithSpec & Record<`$
 
 export function newService(tx: ReadTx, request: CreateServiceRequest): void {
   checkSpec(tx, 'service', '', request);
-  checkRoutes(tx, request.spec);
+  checkLabels(tx, request.spec);
 }
 
 export function changedService(tx: ReadTx, request: UpdateServiceRequest): void {
   checkSpec(tx, 'service', request.serviceId, request);
-  checkRoutes(tx, request.spec);
+  checkLabels(tx, request.spec);
 }
 
 export function deploy(tx: ReadTx, request: DeployStackRequest): void {
   since(request.model?.services.some(({ isOnDemand }) => isOnDemand) ? 3 : 2)(tx, request);
-  for (const { spec } of request.model?.services ?? []) checkRoutes(tx, spec);
+  for (const { spec } of request.model?.services ?? []) checkLabels(tx, spec);
 }
 
 export function changedNode(tx: ReadTx, request: UpdateNodeRequest): void {
@@ -83,10 +85,14 @@ function checkSpec<K extends Kind>(tx: ReadTx, kind: K, id: string, { spec }: Wi
   checkFeatures(tx, kind, { before, after });
 }
 
-/** An older leader would store the label as plain text. */
-function checkRoutes(tx: ReadTx, spec: ServiceSpec | undefined): void {
-  const label = routesLabelOf(spec);
-  if (!label) return;
-  const [stored] = tx.find('service', { name: nameOf(spec) });
-  if (label !== routesLabelOf(stored?.spec)) requireLevel(tx, ROUTES);
+/** An older leader would store these labels as plain text. */
+function checkLabels(tx: ReadTx, spec: ServiceSpec | undefined): void {
+  const stored = () => tx.find('service', { name: nameOf(spec) })[0]?.spec;
+  const routes = routesLabelOf(spec);
+  if (routes && routes !== routesLabelOf(stored())) requireLevel(tx, ROUTES);
+  for (const name of SERVICE_POLICIES) {
+    const label = policyLabelOf(spec, name);
+    if (!isNoPolicy(label) && label !== policyLabelOf(stored(), name))
+      requireLevel(tx, POLICY_FEATURES[name]);
+  }
 }

@@ -13,6 +13,7 @@ import {
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
+import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
@@ -220,6 +221,7 @@ function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
     ...scheduleWarnings(service),
     ...reservedPortWarnings(tx, service),
     ...routeLabelWarnings(service?.spec),
+    ...policyLabelWarnings(service?.spec),
   ].map((text) => `service ${name}: ${text}`);
 }
 

@@ -50,8 +50,10 @@ export function serviceSpecFromApi(json: JsonReader): Complete<ServiceSpec> {
   const rollback = json.object('RollbackConfig');
   const endpoint = json.object('EndpointSpec');
   return {
-    // Admission derives the routes from their label.
+    // Admission derives these from their labels.
     routing: undefined,
+    canary: undefined,
+    autoscale: undefined,
     annotations: annotationsFromApi(json),
     task: task ? taskSpecFromApi(task) : NO_TASK,
     mode: modeFromApi(json.object('Mode')),

@@ -1,0 +1,59 @@
+// The `key=value,…` syntax of both policies.
+import { formatDuration } from '../docker/duration.ts';
+import { invalid } from '../errors.ts';
+import { checkLimit, type Limit } from '../limits/limit.ts';
+import { SERVICE_POLICY_LIMITS } from '../limits/service-policies.ts';
+import { quoted } from '../routes/address.ts';
+import { expected, millisecondsOf } from '../routes/values.ts';
+import { closestWord } from '../spelling.ts';
+import { splitPair } from '../text.ts';
+import type { ServicePolicyName } from './labels.ts';
+
+/** Covers at least two reports of samples. */
+const PERIOD_MIN_MS = 5_000;
+
+export interface Syntax<Policy> {
+  readonly name: ServicePolicyName;
+  readonly options: Readonly<Record<string, (value: string) => Partial<Policy>>>;
+  /** For unknown keys that are no misspelling. */
+  readonly hints: readonly (readonly [key: RegExp, hint: string])[];
+}
+
+export function parseOptions<Policy>(syntax: Syntax<Policy>, text: string): Partial<Policy> {
+  const { name, options } = syntax;
+  checkLimit(SERVICE_POLICY_LIMITS.text, name, text.length);
+  const given: Partial<Policy> = {};
+  const seen = new Set<string>();
+  for (const field of text.split(/[,\n]/).filter((one) => one.trim())) {
+    const [written, value] = splitPair(field.trim());
+    const key = written.trim().toLowerCase().replaceAll('_', '-');
+    const parse = Object.hasOwn(options, key) ? options[key] : undefined;
+    if (!parse) throw invalid(`unknown ${name} option ${quoted(written)}`, hintFor(syntax, key));
+    if (seen.has(key)) throw invalid(`${name} option ${key} is given twice`);
+    if (value.includes('='))
+      throw invalid(`invalid ${name} option ${quoted(field)}`, 'Separate options with commas.');
+    seen.add(key);
+    Object.assign(given, parse(value.trim()));
+  }
+  return given;
+}
+
+function hintFor<Policy>({ options, hints }: Syntax<Policy>, key: string): string {
+  const keys = Object.keys(options);
+  const closest = closestWord(key, keys) ?? keys.find((one) => key.includes(one));
+  return (
+    hints.find(([pattern]) => pattern.test(key))?.[1] ??
+    (closest ? `Did you mean ${closest}?` : `The options are ${keys.join(', ')}.`)
+  );
+}
+
+export function periodOf(key: string, value: string, limit: Limit): number {
+  const ms = millisecondsOf(key, value, limit);
+  if (ms < PERIOD_MIN_MS) throw expected(key, value, `at least ${formatPeriod(PERIOD_MIN_MS)}`);
+  return ms;
+}
+
+/** `10m` rather than `10m0s`. */
+export function formatPeriod(ms: number): string {
+  return formatDuration(ms).replace(/m0s$/, 'm').replace(/h0m$/, 'h');
+}
