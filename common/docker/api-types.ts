@@ -1,6 +1,7 @@
 // The swarm objects of the Engine API: the daemon's converters return these types, and the CLI reads them.
 
 import type { ObjectOwner } from '../owners.ts';
+import type { AutoscaleStatus, CanaryStatus } from './api-service-policies.ts';
 import type {
   Driver,
   EndpointPort,
@@ -148,6 +149,8 @@ export interface TaskObject extends Versioned {
   readonly PlannedNodeID?: string;
   /** Not Docker's: the task that this one replaces in a drain or a rebalance. */
   readonly Replaces?: string;
+  /** Not Docker's: marks a task of the new version until this canary is promoted. */
+  readonly CanaryID?: string;
   readonly DesiredState: string;
   readonly Spec: TaskTemplate;
   readonly Status: {
@@ -194,6 +197,10 @@ export interface ServiceObject extends Versioned {
   readonly PreviousSpec?: ServiceSpec;
   /** Not Docker's: it runs no tasks until it is started. */
   readonly Stopped?: boolean;
+  /** Not Docker's: it is scaled to zero until the next routed request. */
+  readonly Sleeping?: boolean;
+  readonly CanaryStatus?: CanaryStatus;
+  readonly AutoscaleStatus?: AutoscaleStatus;
   readonly Endpoint?: {
     readonly Spec?: EndpointSpec;
     readonly Ports?: readonly EndpointPort[];

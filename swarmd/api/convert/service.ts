@@ -11,6 +11,7 @@ import { metaToApi, nonEmptyList, optional, words } from './common.ts';
 import { ownerToApi } from './owner.ts';
 import { portToApi } from './published-port.ts';
 import { withDefaults } from './service-defaults.ts';
+import { autoscaleStatusToApi, canaryStatusToApi } from './service-policies.ts';
 import { endpointSpecToApi, serviceSpecToApi } from './service-spec.ts';
 
 /** How many tasks of a service there are and should be: `ServiceStatus` of the API. */
@@ -40,6 +41,8 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api
     Spec: { Name: '', ...specToApi(service.spec ?? { networks: [] }) },
     ...optional('PreviousSpec', service.previousSpec && specToApi(service.previousSpec)),
     ...optional('Stopped', service.stopped && true),
+    ...optional('CanaryStatus', service.canaryStatus && canaryStatusToApi(service.canaryStatus)),
+    ...optional('AutoscaleStatus', autoscaleStatusToApi(service)),
     Endpoint: endpointToApi(service.endpoint),
     ...updateStatusToApi(service.updateStatus),
     ...optional('ServiceStatus', init.counts),

@@ -56,6 +56,7 @@ export function taskToApi(
     ...optional('JobIteration', task.jobIteration && { Index: task.jobIteration.index }),
     ...optional('PlannedNodeID', task.plannedMove?.nodeId),
     ...optional('Replaces', task.replaces),
+    ...optional('CanaryID', task.canary?.id),
     Volumes: null,
     ...nonEmptyList('Warnings', task.volumePlacement?.warnings ?? []),
     ...nonEmptyList('Rejections', task.rejections.map(rejectionToApi)),

@@ -23,6 +23,14 @@ const amounts = 'Replicas NanoCPUs MemoryBytes Ports Domains';
 const rejection = 'NodeID Filter Wanted Had';
 // `stackChangeToApi` hides the values of a change from every role.
 const change = { $: 'Kind Name Action Restarts', Fields: 'Path From To Restarts' } as const;
+const figures = 'Tasks Restarts Requests Errors MedianMs P95Ms';
+const comparison = {
+  $: 'Share DurationMs Verdict',
+  Stable: figures,
+  Canary: figures,
+  Reason: message,
+} as const;
+const demand = 'Metric Value Target Replicas';
 const stackInUrl = (_: unknown, { ref }: Reader): string => ref;
 
 const attachedNetwork = fieldsOf<ReturnType<typeof attachedNetworkToApi>>()({
@@ -41,7 +49,17 @@ export const WORKLOAD_FIELDS = {
   service: fieldsOf<ServiceObject>()({
     [STACK]: stackOfStored('service'),
     ...owned,
-    $: 'ID CreatedAt UpdatedAt Stopped',
+    $: 'ID CreatedAt UpdatedAt Stopped Sleeping',
+    CanaryStatus: {
+      $: 'ID Phase Step Share Steps IntervalMs Manual Header StartedAt StepStartedAt EndedAt',
+      Results: comparison,
+      Message: message,
+    },
+    AutoscaleStatus: {
+      $: 'Min Max',
+      Decisions: { $: 'At From To Reason', Demands: demand },
+      Limit: { $: 'Cause Since', Message: message },
+    },
     Spec: serviceSpec,
     PreviousSpec: serviceSpec,
     Endpoint: { Spec: endpointSpec, Ports: port, VirtualIPs: 'NetworkID Addr' },
@@ -55,7 +73,7 @@ export const WORKLOAD_FIELDS = {
   task: fieldsOf<TaskObject>()({
     [STACK]: stackOfTask,
     $: `ID CreatedAt UpdatedAt Name Labels ServiceID NodeID Slot PlannedNodeID Replaces DesiredState
-      Volumes`,
+      CanaryID Volumes`,
     Version: 'Index',
     Spec: taskSpec,
     Status: {
