@@ -74,6 +74,7 @@ export type { HostProbes } from './findings/routes/diagnose-host.ts';
 export type { DataPorts } from './leader/components.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
+export { isSleeping } from './model/autoscale.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
 export { scheduleWarnings } from './model/cron-day-rule.ts';

@@ -1,0 +1,47 @@
+// The replica count of an autoscaled service belongs to the autoscaler: other writes carry it over.
+import type { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { replicasOf } from './modes.ts';
+import { pinsVolumes } from './volumes/local-volumes.ts';
+
+export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
+
+export function scalesToZero(spec: ServiceSpec | undefined): boolean {
+  return spec?.autoscale?.min === 0;
+}
+
+/** It has no task, and the next routed request starts one. */
+export function isSleeping({ spec, stopped }: Pick<Service, 'spec' | 'stopped'>): boolean {
+  return scalesToZero(spec) && replicasOf(spec) === 0 && !stopped;
+}
+
+/** The lowest count of a service that is awake. */
+export function awakeMin({ min }: AutoscalePolicy): number {
+  return Math.max(1, min);
+}
+
+/** Other modes have no count, and stay as they are. */
+export function withReplicas(spec: ServiceSpec, replicas: number): ServiceSpec {
+  if ((replicasOf(spec) ?? replicas) === replicas) return spec;
+  return { ...spec, mode: { $case: 'replicated', replicated: { replicas } } };
+}
+
+/** An autoscaled `spec` with the count of `current`, or its own for a new service, within min and max. */
+export function withKeptCount(spec: ServiceSpec, current: ServiceSpec | undefined): ServiceSpec {
+  if (!spec.autoscale) return spec;
+  const { min, max } = spec.autoscale;
+  const count = replicasOf(current) ?? (replicasOf(spec) || 1);
+  return withReplicas(spec, Math.min(max, Math.max(min, count)));
+}
+
+export function awake(spec: ServiceSpec): ServiceSpec {
+  return isSleeping({ spec }) ? withReplicas(spec, 1) : spec;
+}
+
+/** The spec that a rollback to `previous` stores. The count in `previous` was for an earlier load. */
+export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSpec {
+  if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
+  if (!service.spec?.autoscale || pinsVolumes({ ...service, spec: previous })) return previous;
+  return withReplicas(previous, Math.max(replicasOf(previous) ?? 0, replicasOf(service.spec) || 1));
+}
