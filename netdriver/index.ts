@@ -1,4 +1,4 @@
-export { endpointShape, sandboxShape } from './base/shapes.ts';
+export { canaryShape, endpointShape, sandboxShape } from './base/shapes.ts';
 export { configured } from './bridge/config-networks.ts';
 export type { NetDriverComponents, NetDriverInit } from './compose.ts';
 export { driverOf, networkConfigOf } from './description/network-config.ts';

@@ -1,6 +1,7 @@
 import { errorMessage, SwarmError } from '../common/errors.ts';
 import { isLoopback } from '../common/net/loopback.ts';
 import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
+import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
@@ -270,9 +271,17 @@ export class NetDriver implements NetDriverApi {
   }
 
   rename(containerId: string, containerName: string): void {
+    this.#reconfigure(containerId, { containerName });
+  }
+
+  setCanary(containerId: string, canary: CanaryTask | undefined): void {
+    this.#reconfigure(containerId, { canary });
+  }
+
+  #reconfigure(containerId: string, change: Partial<SandboxConfig>): void {
     const sandbox = this.#sandboxes.get(containerId);
     if (!sandbox) return;
-    sandbox.config = { ...sandbox.config, containerName };
+    sandbox.config = { ...sandbox.config, ...change };
     for (const endpoint of sandbox.endpoints.values()) {
       this.#parts.names.invalidate(endpoint.config.network.id);
       this.#parts.announcer.update(sandbox, endpoint);

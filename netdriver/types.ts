@@ -1,4 +1,5 @@
 import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
+import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { GossipPort, RoutedPort } from '../proto/gen/swarm/gossip.ts';
@@ -120,6 +121,7 @@ export interface SandboxConfig {
   readonly configuresNetwork?: boolean;
   /** The directory of its /etc/hosts and /etc/resolv.conf, which the container may modify. */
   readonly filesDir?: string;
+  readonly canary?: CanaryTask | undefined;
 }
 
 export interface EndpointInfo {
@@ -295,6 +297,8 @@ export interface NetDriverApi {
   setStackNames(stacks: readonly StackNames[]): void;
   /** Changes the container's DNS name. Does nothing if it has no sandbox. */
   rename(containerId: string, containerName: string): void;
+  /** Changes the canary mark in gossip and DNS. Does nothing if the container has no sandbox. */
+  setCanary(containerId: string, canary: CanaryTask | undefined): void;
   /** A network is removed from the node with its last endpoint. */
   disconnect(containerId: string, networkId: string): Promise<void>;
   /** The current state, for the container's record; undefined once removed. */

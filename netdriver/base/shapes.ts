@@ -1,4 +1,5 @@
 import * as is from '../../common/storage/shape.ts';
+import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type {
   EndpointConfig,
   EndpointInfo,
@@ -82,6 +83,8 @@ const endpointInfo = is.object<EndpointInfo>({
   dnsNames: strings,
 });
 
+export const canaryShape = is.object<CanaryTask>({ id: is.string, isRoutedOnly: is.boolean });
+
 export const sandboxShape = is.object<SandboxState>({
   config: is.object<SandboxConfig>({
     containerId: is.string,
@@ -92,6 +95,7 @@ export const sandboxShape = is.object<SandboxState>({
     dns: is.object({ nameservers: strings, search: strings, options: strings }),
     extraHosts: strings,
     sysctls: stringMap,
+    canary: is.optional(canaryShape),
   }),
   endpoints: is.listOf(endpointShape),
   info: is.object<SandboxInfo>({

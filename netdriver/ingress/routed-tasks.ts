@@ -50,7 +50,7 @@ export class IngressRoutedTasks implements RoutedTasks {
     if (!network) return [];
     const entries = records
       .of(network.id)
-      .endpoints(serviceId)
+      .routed(serviceId)
       .filter(({ record }) => record.routedPorts && subnetIndexOf(network, record.endpointIp) >= 0);
     return withoutStarting(entries)
       .map(({ record }) => ({
@@ -58,6 +58,7 @@ export class IngressRoutedTasks implements RoutedTasks {
         address: record.endpointIp,
         ports: new Map(record.routedPorts?.map((port) => [port.targetPort, port.dialPort])),
         isReady: !record.serviceDisabled,
+        ...(record.canary && { canaryId: record.canary.id }),
       }))
       .sort((a, b) => (a.taskId < b.taskId ? -1 : 1));
   }

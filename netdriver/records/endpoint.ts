@@ -2,6 +2,7 @@ import { isAlias } from '../../common/docker/container-names.ts';
 import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
+import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type {
   EndpointGrant,
@@ -44,9 +45,11 @@ export interface Endpoint {
   readonly includeUnready: boolean;
   /** On the ingress network: it answers there by IPv6 too. */
   readonly ipv6: boolean;
+  readonly canary?: CanaryTask;
 }
 
 const CONTAINER_ID = /^([0-9a-f]{64})?$/;
+const CANARY_ID = /^[\w.-]{1,64}$/;
 const PORT_MAX = 65_535;
 const PROTOCOLS = 3;
 
@@ -75,7 +78,8 @@ export interface PeerEntry {
 export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoint {
   const { address, service } = grant;
   const { name, aliases, hostname, containerId, ipv6 } = record;
-  const { serviceDisabled, serviceStarting } = record;
+  const { canary, serviceStarting } = record;
+  const serviceDisabled = canary?.isRoutedOnly ? !record.servesRoutes : record.serviceDisabled;
   const virtualIp = service?.virtualIp ?? '';
   const ingressPorts = [
     ...(service?.ingressPorts ?? []),
@@ -89,6 +93,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
   for (const { dialPort } of routedPorts)
     require(dialPort > 0 && dialPort <= PORT_MAX, 'routed port', dialPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
+  require(!canary || CANARY_ID.test(canary.id), 'canary ID', canary?.id);
   // The container's short ID is an alias too.
   require(aliases.length <=
     ENGINE_LIMITS.overlayAliases.max + 1, 'number of aliases', aliases.length);
@@ -113,6 +118,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     unready: record.unready,
     includeUnready: service?.includeUnready ?? false,
     ipv6,
+    ...(canary && { canary }),
   };
 }
 

@@ -2,7 +2,7 @@ import { DirtyKeys } from '../base/dirty-keys.ts';
 import type { GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
 import type { Endpoint, EndpointEntry, PeerEntry } from './endpoint.ts';
 import { AddressIndex, GroupIndex, groupOf } from './indexes.ts';
-import { forNames, forNewConnections, type NameHolder } from './new-connections.ts';
+import { forNames, forNewConnections, forRoutes, type NameHolder } from './new-connections.ts';
 
 export const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
 
@@ -114,6 +114,11 @@ export class NetworkRecords {
   /** Those that are `serviceDisabled` get no new connections: see `forNewConnections`. */
   endpoints(group: string): EndpointEntry[] {
     return forNewConnections(this.lingering(group), this.#silent);
+  }
+
+  /** `endpoints`, and the routed-only canary tasks. */
+  routed(group: string): EndpointEntry[] {
+    return forRoutes(this.lingering(group), this.#silent);
   }
 
   /** The endpoints that have DNS names, including unready tasks. */

@@ -9,7 +9,7 @@ import { type Endpoint, type EndpointEntry, slotOf } from './endpoint.ts';
  * Old connections go on, since only the daemon may be away. What is both silent and replaced is gone.
  * Unready tasks are left out.
  */
-export function forNewConnections(
+function selectBackends(
   rows: readonly EndpointEntry[],
   silent: ReadonlySet<string>,
 ): EndpointEntry[] {
@@ -35,6 +35,38 @@ export function forNewConnections(
   });
 }
 
+/** The backends of VIPs and published ports: see `selectBackends`. */
+export function forNewConnections(
+  rows: readonly EndpointEntry[],
+  silent: ReadonlySet<string>,
+): EndpointEntry[] {
+  return selectBackends(
+    rows.filter((row) => !isRoutedOnly(row)),
+    silent,
+  );
+}
+
+/** The backends of routes. Stable tasks on a silent node do not yield to a canary, whose share may be 0. */
+export function forRoutes(
+  rows: readonly EndpointEntry[],
+  silent: ReadonlySet<string>,
+): EndpointEntry[] {
+  const canaries = rows.some(isRoutedOnly) ? selectBackends(rows, silent).filter(isRoutedOnly) : [];
+  return [...forNewConnections(rows, silent), ...canaries];
+}
+
+function isRoutedOnly({ record }: EndpointEntry): boolean {
+  return record.canary?.isRoutedOnly ?? false;
+}
+
+/** Like an unready task, a routed-only one resolves under its own names alone. */
+function asUnlisted(row: EndpointEntry): EndpointEntry {
+  return {
+    ...row,
+    record: { ...row.record, unready: true, includeUnready: false, serviceDisabled: true },
+  };
+}
+
 /** An endpoint with its precedence for a DNS name that several endpoints have. */
 export interface NameHolder extends EndpointEntry {
   /** Draining, on a silent node, or unready and already replaced: it yields its names to any other. */
@@ -47,7 +79,9 @@ export function forNames(
   silent: ReadonlySet<string>,
 ): NameHolder[] {
   const latest = latestOfSlots(rows.filter(({ owner }) => !silent.has(owner)));
-  const unready = rows.filter(({ record }) => record.unready);
+  const unready = rows
+    .map((row) => (isRoutedOnly(row) ? asUnlisted(row) : row))
+    .filter(({ record }) => record.unready);
   return [...forNewConnections(rows, silent), ...unready].map((row) => {
     const { owner, record } = row;
     const isReplaced = record.version < (latest.get(slotKey(row)) ?? 0);
@@ -82,8 +116,8 @@ function latestOfSlots(rows: readonly EndpointEntry[]): ReadonlyMap<string, numb
   return latest;
 }
 
-/** '' for what is no task of a service. */
-function slotKey({ record: { name, serviceId, serviceName } }: EndpointEntry): string {
+/** '' for what is no task of a service. A canary task runs beside the stable one, and replaces none. */
+function slotKey({ record: { canary, name, serviceId, serviceName } }: EndpointEntry): string {
   const slot = serviceId && slotOf(name, serviceName);
-  return slot && `${serviceId} ${slot}`;
+  return slot && `${serviceId} ${slot} ${canary?.id ?? ''}`;
 }

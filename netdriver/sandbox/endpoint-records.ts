@@ -7,6 +7,7 @@ import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 /** The row that tells other nodes of an endpoint on an overlay. */
 export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): EndpointRecord {
   const { aliases, grant = '', network, service } = endpoint.config;
+  const { canary } = sandbox.config;
   return EndpointRecord.fromPartial({
     grant: Buffer.from(grant, 'base64'),
     name: sandbox.config.containerName,
@@ -14,6 +15,8 @@ export function endpointRecordOf(sandbox: Sandbox, endpoint: SandboxEndpoint): E
     serviceDisabled: service !== undefined && !sandbox.serviceEnabled,
     serviceStarting: service !== undefined && (sandbox.serviceStarting || sandbox.isBackup),
     unready: service !== undefined && !sandbox.wasReady,
+    canary,
+    ...(canary?.isRoutedOnly && { serviceDisabled: true, servesRoutes: sandbox.serviceEnabled }),
     containerId: sandbox.id,
     hostname: sandbox.config.hostname,
     // Answers are made for the way outside before they take the one back.

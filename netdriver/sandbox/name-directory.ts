@@ -128,7 +128,10 @@ export class NameDirectory {
       const endpoint = sandbox.endpoints.get(network.id);
       if (!endpoint?.address) return [];
       const ipv6 = endpointIpv6(network, endpoint);
-      const names = sandbox.dnsNames(endpoint.config);
+      // On a bridge, a task's aliases are the names of its service.
+      const names = sandbox.dnsNames(
+        sandbox.config.canary?.isRoutedOnly ? { aliases: [] } : endpoint.config,
+      );
       return [{ ip: ipOf(endpoint.address), ipv6, names, taskOf: sandbox.serviceName }];
     });
     return { id: network.id, endpoints };

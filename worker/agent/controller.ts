@@ -1,3 +1,4 @@
+import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerStatus, PortStatus } from '../../proto/gen/swarm/types.ts';
 
 export type StartOutcome = 'running' | 'complete';
@@ -17,6 +18,8 @@ export interface Controller {
   shutdown(signal: AbortSignal): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */
   remove(): Promise<void>;
+  /** The managers changed the task. May be called during an operation. */
+  update?(task: Task): void;
   /** Why a pre-stop hook failed, which does not fail the task. */
   stopWarning?(): string | undefined;
   /** True if no process of the task can have run. */

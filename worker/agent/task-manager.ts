@@ -59,6 +59,7 @@ export class TaskManager {
   update(task: Task): void {
     if (task.desiredState < this.#task.desiredState) return;
     this.#task = task;
+    this.#components.controller.update?.(task);
     if (this.#inFlight && !isDeepStrictEqual(this.#inFlight.step, this.#nextStep())) {
       this.#inFlight.abort.abort(new Superseded('superseded by a task update'));
     }

@@ -8,6 +8,7 @@ import type { NodeUsage } from '../../common/docker/usage.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -211,6 +212,10 @@ export class Engine implements EngineApi {
 
   async admitTraffic(ref: string): Promise<void> {
     return this.#parts.health.admit(this.#entry(ref));
+  }
+
+  async setCanary(ref: string, canary: CanaryTask | undefined): Promise<void> {
+    return this.#parts.networking.setCanary(this.#entry(ref), canary);
   }
 
   async drain(ref: string, timeout: number): Promise<void> {

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { HookPhase, LifecycleHook } from '../../common/docker/hooks.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
+import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { VolumePermit } from '../../proto/gen/swarm/volumes.ts';
 import type {
   ContainerConfig,
@@ -162,6 +163,7 @@ export interface Container {
   readonly taskId: string; // '' for standalone containers
   /** The project files that its start could not update in a seeded volume. */
   readonly seedConflicts?: readonly string[];
+  readonly canary?: CanaryTask | undefined;
 }
 
 /** The container's side of an attach: what it prints, and where its input goes. */
@@ -306,6 +308,8 @@ export interface EngineApi {
   serves(ref: string): Promise<boolean>;
   /** Ends `holdsTraffic`; `serves` then tells when the traffic is enabled. */
   admitTraffic(ref: string): Promise<void>;
+  /** Sets or clears a task's canary mark, also while it runs. */
+  setCanary(ref: string, canary: CanaryTask | undefined): Promise<void>;
   /** The part of a stop before the signal: holds service traffic, and waits `timeout` seconds for requests. */
   drain(ref: string, timeout: number): Promise<void>;
   /** Runs the hooks that have not yet succeeded in this container, and throws at the first failure. */

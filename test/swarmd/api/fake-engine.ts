@@ -115,6 +115,8 @@ export class FakeEngine implements EngineApi {
 
   async admitTraffic(): Promise<void> {}
 
+  async setCanary(): Promise<void> {}
+
   async drain(): Promise<void> {}
 
   async runHooks(): Promise<void> {}

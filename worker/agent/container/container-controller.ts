@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { sidecarText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
@@ -30,6 +31,7 @@ export class ContainerController implements Controller {
   readonly #main: TaskContainer;
   readonly #sidecars: Sidecars;
   readonly #ports: PortWatch;
+  #canary: Task['canary'];
   #isListening = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
   #preStop: Promise<void> | undefined;
@@ -41,6 +43,7 @@ export class ContainerController implements Controller {
   ) {
     this.#components = components;
     this.#task = init.task;
+    this.#canary = init.task.canary;
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
@@ -53,6 +56,7 @@ export class ContainerController implements Controller {
 
   async start(signal: AbortSignal, report: Report): Promise<StartOutcome> {
     await this.#stoppingOnFailure(signal, async (ended) => {
+      if (this.#isMarkStale()) await this.#applyMark();
       await this.#main.start(ended);
       this.#ports.follow(ended);
       await this.#sidecars.start(ended, report);
@@ -65,11 +69,18 @@ export class ContainerController implements Controller {
   }
 
   async wait(signal: AbortSignal, report: Report): Promise<void> {
+    // The previous daemon may have stored the task, but not the container.
+    this.#reconcileMark();
     await this.#stoppingOnFailure(signal, (ended) => {
       this.#ports.follow(ended, report);
       return this.#sidecars.during(this.#main.wait(ended, report), ended, report);
     });
     await this.shutdown(signal);
+  }
+
+  update({ canary }: Task): void {
+    this.#canary = canary;
+    this.#reconcileMark();
   }
 
   /** Takes the task out of its services first, so that no request meets its end. */
@@ -128,6 +139,22 @@ export class ContainerController implements Controller {
 
   neverStarted(): boolean {
     return this.#main.neverStarted();
+  }
+
+  #isMarkStale(): boolean {
+    const container = this.#main.find();
+    return container !== undefined && !isDeepStrictEqual(container.canary, this.#canary);
+  }
+
+  async #applyMark(): Promise<void> {
+    await this.#components.engine.setCanary(this.#main.require().id, this.#canary);
+  }
+
+  #reconcileMark(): void {
+    if (!this.#isMarkStale()) return;
+    this.#applyMark().catch((error: unknown) =>
+      this.#warn(error, 'failed to update the canary mark'),
+    );
   }
 
   #inStopOrder(): TaskContainer[] {

@@ -149,6 +149,7 @@ export class ContainerEntry {
       networks: networksOf(record, networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
+      ...(this.record.canary && { canary: this.record.canary }),
       ...(this.seedConflicts.length > 0 && { seedConflicts: this.seedConflicts }),
     };
   }

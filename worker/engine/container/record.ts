@@ -1,4 +1,5 @@
 import type { EndpointConfig, SandboxState } from '../../../netdriver/index.ts';
+import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
 import type { Descriptor } from '../../runtime/image/types.ts';
 import type { Seed } from '../seed/seeds.ts';
 import type {
@@ -53,6 +54,8 @@ export interface ContainerRecord {
   readonly taskEndpoints: readonly EndpointConfig[];
   /** Set while the agent keeps service traffic away: until its task is ready, and once it is drained. */
   readonly holdsTraffic?: boolean;
+  /** The task's mark. A restarted daemon announces its endpoints before the agent runs. */
+  readonly canary?: CanaryTask | undefined;
   /** A sidecar or a hook has CAP_NET_ADMIN in this container's network namespace. */
   readonly peerConfiguresNetwork?: boolean;
   readonly hookProgress?: HookProgress;

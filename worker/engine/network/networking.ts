@@ -4,6 +4,7 @@ import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EndpointInfo, NetDriverApi } from '../../../netdriver/index.ts';
+import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
 import type { ContainerEntry } from '../container/container.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EventBus } from '../events.ts';
@@ -112,6 +113,13 @@ export class Networking {
       if (!endpoint) return;
       const { networkId, networkName } = endpoint;
       events.emit('network', 'disconnect', networkId, { container: entry.id, name: networkName });
+    });
+  }
+
+  async setCanary(entry: ContainerEntry, canary: CanaryTask | undefined): Promise<void> {
+    await entry.lock.run(() => {
+      this.#parts.netdriver.setCanary(entry.id, canary);
+      return this.#parts.table.note(entry, { canary, ...this.#sandbox(entry) });
     });
   }
 

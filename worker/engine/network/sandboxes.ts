@@ -288,6 +288,7 @@ export class Sandboxes {
       sysctls: mode === 'host' ? {} : { ...UNPRIVILEGED_SYSCTLS, ...Object.fromEntries(own) },
       configuresNetwork: record.peerConfiguresNetwork ?? mayConfigureNetwork(host),
       filesDir: this.filesDir(record),
+      ...(record.canary && { canary: record.canary }),
     };
   }
 }
