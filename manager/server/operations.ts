@@ -10,6 +10,7 @@ import * as backups from '../backup-runs/operations.ts';
 import type { BackupContext } from '../backup-runs/target-calls.ts';
 import * as targets from '../backup-runs/target-operations.ts';
 import type { NextRootComponents } from '../ca/next-root.ts';
+import { promoteService } from '../canary/operations.ts';
 import * as certificates from '../certificates/operations.ts';
 import * as cluster from '../cluster/operations.ts';
 import * as cron from '../cron/operations.ts';
@@ -57,6 +58,7 @@ const OPERATIONS = {
   createService: { handler: services.createService, guard: guards.newService },
   updateService: { handler: services.updateService, guard: guards.changedService },
   planService: { handler: planServiceWrite, guard: guards.since(3) },
+  promoteService: { handler: promoteService, guard: guards.since(3) },
   removeService: { handler: services.removeService, guard: guards.none },
   createNetwork: { handler: networks.createNetwork, guard: guards.newSpec('network') },
   enlargeNetwork: { handler: networks.enlargeNetwork, guard: guards.since(3) },

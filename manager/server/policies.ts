@@ -57,6 +57,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   stopService: onService('stop'),
   startService: onService('start'),
   restartService: onService('restart'),
+  promoteService: onService('promote'),
   createOneOff: { check: authorizeOneOff },
   releaseStackVolume: { check: inStack('deploy', 'remove the volumes of').check },
   createNetwork: creation('network'),
@@ -128,7 +129,7 @@ function creation(kind: Subject['kind']): Checks<{ readonly spec?: object | unde
 }
 
 function onService(
-  verb: 'run' | 'stop' | 'start' | 'restart',
+  verb: 'run' | 'stop' | 'start' | 'restart' | 'promote',
 ): Checks<{ readonly serviceId: string }> {
   return { check: (actor, { serviceId }) => authorizeTarget(actor, verb, 'service', serviceId) };
 }

@@ -31,6 +31,7 @@ const RIGHTS = {
   stop: 'operate',
   start: 'operate',
   restart: 'operate',
+  promote: 'operate',
   enter: 'exec',
   update: 'operate',
   relabel: 'deploy',

@@ -36,6 +36,7 @@ const LEVEL_3_OPERATIONS = [
   'stopService',
   'startService',
   'restartService',
+  'promoteService',
   'createOneOff',
   'releaseStackVolume',
 ];

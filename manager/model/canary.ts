@@ -1,0 +1,95 @@
+// During a canary, `spec` is the new version and `previousSpec` the stable one.
+
+import { isRouted } from '../../common/net/routed-ports.ts';
+import {
+  type CanaryStatus,
+  CanaryStatus_Phase as Phase,
+  type TrafficSplit,
+} from '../../proto/gen/swarm/canary.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { replicasOf } from './modes.ts';
+
+/** The canary that has not ended yet. */
+export function activeCanary({ canaryStatus }: Service): CanaryStatus | undefined {
+  return canaryStatus && canaryStatus.phase <= Phase.AWAITING_PROMOTION ? canaryStatus : undefined;
+}
+
+/** The canary whose failure caused the latest rollback, or paused the update. */
+export function failedCanary(service: Service): CanaryStatus | undefined {
+  const { canaryStatus, updateStatus } = service;
+  if (canaryStatus?.phase !== Phase.FAILED || !updateStatus) return undefined;
+  const isCause =
+    updateStatus.state >= UpdateState.ROLLBACK_STARTED &&
+    canaryStatus.endedAt?.getTime() === updateStatus.startedAt?.getTime();
+  return isCause || hasStableVersion(service) ? canaryStatus : undefined;
+}
+
+/** The promoted canary whose rolling update is under way. */
+export function promotedCanary({ canaryStatus, updateStatus }: Service): CanaryStatus | undefined {
+  const isCurrent =
+    canaryStatus?.phase === Phase.PROMOTED &&
+    updateStatus?.state === UpdateState.UPDATING &&
+    canaryStatus.startedAt?.getTime() === updateStatus.startedAt?.getTime();
+  return isCurrent ? canaryStatus : undefined;
+}
+
+/** Unmarked tasks get `previousSpec`: a canary is active, or has failed and could not roll back. */
+export function hasStableVersion(service: Service): boolean {
+  return service.stableEndpoint !== undefined;
+}
+
+/** The service as its unmarked tasks see it. Without a canary, that is the service itself. */
+export function stableVersionOf(service: Service): Service {
+  const { spec, previousSpec, previousSpecVersion, stableEndpoint } = service;
+  if (!stableEndpoint || !previousSpec) return service;
+  return {
+    ...service,
+    // The autoscaler writes only the current spec.
+    spec: spec?.autoscale ? { ...previousSpec, mode: spec.mode } : previousSpec,
+    specVersion: previousSpecVersion,
+    endpoint: stableEndpoint,
+    stableEndpoint: undefined,
+    updateStatus: undefined,
+  };
+}
+
+/** The service with the spec that a successor of `task` would get. */
+export function versionOf(service: Service, task: Pick<Task, 'canary'>): Service {
+  return task.canary ? service : stableVersionOf(service);
+}
+
+/** Both versions serve routes. Otherwise the share follows from the number of tasks. */
+export function splitsRequests({ spec, previousSpec }: Service): boolean {
+  return isRouted(spec?.endpoint) && isRouted(previousSpec?.endpoint);
+}
+
+export function trafficSplitOf(service: Service): TrafficSplit | undefined {
+  const canary = activeCanary(service);
+  return canary && splitsRequests(service)
+    ? { canaryId: canary.id, share: canary.share }
+    : undefined;
+}
+
+/** The percentage that the current step asks for. */
+export function stepShare({ policy, step }: CanaryStatus): number {
+  return policy?.steps[step] ?? 0;
+}
+
+/** How many new tasks the current step runs beside the stable ones; 0 while the service runs none. */
+export function canaryReplicas(service: Service): number {
+  const canary = activeCanary(service);
+  if (!canary || service.stopped) return 0;
+  const replicas = replicasOf(service.spec) ?? 0;
+  // Blue/green: promotion moves all traffic at once.
+  if (canary.policy?.steps.at(-1) === 0) return replicas;
+  const share = stepShare(canary);
+  const wanted = splitsRequests(service)
+    ? Math.ceil((replicas * share) / 100)
+    : Math.round((stableReplicas(service) * share) / Math.max(1, 100 - share));
+  return Math.min(replicas, Math.max(1, wanted));
+}
+
+export function stableReplicas(service: Service): number {
+  return replicasOf(stableVersionOf(service).spec) ?? 0;
+}
