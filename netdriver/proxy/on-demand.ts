@@ -3,6 +3,7 @@ import { Listeners } from '../../common/async/listeners.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
+import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { ProxyDirectory } from './directory.ts';
 import type { Supervisor, SupervisorComponents } from './supervisor.ts';
 import type {
@@ -21,6 +22,7 @@ export class OnDemandProxy implements EntryProxy {
   readonly #components: SupervisorComponents;
   readonly #directory: ProxyDirectory;
   readonly #started = new Listeners();
+  readonly #held = new Listeners();
   #loop: TriggerLoop | undefined;
   /** `saved` is the table of the previous run, if it left one. */
   #table: RouteTable | 'saved' | undefined = 'saved';
@@ -82,6 +84,14 @@ export class OnDemandProxy implements EntryProxy {
 
   async stats(): Promise<readonly RouteStats[]> {
     return this.#supervisor?.stats() ?? [];
+  }
+
+  async takeTraffic(): Promise<TrafficSample[] | undefined> {
+    return undefined;
+  }
+
+  onHeld(listener: () => void): () => void {
+    return this.#held.add(listener);
   }
 
   async *logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {

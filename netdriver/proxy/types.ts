@@ -5,6 +5,7 @@ import type {
   RefusedRoute,
   VirtualHost,
 } from '../../proto/gen/swarm/routes.ts';
+import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
 
 /** What the managers assign to an entry node. An unchanged host usually keeps its identity. */
 export interface RouteTable {
@@ -21,6 +22,8 @@ export interface RoutedTask {
   readonly ports: ReadonlyMap<number, number>;
   /** False while it starts or drains: it gets no new requests. */
   readonly isReady: boolean;
+  /** The canary that it belongs to, until that is promoted. */
+  readonly canaryId?: string | undefined;
 }
 
 /** The data plane, as the proxy sees it. */
@@ -82,5 +85,12 @@ export interface EntryProxy {
   status(): ProxyStatus | undefined;
   /** The routes that HAProxy has loaded or refused. */
   stats(): Promise<readonly RouteStats[]>;
+  /**
+   * The sampled services that had traffic since the previous call, so there can be only one caller.
+   * Undefined if HAProxy cannot be read.
+   */
+  takeTraffic(): Promise<TrafficSample[] | undefined>;
+  /** A request has started to wait for a task. Returns the unsubscribe function. */
+  onHeld(listener: () => void): () => void;
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry>;
 }

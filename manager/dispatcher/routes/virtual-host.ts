@@ -1,5 +1,13 @@
-import type { Secret } from '../../../proto/gen/swarm/objects.ts';
-import type { KeyPair, RouteSecret, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import { CanaryStatus_Phase, type TrafficSplit } from '../../../proto/gen/swarm/canary.ts';
+import type { Secret, Service } from '../../../proto/gen/swarm/objects.ts';
+import type {
+  HostRoute,
+  KeyPair,
+  RouteSecret,
+  VirtualHost,
+} from '../../../proto/gen/swarm/routes.ts';
+import { scalesToZero } from '../../model/autoscale.ts';
+import { activeCanary, trafficSplitOf } from '../../model/canary.ts';
 import {
   claimOf,
   hostTlsOf,
@@ -27,8 +35,29 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
       serviceName: nameOf(service.spec),
       previousPort: claimOf({ route, service }).previousPort,
       htpasswd: textOf(route.basicAuth && tx.get('secret', route.basicAuth.id)),
+      ...(route.redirect ? {} : policiesOf(service)),
     })),
   };
+}
+
+function policiesOf(
+  service: Service,
+): Pick<HostRoute, 'isSampled' | 'holdsRequests' | 'canaryHeader' | 'split'> {
+  const { spec, stopped } = service;
+  const canary = activeCanary(service)?.policy ?? spec?.canary;
+  if (!canary && !spec?.autoscale) return {};
+  return {
+    isSampled: true,
+    holdsRequests: scalesToZero(spec) && !stopped,
+    canaryHeader: canary?.header,
+    split: trafficSplitOf(service) ?? promotionOf(service),
+  };
+}
+
+/** The table may overtake the gossip that clears the marks, and the update may end before it too. */
+function promotionOf({ canaryStatus }: Service): TrafficSplit | undefined {
+  if (canaryStatus?.phase !== CanaryStatus_Phase.PROMOTED) return undefined;
+  return { canaryId: canaryStatus.id, share: 0, isPromoted: true };
 }
 
 function keyPairOf(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): KeyPair | undefined {
