@@ -385,7 +385,11 @@ export class Manager implements ManagerApi {
   }
 
   #controlHere(request?: RequestId): ControlApi {
-    return leaderControl({ request, ...this.#controlContext() });
+    return leaderControl({
+      request,
+      samples: this.#leadership.role?.samples,
+      ...this.#controlContext(),
+    });
   }
 
   #controlContext(): OperationContext {

@@ -22,6 +22,7 @@ import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
 import { ProtectionKeeper } from '../protection/keeper.ts';
+import { HistoryRecorder } from '../samples/history/recorder.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 import { StandbyController } from '../standby/controller.ts';
 import { AccessKeeper } from '../volumes/access-keeper.ts';
@@ -60,6 +61,7 @@ export const CONTROLLERS = [
   [AlertEvaluator, 'alerts'],
   [AlertPruner, 'alerts'],
   [WebhookNotifier, 'alerts'],
+  [HistoryRecorder, 'samples'],
   [JoinReaper, 'ca'],
 ] as const;
 

@@ -23,6 +23,7 @@ import { createOneOff, renewOneOff } from '../one-off/operations.ts';
 import * as owners from '../owners/operations.ts';
 import { updateVolumePolicies } from '../protection/operations.ts';
 import * as routes from '../routes/operations.ts';
+import { type SamplesContext, serviceMetrics } from '../samples/history/operations.ts';
 import * as secrets from '../secrets/operations.ts';
 import * as services from '../services/operations.ts';
 import * as stackLimits from '../stack-limits/operations.ts';
@@ -42,7 +43,7 @@ import * as guards from './control/guards.ts';
 import type { OperationName, Request } from './policies.ts';
 
 /** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
-export type OperationContext = ControlContext & NextRootComponents & BackupContext;
+export type OperationContext = ControlContext & NextRootComponents & BackupContext & SamplesContext;
 
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
@@ -94,6 +95,7 @@ const OPERATIONS = {
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },
+  serviceMetrics: { handler: serviceMetrics, guard: guards.since(3) },
   drainNode: { handler: maintenance.drainNode, guard: guards.since(2) },
   rebalanceServices: { handler: maintenance.rebalanceServices, guard: guards.since(2) },
   createUser: { handler: users.createUser, guard: guards.since(2) },

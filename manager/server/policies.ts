@@ -77,6 +77,8 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   renewCertificate: { check: authorizeRenewal },
   // The root certificate is public.
   internalRoot: { check: () => {} },
+  // Every role reads every service.
+  serviceMetrics: { check: () => {} },
   deployStack: { ...inStack('deploy', 'deploy'), scan: authorizeDeploy },
   rollbackStack: { ...inStack('operate', 'roll back'), scan: authorizeRollback, pin: pinRevision },
   removeStack: {

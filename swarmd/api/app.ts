@@ -46,6 +46,7 @@ import { pluginRoutes } from './routes/plugins.ts';
 import { portForwardRoutes } from './routes/port-forward.ts';
 import { configRoutes, secretRoutes } from './routes/secrets.ts';
 import { serviceLogRoutes } from './routes/service-logs.ts';
+import { serviceMetricsRoutes } from './routes/service-metrics.ts';
 import { serviceRoutes } from './routes/services.ts';
 import { stackCommandRoutes } from './routes/stack-commands.ts';
 import { stackLimitRoutes } from './routes/stack-limits.ts';
@@ -81,6 +82,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   jobRoutes,
   stackCommandRoutes,
   stackLimitRoutes,
+  serviceMetricsRoutes,
   stackRoutes,
   stackUploadRoutes,
   taskRoutes,

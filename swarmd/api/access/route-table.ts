@@ -110,6 +110,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
 
   'GET /services': ['read', 'service.list', { redact: 'service' }],
   'GET /services/{id}': ['read', 'service.inspect', { redact: 'service' }],
+  'GET /services/{id}/metrics': ['read', 'service.metrics', { redact: 'serviceMetrics' }],
   'GET /services/{id}/logs': ['logs', 'service.logs'],
   // Anything but scaling, a restart or a rollback needs `deploy`: see service-writes.ts.
   'POST /services/{id}/update': ['operate', 'service.update', { redact: 'serviceUpdate' }],

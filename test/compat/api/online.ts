@@ -74,6 +74,7 @@ async function createSwarmObjects(node: RecordingClient): Promise<void> {
   const hasPlans = node.hasRoute('POST /services/plan');
   if (hasPlans) await node.must('POST /services/plan', web);
   await node.must('POST /services/create', web);
+  if (node.hasRoute('GET /services/{id}/metrics')) await node.must('GET /services/{web}/metrics');
   const modes = {
     job: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } },
     agent: { Global: {} },

@@ -28,6 +28,7 @@ const DEPLOYER = originOf('deployer');
 const LEVEL_3_OPERATIONS = [
   'renewCertificate',
   'internalRoot',
+  'serviceMetrics',
   'startBackup',
   'startRestore',
   'cancelBackupRun',

@@ -1,5 +1,7 @@
 // The fields of services, tasks, jobs, stacks, secrets and configs.
+
 import type { JobObject } from '../../../../common/docker/api-jobs.ts';
+import type { ServiceMetrics } from '../../../../common/docker/api-service-metrics.ts';
 import type {
   ServicePlan,
   StackObject,
@@ -31,6 +33,7 @@ const comparison = {
   Reason: message,
 } as const;
 const demand = 'Metric Value Target Replicas';
+const versionSeries = 'Requests Errors MedianMs P95Ms CPUCores Replicas';
 const stackInUrl = (_: unknown, { ref }: Reader): string => ref;
 
 const attachedNetwork = fieldsOf<ReturnType<typeof attachedNetworkToApi>>()({
@@ -70,6 +73,18 @@ export const WORKLOAD_FIELDS = {
   }),
   serviceUpdate: { Warnings: message },
   servicePlan: fieldsOf<ServicePlan>()({ $: 'Name', Changes: change, Warnings: message }),
+  serviceMetrics: fieldsOf<ServiceMetrics>()({
+    [STACK]: stackOfStored('service'),
+    $: 'ID',
+    Comparison: comparison,
+    Demands: demand,
+    Series: {
+      $: 'Start StepMs',
+      Stable: versionSeries,
+      Canary: versionSeries,
+      Releases: 'At Kind Image',
+    },
+  }),
   task: fieldsOf<TaskObject>()({
     [STACK]: stackOfTask,
     $: `ID CreatedAt UpdatedAt Name Labels ServiceID NodeID Slot PlannedNodeID Replaces DesiredState
