@@ -35,6 +35,7 @@ import { HostResolvConf } from './resolver/host-resolv-conf.ts';
 import type { ResolvConf } from './resolver/resolv-conf.ts';
 import type { ResolverStandby } from './resolver/standby/standby.ts';
 import { Announcer } from './sandbox/announcer.ts';
+import { DirectTraffic } from './sandbox/direct-traffic.ts';
 import { GossipFollower } from './sandbox/gossip-follower.ts';
 import { NameDirectory } from './sandbox/name-directory.ts';
 import { Resolvers } from './sandbox/resolvers.ts';
@@ -97,6 +98,7 @@ export interface Parts {
   readonly resolvers: Resolvers;
   readonly wiring: Wiring;
   readonly announcer: Announcer;
+  readonly directTraffic: DirectTraffic;
   readonly follower: GossipFollower;
   readonly firewallWatch: FirewallWatch;
   readonly deviceWatch: NamespaceWatch;
@@ -194,6 +196,11 @@ export function compose(
     resolvers,
     wiring,
     announcer: new Announcer(wired),
+    directTraffic: new DirectTraffic({
+      ...components,
+      wiring,
+      sandboxOf: (id) => sandboxes.get(id),
+    }),
     follower: new GossipFollower(watched),
     firewallWatch: new FirewallWatch({ ...watched, esp, firewall }),
     deviceWatch: deviceWatch({ ...watched, firewall, gate, routeReport, pathRoutes }),

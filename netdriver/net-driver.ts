@@ -23,6 +23,7 @@ import { requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
+  DirectTrafficApi,
   EndpointConfig,
   EndpointInfo,
   GrantSource,
@@ -396,6 +397,10 @@ export class NetDriver implements NetDriverApi {
 
   get proxy(): EntryProxy {
     return this.#parts.proxy;
+  }
+
+  get directTraffic(): DirectTrafficApi {
+    return this.#parts.directTraffic;
   }
 
   get tracer(): TracerApi {

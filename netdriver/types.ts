@@ -361,10 +361,18 @@ export interface NetDriverApi {
   /** The packet tracer behind `network trace`. */
   readonly tracer: TracerApi;
   readonly proxy: EntryProxy;
+  readonly directTraffic: DirectTrafficApi;
   /** Nodes as gossip sees them. */
   members(): readonly { nodeId: string; alive: boolean }[];
   /** Calls `listener` when gossip marks a node alive or down. */
   onMembers(listener: (nodeId: string, alive: boolean) => void): () => void;
+}
+
+/** Inbound connections that bypass the entry proxies: through a VIP, a published port or a task's address. */
+export interface DirectTrafficApi {
+  /** Whether any was open since the previous call; undefined if unknown. The first call starts to watch. */
+  read(containerId: string): boolean | undefined;
+  unwatch(containerId: string): void;
 }
 
 /** The current grant of a task on a network, in base64; '' if there is none. */

@@ -49,6 +49,7 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   '/swarm.Dispatcher/ClaimedVolumes': { who: 'node', about: 'itself', bytes: KIB },
   '/swarm.Dispatcher/RemovedVolumes': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/ReportVolumes': { who: 'node', about: 'itself', bytes: 4 * MIB },
+  '/swarm.Dispatcher/ReportSamples': { who: 'node', about: 'its own tasks', bytes: 4 * MIB },
   '/swarm.Dispatcher/Leave': { who: 'node', about: 'itself', bytes: SMALL },
   '/swarm.ResourceAllocator/AttachNetwork': {
     who: 'node',

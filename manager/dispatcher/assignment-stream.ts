@@ -10,6 +10,7 @@ import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
 import type { Grants } from './grants.ts';
 import type { RouteTable } from './routes/route-table.ts';
 import { SentRoutes } from './routes/sent-routes.ts';
+import { SentSampling } from './samples/sent-sampling.ts';
 import type { SendPacer } from './send-pacer.ts';
 import type { Session } from './session.ts';
 import { SentStackNames, type StackNamesCache } from './stack-names.ts';
@@ -33,6 +34,7 @@ export async function* assignmentStream(
   const ended = AbortSignal.any([signal, session.openAssignments()]);
   const set = new AssignmentSet(nodeId);
   const stacks = new SentStackNames(stackNames);
+  const sampling = new SentSampling();
   ended.throwIfAborted();
   const unsubscribe = stackNames.onInvalidated((stack) => {
     if (stack === undefined || stacks.has(stack)) session.assignmentsChanged.fire();
@@ -47,6 +49,7 @@ export async function* assignmentStream(
       ...stampChanges(tx.find('claim', { nodeId })),
       ...set.reconcile(tx, taskIds),
       ...stacks.reconcile(tx, set.tasks()),
+      ...sampling.reconcile(tx, set.tasks()),
     ];
   });
   let type = AssignmentsMessage_Type.COMPLETE;
@@ -72,6 +75,7 @@ export async function* assignmentStream(
       ...stampChanges([...session.dirtyClaims].flatMap((id) => tx.get('claim', id) ?? [])),
       ...set.reconcile(tx, taskIds),
       ...stacks.reconcile(tx, set.tasks()),
+      ...sampling.reconcile(tx, set.tasks()),
     ]);
     session.dirtyClaims.clear();
   }

@@ -14,6 +14,7 @@ import type {
   AssignmentsRequest,
   HeartbeatResponse,
   RemovedVolumesRequest,
+  ReportSamplesRequest,
   ReportVolumesRequest,
   SessionMessage,
   SessionRequest,
@@ -23,6 +24,7 @@ import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
+import type { SampleFeed } from '../samples/sample-feed.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { judgeClaim } from './address-claims.ts';
 import { belongsTo } from './assignment-set.ts';
@@ -43,6 +45,8 @@ import { RegistrationLimit } from './rate-limit.ts';
 import { NEXT_ATTEMPT_MS, RegistrationQueue } from './registration-queue.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
 import { RouteTable } from './routes/route-table.ts';
+import { nodesToResample } from './samples/sent-sampling.ts';
+import { validReport } from './samples/validate.ts';
 import { SendPacer } from './send-pacer.ts';
 import { Session } from './session.ts';
 import {
@@ -72,6 +76,7 @@ export interface DispatcherComponents extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly samples?: Pick<SampleFeed, 'reports'>;
   /** Without it, silence alone tells that a node is dead. */
   readonly gossip?: GossipOpinion;
   /** Whether the machine at host:port is up, even if nothing listens there. Without it none is known to be. */
@@ -272,6 +277,12 @@ export class Dispatcher implements Startable {
     await recordReport(this.#components, this.#require(caller, request.sessionId), request);
   }
 
+  reportSamples(caller: Caller, { sessionId, report }: ReportSamplesRequest): void {
+    const { nodeId } = this.#require(caller, sessionId);
+    const valid = this.#components.store.view((tx) => validReport(tx, nodeId, report));
+    this.#components.samples?.reports.emit(nodeId, valid);
+  }
+
   /** The node goes on purpose: no grace. */
   async leave(caller: Caller, sessionId: string): Promise<void> {
     this.#require(caller, sessionId);
@@ -411,6 +422,8 @@ export class Dispatcher implements Startable {
 
   #onChange(change: StoreChange): void {
     this.#stackNames.note(change);
+    for (const nodeId of nodesToResample(this.#components.store, change))
+      this.#sessions.get(nodeId)?.assignmentsChanged.fire();
     if (change.kind === 'task') this.#onTask(change);
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));

@@ -52,6 +52,11 @@ export function dispatcherService(components: {
       await dispatcher().reportVolumes(callerOf(call), call.request);
       return {};
     }),
+    reportSamples: (call) =>
+      serveExchange(call, async (request) => {
+        dispatcher().reportSamples(callerOf(call), request);
+        return {};
+      }),
     leave: unaryHandler(async (call) => {
       await dispatcher().leave(callerOf(call), call.request.sessionId);
       return {};

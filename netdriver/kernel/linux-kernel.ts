@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { paced, unpaced } from '../base/steps.ts';
-import type { FlowFilter } from './conntrack/arguments.ts';
+import type { FlowFilter, OpenConnection } from './conntrack/arguments.ts';
 import { ConnectionTracker } from './conntrack/connection-tracker.ts';
 import { dropCounts } from './drop-counts.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
@@ -292,6 +292,10 @@ export class LinuxKernel implements Kernel {
 
   datagramTargets(netns: Netns): Promise<ReadonlySet<string>> {
     return this.#flows.datagramTargets(netns);
+  }
+
+  openConnections(netns: Netns): Promise<readonly OpenConnection[]> {
+    return this.#flows.openConnections(netns);
   }
 
   openSocket(

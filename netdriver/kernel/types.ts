@@ -1,4 +1,4 @@
-import type { FlowFilter } from './conntrack/arguments.ts';
+import type { FlowFilter, OpenConnection } from './conntrack/arguments.ts';
 import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
 import type { L4Protocol } from './l4-protocol.ts';
 import type { Packet } from './nftables/packet.ts';
@@ -386,6 +386,8 @@ export interface Kernel {
   deleteUntranslatedFlows(netns: Netns): Promise<void>;
   /** The translated destinations of UDP flows with DNAT. */
   datagramTargets(netns: Netns): Promise<ReadonlySet<string>>;
+  /** The established TCP connections in conntrack. */
+  openConnections(netns: Netns): Promise<readonly OpenConnection[]>;
 
   /**
    * A bound, non-blocking socket inside a namespace, for `dgram` or `net` to adopt by file descriptor. Port 0

@@ -2,6 +2,7 @@ import { isAlias } from '../../common/docker/container-names.ts';
 import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
+import { isCanaryId } from '../../common/samples/canary-id.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type {
@@ -49,7 +50,6 @@ export interface Endpoint {
 }
 
 const CONTAINER_ID = /^([0-9a-f]{64})?$/;
-const CANARY_ID = /^[\w.-]{1,64}$/;
 const PORT_MAX = 65_535;
 const PROTOCOLS = 3;
 
@@ -93,7 +93,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
   for (const { dialPort } of routedPorts)
     require(dialPort > 0 && dialPort <= PORT_MAX, 'routed port', dialPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
-  require(!canary || CANARY_ID.test(canary.id), 'canary ID', canary?.id);
+  require(!canary || isCanaryId(canary.id), 'canary ID', canary?.id);
   // The container's short ID is an alias too.
   require(aliases.length <=
     ENGINE_LIMITS.overlayAliases.max + 1, 'number of aliases', aliases.length);

@@ -15,6 +15,7 @@ import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import { protocolName } from '../kernel/protocol.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
 import { datagramRules, type SourceRoute } from './datagram-rules.ts';
+import { directTrafficChains } from './direct-traffic-rules.ts';
 import { publishedRanges } from './port-ranges.ts';
 import { interfacesOf, replyChains } from './reply-rules.ts';
 import type { Sandbox } from './sandbox.ts';
@@ -55,7 +56,11 @@ export function sandboxRulesets(sandbox: Sandbox): Ruleset[] {
       { ...(resolver && { resolver }), ...(ingress && { ingress }) },
       family,
     );
-    const chains = { ...table.chains, ...replyChains(sandbox, family) };
+    const chains = {
+      ...table.chains,
+      ...replyChains(sandbox, family),
+      ...directTrafficChains(sandbox, family),
+    };
     return Object.keys(chains).length > 0 ? [{ ...table, chains }] : [];
   });
 }

@@ -68,6 +68,8 @@ export class Sandbox {
   isBackup = false;
   /** The task has been in its service's load balancers, and may be draining now. */
   wasReady = false;
+  /** Its rules count the inbound packets that bypass the entry proxies. */
+  countsDirectTraffic = false;
   resolver: { server: Resolver; udpPort: number; tcpPort: number } | undefined;
   /** The DNS names of the task's stack. */
   stack: StackNames | undefined;

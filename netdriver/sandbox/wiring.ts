@@ -232,6 +232,13 @@ export class Wiring {
     if (hasNewPorts) await deleteUdpFlows(kernel, sandbox, [RESOLVER_ADDRESS]);
   }
 
+  countDirectTraffic(sandbox: Sandbox, isCounted: boolean): Promise<void> {
+    return this.#wiring.run(sandbox.id, async () => {
+      sandbox.countsDirectTraffic = isCounted;
+      if (sandbox.endpoints.size > 0) await applyRules(this.#components.kernel, sandbox);
+    });
+  }
+
   /** Call once all sandboxes are adopted. */
   finishAdoption(): Promise<void> {
     return this.#egress.finishAdoption();

@@ -36,6 +36,8 @@ import { RegistrationTimeout } from './registration-timeout.ts';
 import { Remotes } from './remotes.ts';
 import { Reporter } from './reporter.ts';
 import { AssignedRoutes } from './routes.ts';
+import { Sampler } from './samples/sampler.ts';
+import { NO_SOURCES, type SampleSources } from './samples/sources.ts';
 import { runSession, type SessionHandlers } from './session.ts';
 import { AssignedStackNames } from './stack-names.ts';
 import type { TaskDb } from './task-db.ts';
@@ -56,6 +58,7 @@ export interface AgentComponents {
     | 'readGrantsFrom'
     | 'setDataPathPort'
   > & { readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes'> };
+  readonly sampleSources?: SampleSources;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -122,9 +125,11 @@ export class Agent implements AgentApi {
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #shutdown = HostShutdown.NONE;
   readonly #stackNames = new AssignedStackNames();
-  readonly #routes = new AssignedRoutes((table) =>
-    this.#components.netdriver.proxy.setRoutes(table),
-  );
+  readonly #routes = new AssignedRoutes((table) => {
+    this.#components.netdriver.proxy.setRoutes(table);
+    this.#sampler.setRoutes(table);
+  });
+  readonly #sampler: Sampler;
   readonly #grantRenewal: GrantRenewal;
   #loop: Promise<void> = Promise.resolve();
 
@@ -133,7 +138,7 @@ export class Agent implements AgentApi {
     this.#init = init;
     this.#description = init.description;
     this.#sessionId = init.sessionId ?? '';
-    const { random, clock, db, logger, engine } = components;
+    const { random, clock, db, logger, engine, sampleSources: sources = NO_SOURCES } = components;
     const onChange = init.onPeers ?? (() => undefined);
     this.#remotes = new Remotes({ random, onChange }, { peers: init.peers });
     this.#dialer = new ManagerDialer({
@@ -166,6 +171,8 @@ export class Agent implements AgentApi {
       recover: (tasks) => this.#volumes.recover(tasks),
       sweep: (keep) => sweepContainers({ engine, logger }, keep),
     });
+    const runningTasks = () => this.#worker.runningTasks();
+    this.#sampler = new Sampler({ clock, logger, sources, runningTasks });
     this.#worker.onTask((task) => this.#renewGrants(task));
     components.netdriver.readGrantsFrom((taskId, networkId) =>
       grantOn(this.#worker.task(taskId), networkId),
@@ -333,6 +340,7 @@ export class Agent implements AgentApi {
         const stacks = this.#stackNames.take(message);
         if (stacks) this.#components.netdriver.setStackNames(stacks);
         this.#routes.take(message);
+        this.#sampler.take(message);
         await this.#volumeReporter.apply(message);
         await this.#worker.apply(message);
         this.attacher.onAssignments();
@@ -346,6 +354,7 @@ export class Agent implements AgentApi {
       },
       beside: [
         (line, ending) => this.#logs.run(line, ending),
+        (line, ending) => this.#sampler.run(line, this.#sessionId, ending),
         (line, ending) => {
           const isUnreported = this.#session?.node?.volumesUnreported === true;
           return this.#volumeReporter.run(

@@ -11,6 +11,7 @@ import type {
   NeededImagesRequest,
   NeededImagesResponse,
   RemovedVolumesRequest,
+  ReportSamplesRequest,
   ReportVolumesRequest,
   SessionMessage,
   SessionRequest,
@@ -29,6 +30,8 @@ export interface ManagerConnection {
   claimedVolumes(signal: AbortSignal): Promise<ClaimedVolumesResponse>;
   removedVolumes(request: RemovedVolumesRequest, signal: AbortSignal): Promise<unknown>;
   reportVolumes(request: ReportVolumesRequest, signal: AbortSignal): Promise<unknown>;
+  /** One call at a time. */
+  reportSamples(request: ReportSamplesRequest, signal: AbortSignal): Promise<unknown>;
   attachNetwork(request: AttachNetworkRequest, signal: AbortSignal): Promise<AttachNetworkResponse>;
   detachNetwork(request: DetachNetworkRequest, signal: AbortSignal): Promise<void>;
   listenSubscriptions(signal: AbortSignal): AsyncIterable<SubscriptionMessage>;

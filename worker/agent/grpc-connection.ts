@@ -50,9 +50,11 @@ function connect(
   const heartbeats = new Exchange(() => dispatcher.heartbeats());
   const reports = new Exchange(() => dispatcher.updateTaskStatuses());
   const report = preferring(reports, (request, done) => dispatcher.updateTaskStatus(request, done));
+  const samples = new Exchange(() => dispatcher.reportSamples());
   const closeExchanges = () => {
     heartbeats.close();
     reports.close();
+    samples.close();
   };
   return {
     session(request, signal) {
@@ -75,6 +77,10 @@ function connect(
       unary(signal, (done) => dispatcher.removedVolumes(request, done)),
     reportVolumes: (request, signal) =>
       unary(signal, (done) => dispatcher.reportVolumes(request, done)),
+    reportSamples: (request, signal) =>
+      samples.call(request, signal).catch((error: unknown) => {
+        throw signal.aborted ? signal.reason : fromServiceError(error);
+      }),
     attachNetwork: (request, signal) =>
       unary(signal, (done) => allocator.attachNetwork(request, done)),
     async detachNetwork(request, signal) {

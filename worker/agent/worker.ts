@@ -8,7 +8,7 @@ import { longestTaskStopMs } from '../../common/task-containers.ts';
 import { isSameReport } from '../../common/task-status.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { type ContainerStatus, TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { Assigned } from './assigned.ts';
 import { type Controller, TaskExitError } from './controller.ts';
 import { withHeldGrants } from './grants.ts';
@@ -98,6 +98,12 @@ export class Worker {
     return [...this.#managers.values()]
       .filter(({ task, status }) => isLive(task.status) && isLive(status))
       .map(({ task }) => task);
+  }
+
+  runningTasks(): { task: Task; container: ContainerStatus }[] {
+    return [...this.#managers.values()].flatMap(({ task, status: { state, container } }) =>
+      state === TaskState.RUNNING && container ? [{ task, container }] : [],
+    );
   }
 
   awaitsHandover(taskId: string): boolean {

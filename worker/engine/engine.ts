@@ -9,7 +9,9 @@ import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
+import { cgroupCpuSeconds } from '../runtime/cgroup-stats.ts';
 import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
+import { readOrEmptySync } from '../runtime/optional-files.ts';
 import { unmountBelow } from '../runtime/rootfs.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Change, containerChanges } from './archive/changes.ts';
@@ -375,6 +377,13 @@ export class Engine implements EngineApi {
       cgroupOf: (record) => this.#parts.starter.cgroupOf(record),
       stateDir: this.#parts.dirs.state,
     });
+  }
+
+  cpuSeconds(id: string): number | undefined {
+    const entry = this.#parts.table.byId(id);
+    if (!entry?.active) return undefined;
+    const cgroup = this.#parts.starter.cgroupOf(entry.record);
+    return cgroupCpuSeconds(readOrEmptySync, cgroup, this.runtime.features.cgroupVersion);
   }
 
   async archiveStat(ref: string, path: string, signal?: AbortSignal): Promise<PathStat> {

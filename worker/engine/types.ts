@@ -342,6 +342,8 @@ export interface EngineApi {
   stats(ref: string): Promise<Record<string, unknown>>;
   /** What this machine and all of its containers use; much cheaper than `stats` of each. */
   usage(): Promise<NodeUsage>;
+  /** The CPU time of a container's cgroup; undefined unless it runs. */
+  cpuSeconds(id: string): number | undefined;
   logs(ref: string, options: LogOptions): AsyncIterable<LogLine>;
   /** What the options of its log want to be told with each line: labels, variables and a tag. */
   logDetails(ref: string): Readonly<Record<string, string>>;

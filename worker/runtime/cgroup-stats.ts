@@ -60,11 +60,12 @@ export function cgroupUsage(
   // Version 1 has one tree for each controller, whose name is the first part of the file's.
   const treeOf = (file: string) => (version === 2 ? '' : file.slice(0, file.indexOf('.')));
   const file = (name: string) => read(join(CGROUP_ROOT, treeOf(name), path, name));
-  const [cpu, memory, cacheKey] =
+  const cpuSeconds = cgroupCpuSeconds(read, path, version);
+  if (cpuSeconds === undefined) return undefined;
+  const [memory, cacheKey] =
     version === 2
-      ? [file('cpu.stat'), file('memory.current'), 'inactive_file']
-      : [file('cpuacct.usage'), file('memory.usage_in_bytes'), 'total_inactive_file'];
-  if (cpu === '') return undefined;
+      ? [file('memory.current'), 'inactive_file']
+      : [file('memory.usage_in_bytes'), 'total_inactive_file'];
   const used = number(memory);
   const cache = valueIn(file('memory.stat'), cacheKey);
   const io =
@@ -74,13 +75,28 @@ export function cgroupUsage(
   const bytes = (op: string) =>
     io.reduce((sum, entry) => sum + (entry.op === op ? entry.value : 0), 0);
   return {
-    cpuSeconds: version === 2 ? valueIn(cpu, 'usage_usec') / 1e6 : number(cpu) / 1e9,
+    cpuSeconds,
     // The two are not read at the same moment.
     memoryBytes: cache < used ? used - cache : used,
     readBytes: bytes('read'),
     writtenBytes: bytes('write'),
     processes: number(file('pids.current')),
   };
+}
+
+/** The CPU time of `cgroupUsage`, from one file. */
+export function cgroupCpuSeconds(
+  read: (path: string) => string,
+  path: string,
+  version: 1 | 2,
+): number | undefined {
+  const text = read(
+    version === 2
+      ? join(CGROUP_ROOT, path, 'cpu.stat')
+      : join(CGROUP_ROOT, 'cpuacct', path, 'cpuacct.usage'),
+  );
+  if (text === '') return undefined;
+  return version === 2 ? valueIn(text, 'usage_usec') / 1e6 : number(text) / 1e9;
 }
 
 /** Of `key value` lines, the value of one. */

@@ -56,3 +56,22 @@ export function replySources(listing: string): Set<string> {
   const sources = listing.matchAll(/ src=\S+ .*? src=(\S+)/g);
   return new Set([...sources].map(([, source = '']) => source));
 }
+
+/** A connection in its original direction, before DNAT. */
+export interface OpenConnection {
+  readonly source: string;
+  readonly destination: string;
+  readonly port: number;
+}
+
+/** The connections in a `conntrack -L` listing. An unreplied entry is only a stray packet. */
+export function parseConnections(listing: string): OpenConnection[] {
+  const flows = listing.matchAll(
+    /ESTABLISHED src=(\S+) dst=(\S+) sport=\d+ dport=(\d+) (?!.*\[UNREPLIED])/g,
+  );
+  return [...flows].map(([, source = '', destination = '', port]) => ({
+    source,
+    destination,
+    port: Number(port),
+  }));
+}

@@ -2,10 +2,11 @@ import type { Namespaces } from '../namespaces.ts';
 import type { ProgramRunner } from '../process/programs.ts';
 import { readSysctl } from '../sysctls.ts';
 import type { Netns } from '../types.ts';
-import type { FlowFilter } from './arguments.ts';
+import type { FlowFilter, OpenConnection } from './arguments.ts';
 import {
   filtersInUse,
   flowArguments,
+  parseConnections,
   replySources,
   untranslatedDestinations,
 } from './arguments.ts';
@@ -59,6 +60,10 @@ export class ConnectionTracker {
   /** The translated destinations of UDP flows with DNAT. */
   async datagramTargets(netns: Netns): Promise<ReadonlySet<string>> {
     return replySources(await this.#list(netns, '-p', 'udp', '--dst-nat'));
+  }
+
+  async openConnections(netns: Netns): Promise<OpenConnection[]> {
+    return parseConnections(await this.#list(netns, '-p', 'tcp', '--state', 'ESTABLISHED'));
   }
 
   /** Lists IPv4 and IPv6 flows, one per line. */

@@ -59,6 +59,7 @@ Dispatcher/UpdateTaskStatuses          no       yes    yes     yes     yes      
 Dispatcher/Assignments                 no       yes    yes     yes     yes      no      no      no
 Dispatcher/NeededImages                no       yes    yes     yes     yes      no      no      no
 Dispatcher/ClaimedVolumes              no       yes    yes     yes     yes      no      no      no
+Dispatcher/ReportSamples               no       yes    yes     yes     yes      no      no      no
 Dispatcher/ReportVolumes               no       yes    yes     yes     yes      no      no      no
 Dispatcher/RemovedVolumes              no       yes    yes     yes     yes      no      no      no
 Dispatcher/Leave                       no       yes    yes     yes     yes      no      no      no

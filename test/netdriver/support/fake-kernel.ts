@@ -290,6 +290,10 @@ export class FakeKernel implements Kernel {
 
   async deleteUntranslatedFlows(): Promise<void> {}
 
+  async openConnections(): Promise<never[]> {
+    return [];
+  }
+
   async datagramTargets(): Promise<ReadonlySet<string>> {
     return new Set();
   }

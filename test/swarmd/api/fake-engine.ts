@@ -117,6 +117,8 @@ export class FakeEngine implements EngineApi {
 
   async setCanary(): Promise<void> {}
 
+  cpuSeconds(): undefined {}
+
   async drain(): Promise<void> {}
 
   async runHooks(): Promise<void> {}

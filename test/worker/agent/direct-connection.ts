@@ -52,6 +52,10 @@ export function directConnection(
       line(signal);
       await dispatcher().reportVolumes(caller, request);
     },
+    async reportSamples(request, signal) {
+      line(signal);
+      dispatcher().reportSamples(caller, request);
+    },
     attachNetwork: none,
     detachNetwork: none,
     async *listenSubscriptions(signal) {

@@ -1,0 +1,23 @@
+import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
+
+/** What the sampler reads. The daemon passes the proxy and the kernel, the simulator a model of load. */
+export interface SampleSources {
+  /** The routed requests since the previous call; undefined if the proxy cannot be read. */
+  traffic(): Promise<readonly TrafficSample[] | undefined>;
+  /** Calls `listener` when the proxy begins to hold a service's requests. Returns the unsubscribe function. */
+  onHeld(listener: () => void): () => void;
+  /** A counter; undefined unless the container runs. */
+  cpuSeconds(containerId: string): number | undefined;
+  /** Since the previous call; undefined if unknown. The first call starts to watch the container. */
+  hasDirectTraffic(containerId: string): boolean | undefined;
+  unwatchDirectTraffic(containerId: string): void;
+}
+
+/** For an agent without real containers: everything is unknown. */
+export const NO_SOURCES: SampleSources = {
+  traffic: async () => undefined,
+  onHeld: () => () => {},
+  cpuSeconds: () => undefined,
+  hasDirectTraffic: () => undefined,
+  unwatchDirectTraffic: () => {},
+};
