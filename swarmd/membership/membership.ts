@@ -25,6 +25,7 @@ import {
   type EngineApi,
   grpcDial,
   LevelTaskDb,
+  nodeSampleSources,
   type SessionState,
 } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
@@ -369,6 +370,7 @@ export class Membership {
         clock,
         random,
         logger: logger.child({ module: 'agent' }),
+        sampleSources: nodeSampleSources(engine, netdriver),
         dial: grpcDial(() => this.securityConfig.clientCredentials(NodeRole.MANAGER)),
         db: await LevelTaskDb.open(tasksDir(this.#init.stateDir), { logger }),
       },

@@ -1,4 +1,6 @@
+import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
+import type { EngineApi } from '../../engine/types.ts';
 
 /** What the sampler reads. The daemon passes the proxy and the kernel, the simulator a model of load. */
 export interface SampleSources {
@@ -11,6 +13,19 @@ export interface SampleSources {
   /** Since the previous call; undefined if unknown. The first call starts to watch the container. */
   hasDirectTraffic(containerId: string): boolean | undefined;
   unwatchDirectTraffic(containerId: string): void;
+}
+
+export function nodeSampleSources(
+  engine: Pick<EngineApi, 'cpuSeconds'>,
+  netdriver: Pick<NetDriverApi, 'directTraffic' | 'proxy'>,
+): SampleSources {
+  return {
+    traffic: () => netdriver.proxy.takeTraffic(),
+    onHeld: (listener) => netdriver.proxy.onHeld(listener),
+    cpuSeconds: (id) => engine.cpuSeconds(id),
+    hasDirectTraffic: (id) => netdriver.directTraffic.read(id),
+    unwatchDirectTraffic: (id) => netdriver.directTraffic.unwatch(id),
+  };
 }
 
 /** For an agent without real containers: everything is unknown. */
