@@ -28,7 +28,12 @@ export function startable(
     portsInUse: [],
     isConntrackFull: () => false,
     unreachablePeers: () => [],
-    proxy: { setRoutes: () => {}, error: () => undefined, refusedRoutes: () => [] },
+    proxy: {
+      setRoutes: () => {},
+      error: () => undefined,
+      refusedRoutes: () => [],
+      onHeld: () => () => {},
+    },
     ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {
