@@ -47,6 +47,9 @@ describe('the driver of a node', () => {
     await node.driver.enableService(containerId);
     assert.deepEqual(announced(back), [[false, false]]);
     assert.deepEqual(announced(ingressNetwork), [[false, false]]);
+    // So is a routed-only canary task.
+    node.driver.setCanary(containerId, { id: 'c', isRoutedOnly: true });
+    assert.deepEqual(announced(back), [[false, true]]);
   });
 
   test('there is none that should balance with IPVS where the kernel has none', (t) => {

@@ -1,6 +1,7 @@
 import { silentLogger } from '../../../common/logger.ts';
 import type { MemberStatus } from '../../../manager/consensus/types.ts';
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts';
+import { SampleFeed } from '../../../manager/samples/sample-feed.ts';
 import type { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { Cluster, Node, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { LocalProposer } from '../../support/local-proposer.ts';
@@ -14,6 +15,7 @@ export interface Harness {
   readonly store: MemoryStore;
   readonly proposer: LocalProposer;
   readonly dispatcher: Dispatcher;
+  readonly samples: SampleFeed;
   /** What gossip says; undefined is no gossip. */
   readonly gossip: {
     alive: Record<string, boolean>;
@@ -47,6 +49,7 @@ export async function harness(nodes: Node[]): Promise<Harness> {
   };
   const components = {
     gossip: opinion,
+    samples: new SampleFeed(),
     store,
     membership,
     clock,
@@ -59,6 +62,7 @@ export async function harness(nodes: Node[]): Promise<Harness> {
     store,
     proposer,
     dispatcher,
+    samples: components.samples,
     members,
     gossip,
     put: (objects) =>

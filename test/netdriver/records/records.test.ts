@@ -89,6 +89,64 @@ function record(init: Parameters<typeof EndpointRecord.fromPartial>[0]): Endpoin
   return EndpointRecord.fromPartial({ containerId: 'a'.repeat(64), ...init });
 }
 
+describe('a canary task in the slot of a stable one', () => {
+  const [STABLE, CANARY] = ['10.0.1.3', '10.0.1.4'];
+  const ROUTED_ONLY = {
+    canary: { id: 'c', isRoutedOnly: true },
+    serviceDisabled: true,
+    servesRoutes: true,
+  };
+
+  function beside(state: object): World {
+    const world = new World();
+    for (const version of [3, 4]) {
+      const granted = { ...service, taskName: `web.1.t${version}`, includeUnready: true };
+      const more = { taskId: `t${version}`, version, service: granted };
+      const grant = testGrant(testNodeId(version), NETWORK, `10.0.1.${version}`, more);
+      const entry = record({ grant, hostname: 'app', ...(version === 4 && state) });
+      world.put(testNodeId(version), 'endpoints', EndpointRecord.encode(entry).finish());
+    }
+    return world;
+  }
+
+  async function routed(world: World): Promise<string[]> {
+    await world.view();
+    return world.records
+      .of(NETWORK)
+      .routed('web')
+      .flatMap(({ record }) => (record.serviceDisabled ? [] : record.endpointIp));
+  }
+
+  test('shares the VIP with it', async () => {
+    assert.deepEqual(await beside({ canary: { id: 'c' } }).backends(), [
+      `${STABLE} 1`,
+      `${CANARY} 1`,
+    ]);
+  });
+
+  test('has only routes and its own name, if it is routed-only', async () => {
+    const world = beside(ROUTED_ONLY);
+    const { names, ports } = await world.view();
+    assert.deepEqual([await world.backends(), ports[0]?.backends.length], [[`${STABLE} 1`], 1]);
+    for (const name of ['tasks.web', '1.web', 'app']) assert.deepEqual(names.get(name), [STABLE]);
+    assert.deepEqual(names.get('web.1.t4'), [CANARY]);
+    assert.deepEqual(await routed(world), [STABLE, CANARY]);
+    assert.deepEqual(await routed(beside({ ...ROUTED_ONLY, servesRoutes: false })), [STABLE]);
+  });
+
+  test("yields when its node is silent, but does not take over when the stable task's is", async () => {
+    for (const [silent, expected] of [
+      [4, [STABLE]],
+      [3, [STABLE, CANARY]],
+    ] as const) {
+      const world = beside(ROUTED_ONLY);
+      await world.view();
+      world.dead.add(testNodeId(silent));
+      assert.deepEqual(await routed(world), expected);
+    }
+  });
+});
+
 describe('an unready task', () => {
   const UNREADY = { unready: true, serviceDisabled: true };
 

@@ -7,6 +7,7 @@ import type { Listener, RouteTable } from '../../../netdriver/index.ts';
 import type { StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { NodeDescription, type Peer, type TaskState } from '../../../proto/gen/swarm/types.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
+import { NO_SOURCES } from '../../../worker/agent/samples/sources.ts';
 import { type Harness, harness } from '../../manager/dispatcher/harness.ts';
 import { node } from '../../manager/dispatcher/objects.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
@@ -19,6 +20,7 @@ export class AgentWorld {
   readonly manager: Harness;
   readonly engine = new FakeEngine();
   readonly db = new MemoryTaskDb();
+  readonly sampleSources = { ...NO_SOURCES };
   /** The agent's log lines. */
   readonly warnings: string[] = [];
   readonly netCalls: string[] = [];
@@ -93,7 +95,14 @@ export class AgentWorld {
     const { store, clock } = this.manager;
     const membership = { members: () => [], onMembers: () => () => undefined };
     this.dispatcher = new Dispatcher(
-      { store, clock, membership, random: seededRandom(2), logger: silentLogger },
+      {
+        store,
+        clock,
+        membership,
+        samples: this.manager.samples,
+        random: seededRandom(2),
+        logger: silentLogger,
+      },
       { nodeId: 'leader-2' },
     );
     await this.dispatcher.start();
@@ -147,6 +156,7 @@ export class AgentWorld {
             () => this.broker,
           ),
         db: this.db,
+        sampleSources: this.sampleSources,
         clock,
         random: seededRandom(3),
         logger: pino({ level: 'warn' }, { write: (line) => void this.warnings.push(line) }),
