@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { Conversation } from '../conversation.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
+import { NODE_MOUNTS } from '../node-mounts.ts';
 import type { Report } from './route-client.ts';
 
 const MANAGER = 'manager';
@@ -18,12 +18,10 @@ const SERVER = `
   }).listen(8000);
   new (require('/ws').Server)({ server }).on('connection', (socket) => socket.on('error', () => {}));
   process.on('SIGTERM', () => process.exit());`;
-/** The lab has no image with Node.js. */
 const MOUNTS = [
-  ...['/lib', '/lib64', '/usr/share'].filter(existsSync).map((path) => [path, path]),
-  [process.execPath, '/node'],
-  [resolve('node_modules/ws'), '/ws'],
-].map(([source, target]) => `--mount=type=bind,src=${source},dst=${target},readonly`);
+  ...NODE_MOUNTS,
+  `--mount=type=bind,src=${resolve('node_modules/ws')},dst=/ws,readonly`,
+];
 
 let lab: Lab;
 let client: Conversation | undefined;
