@@ -1,10 +1,9 @@
 import { addHistogram, quantileMs } from '../../../common/samples/latency.ts';
-import type { SampleReport } from '../../../proto/gen/swarm/samples.ts';
+import type { RequestCounts, SampleReport } from '../../../proto/gen/swarm/samples.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Point } from './ring.ts';
 
-export const VERSIONS = ['stable', 'canary'] as const;
-export type Version = (typeof VERSIONS)[number];
+type Version = 'stable' | 'canary';
 
 interface Totals {
   /** By node ID. */
@@ -61,17 +60,23 @@ export class StepTotals {
 
   #addTraffic(nodeId: string, report: SampleReport): void {
     this.#coveredMs.set(nodeId, (this.#coveredMs.get(nodeId) ?? 0) + report.durationMs);
-    for (const sample of report.traffic) {
-      for (const version of VERSIONS) {
-        const counts = sample[version];
-        if (!counts?.requests) continue;
-        const { traffic, latency } = this.#totalsOf(sample.serviceId, version);
-        const sum = traffic.get(nodeId) ?? { requests: 0, errors: 0 };
-        sum.requests += counts.requests;
-        sum.errors += counts.errors;
-        traffic.set(nodeId, sum);
-        addHistogram(latency, counts.latency);
-      }
+    for (const { serviceId, stable, canary, uncompared = 0 } of report.traffic) {
+      const count = (
+        version: Version,
+        { requests = 0, errors = 0, latency = [] }: Partial<RequestCounts> = {},
+      ) => {
+        if (requests === 0) return;
+        const totals = this.#totalsOf(serviceId, version);
+        const sum = totals.traffic.get(nodeId) ?? { requests: 0, errors: 0 };
+        sum.requests += requests;
+        sum.errors += errors;
+        totals.traffic.set(nodeId, sum);
+        addHistogram(totals.latency, latency);
+      };
+      count('stable', stable);
+      count('canary', canary);
+      // Entry nodes do not say which version the canary header selected.
+      count('stable', { requests: uncompared });
     }
   }
 
