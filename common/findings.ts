@@ -62,6 +62,15 @@ export type FindingKind =
   | 'updating'
   | 'update-paused'
   | 'update-rolled-back'
+  // Canaries.
+  | 'canary-running'
+  | 'canary-awaiting-promotion'
+  | 'canary-failed'
+  // Autoscaling.
+  | 'autoscale-at-max'
+  | 'autoscale-blocked'
+  | 'sleeping'
+  | 'cannot-wake'
   // Nodes.
   | 'node-down'
   | 'node-disconnected'

@@ -23,9 +23,10 @@ import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
 import { leftDataProblems } from '../findings/left-data.ts';
 import { servingProblems } from '../findings/serving-problems.ts';
 import type { SlotProblem } from '../findings/slot-problem.ts';
-import { slotProblem, slotsOf } from '../findings/slot-problems.ts';
+import { isCanarySlot, slotProblem, slotsOf } from '../findings/slot-problems.ts';
 import { updateFinding } from '../findings/update-findings.ts';
 import { waitingRun } from '../findings/waiting-runs.ts';
+import { stableVersionOf } from '../model/canary.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
@@ -45,6 +46,7 @@ import {
   NOT_SERVING_MS,
   SLOT_STARTING_MS,
 } from './condition.ts';
+import { canaryFailed, isRolledBackByCanary, scaleLimited } from './policy-conditions.ts';
 import { certificateConditions, entryNodeFailed, routeNotServing } from './route-conditions.ts';
 import { volumeConditions, volumeOfSubject, volumeSubjectId } from './volume-conditions.ts';
 
@@ -66,6 +68,9 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'below-replicas': 60_000,
   'update-failed': 0,
   'deploy-failed': 0,
+  'canary-failed': 0,
+  'autoscale-at-max': 60_000,
+  'autoscale-blocked': 60_000,
   'job-failed': 0,
   'job-blocked': 0,
   'data-left-behind': 0,
@@ -149,7 +154,11 @@ export function conditionsOf(
   const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
   const found = isJob(service)
     ? [jobFailed(context, service, isFiring), jobBlocked(context, service)]
-    : [updateFailed(context, service, isFiring), ...slotConditions(context, service, isFiring)];
+    : [
+        canaryFailed(service, now),
+        updateFailed(context, service, isFiring),
+        ...slotConditions(context, service, isFiring),
+      ];
   const { name } = serviceRef(service);
   return about(name, why(name), [...found, dataLeftBehind(context, service)]);
 }
@@ -185,6 +194,7 @@ function deployFailed(stack: Stack, isFiring: IsFiring): Found | undefined {
   const isRetrying =
     stack.state === StackState.DEPLOYING || stack.state === StackState.ROLLING_BACK;
   if (!hasFailed(stack) && !(isRetrying && isFiring('deploy-failed'))) return undefined;
+  if (isRolledBackByCanary(stack) && !isFiring('deploy-failed')) return undefined;
   const [failure] = stack.failures;
   const summary = ['the deploy failed', failure?.name, failure?.message].filter(Boolean).join(': ');
   return { kind: 'deploy-failed', summary, causes: after(0) };
@@ -276,11 +286,14 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
     ({ task }) => !serving.tasks.has(task),
   );
   const faults = new Map(problems.map((problem) => [problem.task, problem]));
+  const limit = scaleLimited(service);
   const missing = new Map<string, number>();
   let loop: SlotProblem | undefined;
   let cause: SlotProblem | undefined;
   let [slots, running] = [0, 0];
   for (const slot of slotsOf(context, service)) {
+    // Its problems fail the canary.
+    if (isCanarySlot(slot)) continue;
     let problem = slotProblem(context, service, slot);
     const [first] = slot;
     if (!first || (!problem && !slot.some(isRunnable))) continue;
@@ -295,13 +308,14 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
     }
     if (up[0]) problem = faults.get(up[0]);
     if (problem?.kind === 'task-stopped') continue;
-    // A crash loop has its own alert, but does not end one that began before it.
-    if (problem?.isCrashLoop && !isFiring('below-replicas')) continue;
+    // These have their own alerts, but do not end one that began before them.
+    const isBlocked = problem?.kind === 'unschedulable' && limit?.kind === 'autoscale-blocked';
+    if ((problem?.isCrashLoop || isBlocked) && !isFiring('below-replicas')) continue;
     const hasError = problem?.severity === 'error';
     missing.set(slotKey(service, first), hasError ? SLOT_FAILED_MS : SLOT_STARTING_MS);
     if (hasError || !cause) cause = problem;
   }
-  const desired = replicasOf(service.spec) ?? slots;
+  const desired = replicasOf(stableVersionOf(service).spec) ?? slots;
   if (slots < desired) missing.set('uncreated', SLOT_FAILED_MS);
   const found: Found[] = [];
   const outage =
@@ -309,6 +323,7 @@ function slotConditions(context: Context, service: Service, isFiring: IsFiring):
       ? notServing(context, service, problems)
       : routeNotServing(context, service, serving);
   if (outage) found.push(outage);
+  else if (limit) found.push(limit);
   if (loop) {
     const summary = `${describe(context, loop)}, and keeps restarting`;
     found.push({ kind: 'crash-loop', summary, causes: after(CRASH_LOOP_MS), expires: true });

@@ -61,7 +61,11 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   for (const node of nodes) {
     findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);
   }
-  for (const service of services) findings.push((await serviceResult(pass, service)).findings);
+  for (const service of services) {
+    const result = await serviceResult(pass, service);
+    // Sleeping is a steady state, and hundreds of services may be in it.
+    findings.push(result.findings.filter(({ kind }) => kind !== 'sleeping'));
+  }
   findings.push(await pass.steps(ownerFindings));
   findings.push(await pass.step(unusedStandbyFindings));
   findings.push(await pass.steps(swarmBackupFindings));

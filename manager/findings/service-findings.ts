@@ -2,13 +2,17 @@ import type { Diagnosis, Finding } from '../../common/findings.ts';
 import { plural } from '../../common/text.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isSleeping } from '../model/autoscale.ts';
+import { stableVersionOf } from '../model/canary.ts';
 import { isGlobal, isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
 import { exposureOf, type Serving, servingOf, startAdvice } from '../model/serving.ts';
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
+import { autoscaleFinding } from './autoscale-findings.ts';
 import { serviceBackupFindings } from './backup-findings.ts';
+import { canaryFinding } from './canary-findings.ts';
 import type { Context } from './context.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
@@ -17,7 +21,7 @@ import { explainPending } from './placement.ts';
 import { routeFindings } from './routes/route-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import type { SlotProblem } from './slot-problem.ts';
-import { slotProblem, slotsOf } from './slot-problems.ts';
+import { isCanarySlot, slotProblem, slotsOf } from './slot-problems.ts';
 import { serviceStandbyFindings } from './standby-findings.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
@@ -30,7 +34,9 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
   const serving = servingOf(context.tx, service);
   const { status, findings } = diagnoseTasks(context, service, serving);
   const ofRoutes = routeFindings(context, service, serving);
-  const serves = ofRoutes.some((one) => one.serving === false) ? false : serving.serves;
+  const serves = [...findings, ...ofRoutes].some((one) => one.serving === false)
+    ? false
+    : serving.serves;
   const verdict = serves === undefined ? {} : { serving: serves };
   const namesPort = findings.some(
     ({ kind, severity }) => kind === 'not-listening' && severity === 'error',
@@ -66,7 +72,9 @@ export function diagnoseTasks(
     return problem ? besidePredecessor(problem, slot, serving) : [];
   });
   const findings = [
+    canaryFinding(context, service) ?? [],
     updateFinding(context, service) ?? [],
+    autoscaleFinding(service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     noReplicasFinding(service) ?? [],
     taskFindings(context, object, problems),
@@ -87,6 +95,10 @@ function besidePredecessor(
 ): SlotProblem {
   // A wait for data needs a person's decision.
   if (problem.severity !== 'error' || problem.kind === 'volume-unavailable') return problem;
+  if (isCanarySlot(slot) && tasks.size > 0) {
+    const details = [...problem.details, 'This is a task of the canary.'];
+    return { ...problem, severity: 'warning', details };
+  }
   if (!slot.slice(0, slot.indexOf(problem.task)).some((task) => tasks.has(task))) return problem;
   const details = [...problem.details, 'The previous task still serves.'];
   return { ...problem, severity: 'warning', details };
@@ -105,7 +117,7 @@ function stoppedFinding(service: Service): Finding {
 
 function noReplicasFinding(service: Service): Finding | undefined {
   const exposure = exposureOf(service);
-  if (replicasOf(service.spec) !== 0 || !exposure) return undefined;
+  if (replicasOf(service.spec) !== 0 || !exposure || isSleeping(service)) return undefined;
   const object = serviceRef(service);
   return {
     kind: 'no-replicas',
@@ -125,8 +137,11 @@ export function needsNodes(tx: ReadTx, service: Service): boolean {
 
 function statusOf(context: Context, service: Service, slots: Slots): string {
   if (service.cronStatus) return cronStatusOf(service, waitingRun(context, service)?.number);
+  if (isSleeping(service)) return 'sleeping';
+  const stable = slots.filter((slot) => !isCanarySlot(slot));
   const count = (state: TaskState) =>
-    slots.filter((slot) => slot.some((task) => isRunnable(task) && stateOf(task) === state)).length;
+    stable.filter((slot) => slot.some((task) => isRunnable(task) && stateOf(task) === state))
+      .length;
   const running = count(TaskState.RUNNING);
   const wanted = wantedTasks(service, slots);
   if (!isJob(service)) return `${running}/${wanted} tasks running`;
@@ -134,7 +149,7 @@ function statusOf(context: Context, service: Service, slots: Slots): string {
 }
 
 function wantedTasks(service: Service, slots: Slots): number {
-  const count = slotCount(service.spec);
+  const count = slotCount(stableVersionOf(service).spec);
   if (count !== undefined) return count;
   return isJob(service) ? slots.length : slots.filter((slot) => slot.some(isRunnable)).length;
 }

@@ -8,6 +8,7 @@ import { groupBy } from '../../common/group-by.ts';
 import { plural } from '../../common/text.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { activeCanary } from '../model/canary.ts';
 import { latestIteration } from '../model/jobs.ts';
 import { isGlobal, isJob } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
@@ -33,7 +34,10 @@ const STABLE_MS = 10 * 60_000;
 /** The least that a task must run before its slot counts as recovering. */
 const RECOVERING_MS = 30_000;
 
-/** The tasks of each slot, oldest first, without those of removed slots and finished job runs. */
+/**
+ * The tasks of each slot, oldest first, without those of removed slots, finished job runs and
+ * finished canaries. The slots of an active canary follow the stable ones with the same numbers.
+ */
 export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][] {
   const latest = latestIteration(service);
   const iterations = service.cronStatus ? activeRuns(service) : [latest];
@@ -41,10 +45,19 @@ export function slotsOf({ tx }: Pick<Context, 'tx'>, service: Service): Task[][]
     .find('task', { serviceId: service.id })
     .filter(({ desiredState }) => desiredState !== TaskState.REMOVE)
     .filter((task) => !isJob(service) || iterations.includes(iterationOf(task)));
-  const slots = [
-    ...groupBy(tasks, (task) => `${iterationOf(task)} ${slotKey(service, task)}`).values(),
+  const canaryId = activeCanary(service)?.id;
+  const versions = [
+    tasks.filter((task) => !task.canary || (!canaryId && isRunnable(task))),
+    tasks.filter(({ canary }) => canary && canary.id === canaryId),
   ];
+  const slots = versions.flatMap((version) => [
+    ...groupBy(version, (task) => `${iterationOf(task)} ${slotKey(service, task)}`).values(),
+  ]);
   return slots.map((slot) => slot.sort(byAge));
+}
+
+export function isCanarySlot(slot: readonly Task[]): boolean {
+  return slot.every(({ canary }) => canary);
 }
 
 export function slotProblem(

@@ -99,6 +99,7 @@ function taskProblem(context: Context, task: Task): SlotProblem | undefined {
 }
 
 function stopReason({ tx }: Context, task: Task, specVersion: number | undefined): string {
+  if (task.canary && task.specVersion?.index !== specVersion) return 'its canary ended';
   if (task.desiredState === TaskState.REMOVE) return 'the service was scaled down or run again';
   if (task.specVersion?.index !== specVersion) return 'the service was updated';
   const node = nodeName(tx, task.nodeId);

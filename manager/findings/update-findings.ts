@@ -1,7 +1,9 @@
 import type { Finding } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { activeCanary, failedCanary } from '../model/canary.ts';
 import { byAge, endedByItself } from '../model/tasks.ts';
+import { isUpdatePaused } from '../model/update-config.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 import { failureCause } from './failure-cause.ts';
@@ -14,6 +16,9 @@ const ROLLBACK_OBSTACLE = /; ((?:there is no|the) previous spec.*)$/;
 export function updateFinding(context: Context, service: Service): Finding | undefined {
   const { updateStatus: status } = service;
   if (!status) return undefined;
+  // A canary has its own findings.
+  if (activeCanary(service) || (failedCanary(service) && !isUpdatePaused(service)))
+    return undefined;
   const object = serviceRef(service);
   const base = { object, since: timestamp(status.startedAt?.getTime()), details: [], advice: '' };
   switch (status.state) {

@@ -1,9 +1,11 @@
 // The checks of a host after DNS.
+
 import type { ApiRoute } from '../../../common/docker/api-routes.ts';
 import type { Finding, ObjectRef } from '../../../common/findings.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { routeName } from '../../../common/routes/route.ts';
 import { plural, shellWord } from '../../../common/text.ts';
+import { isSleeping } from '../../model/autoscale.ts';
 import { backendsOf } from '../../model/routes/backends.ts';
 import { certificateStatus } from '../../model/routes/certificate-status.ts';
 import { entryListenersOf } from '../../model/routes/config.ts';
@@ -141,14 +143,17 @@ export function tasksCheck(context: Context, target: ServiceRoute): Outcome {
   const { route, service } = target;
   const serving = servingOf(tx, service);
   const { ready, fault } = backendsOf(tx, target, serving, now);
-  const summary = `${nameOf(service.spec)}:${route.port} has ${ready} ready`;
+  const state = isSleeping(service) ? 'is sleeping until the next request' : `has ${ready} ready`;
+  const summary = `${nameOf(service.spec)}:${route.port} ${state}`;
   const problems = diagnoseTasks(context, service, serving).findings.filter(
     ({ severity }) => severity !== 'info',
   );
   if (!fault) {
     return {
       summary,
-      findings: problems.map((one) => ({ ...one, severity: 'warning', serving: true })),
+      findings: problems.map((one) =>
+        one.kind === 'cannot-wake' ? one : { ...one, severity: 'warning', serving: true },
+      ),
     };
   }
   const causes = problems.map((one) => ({ ...one, serving: false }));

@@ -86,8 +86,10 @@ function loadedState(route: ApiRoute, serial: string, stats: RouteStats | undefi
   const digits = (hex: string) => hex.toLowerCase().replace(/^0+/, '');
   if (route.TLS !== 'off' && (!serial || digits(serial) !== digits(stats.certificateSerial)))
     return pending('the current certificate is not loaded yet');
+  const isSleeping = route.State === 'serving' && route.ReadyTasks === 0;
   // A redirect has no port, and needs no backend.
-  if (route.Port !== 0 && stats.backends === 0) return pending('the route has no backend yet');
+  if (route.Port !== 0 && !isSleeping && stats.backends === 0)
+    return pending('the route has no backend yet');
   return { state: 'serving', error: '' };
 }
 

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { isAddress } from '../../../common/net/published-ports.ts';
-import type { ReadTx } from '../../../manager/index.ts';
+import { type ReadTx, scalesToZero } from '../../../manager/index.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -31,7 +31,8 @@ interface Components {
 export function portChecks(components: Components): Check[] {
   const ports = components.call.manager.readLocal((tx) =>
     [...tx.all('service')]
-      .filter(({ endpoint }) => endpoint?.ports.length)
+      // A probe would fail on a sleeping service, and keep an idle one awake.
+      .filter(({ endpoint, spec }) => endpoint?.ports.length && !scalesToZero(spec))
       .slice(0, TRIED_MAX)
       .map((service) => tracedService(tx, service))
       .flatMap(({ name, ports }) =>
@@ -47,7 +48,12 @@ export function portChecks(components: Components): Check[] {
 
 /** Checks on each node that an overlay's service names and VIPs lead to the running tasks. */
 export function overlayChecks(components: Components, networkId: string): Check[] {
-  const tasks = components.call.manager.readLocal((tx) => runningOn(tx, networkId));
+  // A probe to or from a task could keep its service awake.
+  const tasks = components.call.manager.readLocal((tx) =>
+    runningOn(tx, networkId).filter(
+      ({ serviceId }) => !scalesToZero(tx.get('service', serviceId)?.spec),
+    ),
+  );
   const onePer = (key: 'nodeId' | 'serviceId') => [
     ...new Map(tasks.map((t) => [t[key], t])).values(),
   ];
@@ -147,7 +153,8 @@ async function tryAddress(
     tracing.ask(node, 'attempt', from.netns, [{ ...to, address, timeoutMs: FIRST_TIMEOUT_MS }]),
   ]);
   const known = new Set(candidates.map(({ containerId }) => containerId));
-  const missing = balancer && tasks.find((task) => !known.has(containerOf(task)));
+  const missing =
+    balancer && tasks.find((task) => !task.canary?.isRoutedOnly && !known.has(containerOf(task)));
   if (missing) {
     const what = `On ${node.name}, running task ${nameOf(missing)} is not a backend of ${name} (${address}).`;
     return { problem: { what, advice }, repeat: { kind: missing.id, where: node.name } };

@@ -1,6 +1,6 @@
 import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
-import { containerIn, isRunning, type ReadTx } from '../../../manager/index.ts';
+import { containerIn, isRunning, isSleeping, type ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -33,6 +33,7 @@ export interface TracedService {
   }[];
   /** The error of the most recently failed task. */
   readonly lastFailure: string;
+  readonly isSleeping?: boolean;
 }
 
 const PROTOCOLS: Readonly<Record<number, TracedProtocol>> = {
@@ -40,7 +41,7 @@ const PROTOCOLS: Readonly<Record<number, TracedProtocol>> = {
   [PortConfig_Protocol.UDP]: 'udp',
 };
 
-export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): TracedService {
+export function tracedService(tx: ReadTx, { endpoint, id, spec, stopped }: Service): TracedService {
   const nameOf = (networkId: string) => tx.get('network', networkId)?.spec?.annotations?.name ?? '';
   const networks = [...(spec?.task?.networks ?? []), ...(spec?.networks ?? [])];
   return {
@@ -70,6 +71,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec }: Service): Trac
         isRunning: isRunning(task),
         state: stateOf(task),
       })),
+    ...(isSleeping({ spec, stopped }) && { isSleeping: true }),
     lastFailure: lastFailureOf(tx.find('task', { serviceId: id })),
   };
 }
@@ -113,7 +115,13 @@ export function whyNotFound(
 }
 
 /** Why a service has no backend; undefined if it has one. */
-export function noBackendProblem({ lastFailure, name, tasks }: TracedService): Problem | undefined {
+export function noBackendProblem(service: TracedService): Problem | undefined {
+  const { lastFailure, name, tasks } = service;
+  if (service.isSleeping) {
+    const advice =
+      'Only a request to one of its routes wakes it. To keep it awake, autoscale it with min=1.';
+    return { what: `Service ${name} is sleeping.`, advice };
+  }
   if (tasks.length === 0) {
     const advice = `Scale it up: swarmctl service scale ${name}=1`;
     return { what: `Service ${name} has no tasks.`, advice };

@@ -1,0 +1,35 @@
+import type { Finding } from '../../common/findings.ts';
+import type { ScaleLimit } from '../../proto/gen/swarm/autoscale.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { isSleeping } from '../model/autoscale.ts';
+import { serviceRef, timestamp } from './describe.ts';
+
+/** The limit to report. The only replica of a 0..1 service is meant to take all of its load. */
+export function scaleLimitOf({ spec, stopped, autoscaleStatus }: Service): ScaleLimit | undefined {
+  if (!spec?.autoscale || stopped) return undefined;
+  const limit = autoscaleStatus?.limit;
+  return limit?.cause === 'max' && spec.autoscale.max === 1 ? undefined : limit;
+}
+
+export function autoscaleFinding(service: Service): Finding | undefined {
+  const limit = scaleLimitOf(service);
+  const base = { object: serviceRef(service), details: [], advice: '' };
+  if (limit) {
+    const limited = { ...base, since: timestamp(limit.since?.getTime()), summary: limit.message };
+    if (isSleeping(service)) {
+      const summary = `the service cannot wake: ${limit.message}`;
+      return { ...limited, kind: 'cannot-wake', severity: 'error', serving: false, summary };
+    }
+    const kind = limit.cause === 'max' ? 'autoscale-at-max' : 'autoscale-blocked';
+    return { ...limited, kind, severity: 'warning' };
+  }
+  if (!isSleeping(service)) return undefined;
+  return {
+    ...base,
+    kind: 'sleeping',
+    severity: 'info',
+    since: timestamp(service.autoscaleStatus?.decisions.at(-1)?.at?.getTime()),
+    summary: 'the service is sleeping: the next request to one of its routes starts a task',
+    details: ['Calls to its VIP or its published ports do not wake it.'],
+  };
+}
