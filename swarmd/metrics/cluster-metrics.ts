@@ -16,6 +16,7 @@ import { updateStateOf } from '../api/convert/service.ts';
 import { listCertificates } from '../api/entry/route-list.ts';
 import { countTasks } from '../api/service-counts.ts';
 import { BACKUP_HELP, collectBackups } from './backup-metrics.ts';
+import { collectPolicies, POLICY_HELP } from './policy-metrics.ts';
 import { RestartCounter } from './restart-counter.ts';
 import { type AddSample, Samples } from './samples.ts';
 
@@ -25,6 +26,7 @@ const HELP = {
   swarm_service_restarts_total:
     'Tasks that replaced an exited or failed one while this manager was the leader.',
   swarm_service_update_state: "1 for the state of a service's last update.",
+  ...POLICY_HELP,
   swarm_job_failed: '1 if the last finished run of a job failed or timed out, otherwise 0.',
   swarm_job_last_success_timestamp_seconds:
     'End of the last successful run in the history of a cron job, in Unix seconds.',
@@ -133,6 +135,7 @@ export class ClusterMetrics {
       add('swarm_service_replicas_desired', labels, DesiredTasks);
       add('swarm_service_replicas_running', labels, RunningTasks);
       add('swarm_service_update_state', { ...labels, state: updateStateOf(service) || 'none' }, 1);
+      collectPolicies(service, labels, add);
     }
   }
 }

@@ -27,6 +27,29 @@ tests:
           - exp_labels: { severity: "warning", service: "web", stack: "shop" }
             exp_annotations:
               summary: Service web has fewer running tasks than it should.
+  - name: sleeping does not fire, a limit does, and a waiting canary hides no missing replica
+    interval: 1m
+    input_series:
+      - { series: 'swarm_service_replicas_running{service="preview"}', values: 0x9 }
+      - { series: 'swarm_service_replicas_desired{service="preview"}', values: 0x9 }
+      - { series: 'swarm_service_replicas_running{service="web"}', values: 1x9 }
+      - { series: 'swarm_service_replicas_desired{service="web"}', values: 2x9 }
+      - { series: 'swarm_service_update_state{service="web", state="updating"}', values: 1x9 }
+      - { series: 'swarm_service_canary_share_ratio{service="web"}', values: 0x9 }
+      - { series: 'swarm_service_autoscale_limited{service="api", cause="max"}', values: 1x9 }
+    alert_rule_test:
+      - alertname: SwarmServiceBelowReplicas
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", service: "web" }
+            exp_annotations:
+              summary: Service web has fewer running tasks than it should.
+      - alertname: SwarmServiceAutoscaleLimited
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", service: "api", cause: "max" }
+            exp_annotations:
+              summary: Service api has fewer replicas than its load demands.
   - name: restarts add up across leaders, and one burst does not fire
     interval: 1m
     input_series:

@@ -8,7 +8,10 @@ groups:
         expr: |
           max by (service, stack) (swarm_service_replicas_running)
             < max by (service, stack) (swarm_service_replicas_desired)
-          unless on (service) swarm_service_update_state{state=~"updating|rollback_started"}
+          unless on (service) (
+            swarm_service_update_state{state=~"updating|rollback_started"}
+              unless on (service) swarm_service_canary_share_ratio
+          )
         for: 5m
         labels:
           severity: warning
@@ -36,6 +39,13 @@ groups:
           severity: warning
         annotations:
           summary: The last update of service {{ $labels.service }} was rolled back.
+      - alert: SwarmServiceAutoscaleLimited
+        expr: max by (service, stack, cause) (swarm_service_autoscale_limited)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Service {{ $labels.service }} has fewer replicas than its load demands.
       - alert: SwarmStackDeployFailed
         expr: max by (stack) (swarm_stack_state{state=~"failed|rolled-back"})
         labels:
