@@ -85,6 +85,12 @@ export interface ServiceRow {
   /** `state` is the API's `UpdateStatus.State`. */
   readonly update?: { readonly state: string; readonly message: string } | undefined;
   readonly isStopped?: boolean | undefined;
+  readonly isSleeping?: boolean | undefined;
+  readonly autoscale?: { readonly min: number; readonly max: number } | undefined;
+  /** Until it ends. `share` is a percentage. */
+  readonly canary?:
+    | { readonly id: string; readonly share: number; readonly awaitsPromotion: boolean }
+    | undefined;
   readonly canRollBack: boolean;
   readonly updatedAt: string;
   readonly networkIds: readonly string[];
@@ -102,6 +108,7 @@ export interface TaskRow {
   readonly nodeId: string;
   readonly state: string;
   readonly desiredState: string;
+  readonly isCanary?: boolean | undefined;
   /** When it entered `state`. */
   readonly since: string;
   readonly error?: string | undefined;

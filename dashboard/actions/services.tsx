@@ -1,7 +1,9 @@
 // Actions on services and jobs. Each renders nothing where it does not apply or is not allowed.
+
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { get, post } from '../api.ts';
+import { withRange } from '../state/autoscale-range.ts';
 import { plural } from '../state/format.ts';
 import { specDiff } from '../state/spec-diff.ts';
 import { ErrorMessage } from '../ui/basics.tsx';
@@ -15,6 +17,33 @@ interface Props {
 }
 
 export function Scale({ service }: Props) {
+  return service.autoscale ? <ScaleRange service={service} /> : <ScaleCount service={service} />;
+}
+
+/** The range is part of the policy, which an operator may not change. */
+function ScaleRange({ service: { id, name, stack, desired, autoscale, isStopped } }: Props) {
+  if (!useAllowed('deploy', stack) || isStopped) return null;
+  const run = (form: FormData) =>
+    update(id, (spec) => withRange(spec, Number(form.get('min')), Number(form.get('max'))));
+  return (
+    <Action label="Scale" target={name} run={run}>
+      <p>
+        It has {plural(desired, 'replica')} now. The autoscaler chooses the count within this range.
+        {stack && ' The next deploy of the stack overwrites the range.'}
+      </p>
+      <label>
+        Minimum
+        <input name="min" type="number" min="0" required defaultValue={autoscale?.min} />
+      </label>
+      <label>
+        Maximum
+        <input name="max" type="number" min="1" required defaultValue={autoscale?.max} />
+      </label>
+    </Action>
+  );
+}
+
+function ScaleCount({ service }: Props) {
   if (!useAllowed('operate', service.stack) || service.mode !== 'replicated' || service.isStopped)
     return null;
   const run = (form: FormData) => {
@@ -60,6 +89,22 @@ export function StopOrStart({ service: { id, name, stack, mode, isStopped } }: P
   return mode.endsWith('job') ? null : (
     <Action label="Stop" target={name} run={() => post(`/services/${id}/stop`)}>
       <p>Its tasks end, and its settings and volumes stay. The next deploy starts it again.</p>
+    </Action>
+  );
+}
+
+export function Promote({ service: { id, name, stack, canary } }: Props) {
+  if (!useAllowed('operate', stack) || !canary) return null;
+  const run = async () => {
+    const { CanaryStatus } = await get<ServiceObject>(`/services/${id}`);
+    if (CanaryStatus?.ID !== canary.id)
+      throw new Error('Another release has replaced this canary. Cancel, and review it again.');
+    await post(`/services/${id}/promote`);
+  };
+  return (
+    <Action label="Promote" target={name} run={run}>
+      <p>A rolling update replaces the old tasks with the new version.</p>
+      {!canary.awaitsPromotion && <p>The remaining steps are skipped, and are not judged.</p>}
     </Action>
   );
 }

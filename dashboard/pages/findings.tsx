@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { Diagnosis, Finding, FindingKind } from '../../common/findings.ts';
 import { Activate } from '../actions/nodes.tsx';
-import { Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
+import { Promote, Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
 import { filterRows, pageOf } from '../state/paging.ts';
 import { href } from '../state/route.ts';
 import { findingStatus } from '../state/status.ts';
@@ -29,6 +29,8 @@ const REMEDIES: Partial<Record<FindingKind, readonly (typeof RollBack)[]>> = {
   'port-closed': [Restart],
   'task-paused': [Restart],
   'no-replicas': [Scale],
+  'canary-awaiting-promotion': [Promote, RollBack],
+  'autoscale-at-max': [Scale],
   'update-paused': [RollBack],
   unschedulable: [RollBack, Scale],
   'restarts-exhausted': [RollBack, Restart],

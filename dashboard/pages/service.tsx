@@ -1,12 +1,14 @@
 // One service or job: its state, logs and terminal.
+
 import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { Resources, ServiceObject } from '../../common/docker/api-types.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { ROUTES_LABEL } from '../../common/routes/route.ts';
-import { Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
+import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';
+import { hasMetrics, Metrics } from '../metrics/service-metrics.tsx';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
 import { commandLine, specDiff } from '../state/spec-diff.ts';
@@ -71,6 +73,7 @@ export function ServicePage({ section, id, tab }: Route) {
         <Scale service={service} />
         <Restart service={service} />
         <StopOrStart service={service} />
+        <Promote service={service} />
         <RollBack service={service} />
         <RunNow service={service} />
       </PageHeader>
@@ -107,9 +110,15 @@ function Summary({ service }: Props) {
   return (
     <>
       {rollout && <Banner tone={rollout.tone}>{rollout.label}</Banner>}
+      {service.isSleeping && (
+        <Banner tone="idle">
+          Sleeping: the next request to one of its routes starts a task. Calls to its VIP do not.
+        </Banner>
+      )}
       <FindingsOf id={id} />
       <ErrorMessage error={error} />
       {warnings && <Banner tone="warn">{warnings}</Banner>}
+      {value && hasMetrics(value) && <Metrics service={value} />}
       <div class="columns">
         <Card title="Details">
           <Facts
@@ -196,7 +205,7 @@ function TaskTerminal({ service }: Props) {
     .where('serviceId', service.id)
     .filter(({ state, containerId }) => state === 'running' && containerId)
     .flatMap((task) => {
-      const label = `${swarm.taskName(task)} on ${swarm.nodeName(task.nodeId)}`;
+      const label = `${swarm.taskName(task)}${task.isCanary ? ' (canary)' : ''} on ${swarm.nodeName(task.nodeId)}`;
       const sidecars = (task.sidecars ?? []).map(({ name, containerId }) => ({
         containerId,
         label: `${label}: sidecar ${name}`,

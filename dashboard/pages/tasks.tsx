@@ -17,7 +17,7 @@ export function TaskList({ of, id }: { of: 'serviceId' | 'nodeId'; id: string })
   const swarm = useSwarm();
   const rows = swarm.tables.tasks
     .where(of, id)
-    .map((task) => ({ task, name: swarm.taskName(task) }))
+    .map((task) => ({ task, name: `${swarm.taskName(task)}${task.isCanary ? ' (canary)' : ''}` }))
     .sort(currentFirst);
   const statusOf = (task: TaskRow) => taskStatus(task, swarm.tables.nodes.get(task.nodeId));
   const usageOf = (task: TaskRow) =>

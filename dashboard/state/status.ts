@@ -76,7 +76,9 @@ export function nodeStatus({ state, manager, isDraining, availability }: NodeRow
   return { tone: 'idle', label: availability === 'drain' ? 'drained' : 'paused' };
 }
 
-export function isRollingOut({ update }: ServiceRow): boolean {
+/** A canary replaces no task until it is promoted. */
+export function isRollingOut({ update, canary }: ServiceRow): boolean {
+  if (canary) return false;
   return update?.state === 'updating' || update?.state === 'rollback_started';
 }
 
@@ -91,7 +93,7 @@ export function rolloutStatus(service: ServiceRow): Status | undefined {
 
 /** `findings` are the service's own, most severe first: a crash loop has running tasks now and then. */
 export function serviceStatus(service: ServiceRow, findings: readonly Finding[]): Status {
-  const { running, desired, update } = service;
+  const { running, desired, update, canary } = service;
   const [worst] = findings;
   if (worst && worst.severity !== 'info') {
     const status = findingStatus(worst);
@@ -101,6 +103,11 @@ export function serviceStatus(service: ServiceRow, findings: readonly Finding[])
       : { ...status, tone: worst.serving ? 'warn' : 'bad' };
   }
   if (service.isStopped) return stateStatus('stopped');
+  if (service.isSleeping) return { tone: 'idle', label: 'sleeping' };
+  if (canary) {
+    const label = canary.awaitsPromotion ? 'awaiting promotion' : `canary at ${canary.share}%`;
+    return { tone: 'busy', label };
+  }
   if (isRollingOut(service)) {
     return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
   }

@@ -1,4 +1,5 @@
 // Store objects as the rows of the state stream. Every role may see them, so they have no spec.
+
 import type {
   ClaimRow,
   NetworkAddress,
@@ -9,16 +10,19 @@ import type {
 } from '../../../common/dashboard.ts';
 import { encryptionOf } from '../../../common/docker/network-options.ts';
 import {
+  activeCanary,
   imageOf,
   isDirty,
   isRunnable,
   isRunning,
+  isSleeping,
   type MemberStatus,
   networksOf,
   ownerName,
   type ReadTx,
   stackOf,
 } from '../../../manager/index.ts';
+import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import type {
   Network,
   NetworkAttachment,
@@ -68,6 +72,7 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
   const { RunningTasks, DesiredTasks, CompletedTasks } = countTasks(tx, service);
   const networks = networksOf(spec);
   const state = updateStatus?.state ? updateStateOf(service) : '';
+  const canary = activeCanary(service);
   const isUpToDate = (task: Task) =>
     isRunning(task) && isRunnable(task) && !isDirty(service, task, tx.get('node', task.nodeId));
   return {
@@ -82,6 +87,13 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
     upToDate: tx.find('task', { serviceId: id }).filter(isUpToDate).length,
     update: state ? { state, message: updateStatus?.message ?? '' } : undefined,
     isStopped: service.stopped && true,
+    isSleeping: isSleeping(service) || undefined,
+    autoscale: spec?.autoscale && { min: spec.autoscale.min, max: spec.autoscale.max },
+    canary: canary && {
+      id: canary.id,
+      share: canary.share,
+      awaitsPromotion: canary.phase === Phase.AWAITING_PROMOTION,
+    },
     canRollBack: service.previousSpec !== undefined,
     updatedAt: rfc3339(service.meta?.updatedAt),
     networkIds: networks.map(({ target }) => target),
@@ -98,6 +110,7 @@ export function taskRow({
   status,
   desiredState,
   networks,
+  canary,
 }: Task): TaskRow {
   const state = status?.state ?? TaskState.NEW;
   return {
@@ -107,6 +120,7 @@ export function taskRow({
     nodeId,
     state: taskStates.toWord(state),
     desiredState: taskStates.toWord(desiredState),
+    isCanary: canary && true,
     since: rfc3339(status?.timestamp),
     error: status?.err || undefined,
     containerId: status?.container?.containerId || undefined,

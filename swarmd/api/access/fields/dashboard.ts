@@ -14,7 +14,9 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
     'id name role availability state isDraining address manager version cpus memoryBytes labels',
   services: {
     $: `id name stack image mode running desired completed upToDate isStopped canRollBack updatedAt
-      networkIds`,
+      networkIds isSleeping`,
+    autoscale: 'min max',
+    canary: 'id share awaitsPromotion',
     update: { $: 'state', message },
     vips: address,
     ports: port,
@@ -29,7 +31,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
   protections: volumeProtection,
   moves: ENGINE_FIELDS.volumeMove,
   tasks: {
-    $: 'id serviceId slot nodeId state desiredState since containerId',
+    $: 'id serviceId slot nodeId state desiredState isCanary since containerId',
     sidecars: 'name containerId',
     error: message,
     addresses: address,

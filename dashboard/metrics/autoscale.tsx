@@ -1,0 +1,41 @@
+// The autoscaler's range, current demand and decisions.
+import type { AutoscaleStatus, Demand } from '../../common/docker/api-service-policies.ts';
+import { formatDemand } from '../../common/service-policies/figures.ts';
+import { Card, Empty, Facts, Time } from '../ui/basics.tsx';
+import { List } from '../ui/list.tsx';
+
+export function Autoscale({
+  status,
+  demands,
+}: {
+  status: AutoscaleStatus;
+  demands: readonly Demand[];
+}) {
+  const { Min, Max, Limit, Decisions } = status;
+  return (
+    <>
+      <Card title="Autoscaling">
+        <Facts
+          facts={{
+            Replicas: `${Min} to ${Max}`,
+            Demand: demands.map(formatDemand).join('\n'),
+            Limit: Limit?.Message,
+          }}
+        />
+      </Card>
+      <List
+        noun="scale decisions"
+        title="Scale decisions"
+        rows={Decisions.toReversed()}
+        keyOf={({ At, To }) => `${At} ${To}`}
+        textOf={({ Reason }) => Reason}
+        columns={[
+          { title: 'Time', cell: ({ At }) => <Time at={At} /> },
+          { title: 'Replicas', cell: ({ From, To }) => `${From} → ${To}` },
+          { title: 'Reason', cell: ({ Reason }) => <span class="wrap">{Reason}</span> },
+        ]}
+        empty={<Empty title="No decisions yet" />}
+      />
+    </>
+  );
+}
