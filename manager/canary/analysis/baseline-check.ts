@@ -1,49 +1,48 @@
-import {
-  type CanaryComparison,
-  CanaryComparison_Verdict as Verdict,
-} from '../../../proto/gen/swarm/canary.ts';
+import { SAMPLE_PERIOD_MS } from '../../../common/samples/period.ts';
+import type { CanaryComparison } from '../../../proto/gen/swarm/canary.ts';
 import type { RequestCounts } from '../../../proto/gen/swarm/samples.ts';
 import { addCounts, errorRate, noCounts } from './counts.ts';
 
 const TOLERATED_EXCESS = 0.1;
-const BATCH_REQUESTS = 10;
-const CONSECUTIVE_BATCHES = 3;
-const BATCH_MS = 3000;
-/** After a measured pass, errors are more likely an outage, so they must last longer. */
-const BATCH_MS_AFTER_PASS = 15_000;
+const BATCH_REQUESTS = 20;
+const WINDOW_BATCHES = 25;
+/** If the new version had no share before, errors from the switch onwards are likely its own. */
+const BATCHES_AFTER_SWITCH = 8;
+const BAD_FRACTION = 0.8;
+const MIN_ERRORS = 25;
 
 /**
  * At 100 % no control group remains, and only its duration tells a bad release from an outage.
- * The error rate must exceed the old version's previous one in consecutive batches.
+ * The error rate must exceed the old version's previous one in most batches of requests.
  */
 export class BaselineCheck {
   readonly #maxErrorRate: number;
-  readonly #batchMs: number;
+  readonly #batchesToStopEarly: number;
+  readonly #areBad: boolean[] = [];
   #batch = noCounts();
-  #openedMs = 0;
-  #badBatches = 0;
-  #wasEverGood = false;
+  #period = -1;
+  #errors = 0;
 
-  constructor(intervalMs: number, previous: CanaryComparison | undefined) {
+  constructor(previous: CanaryComparison | undefined) {
     this.#maxErrorRate = errorRate(previous?.stable ?? noCounts()) + TOLERATED_EXCESS;
-    const batchMs = previous?.verdict === Verdict.PASSED ? BATCH_MS_AFTER_PASS : BATCH_MS;
-    this.#batchMs = Math.min(batchMs, intervalMs / (CONSECUTIVE_BATCHES + 2));
+    this.#batchesToStopEarly = previous?.share ? WINDOW_BATCHES : BATCHES_AFTER_SWITCH;
   }
 
   add(counts: RequestCounts | undefined, elapsedMs: number): void {
     addCounts(this.#batch, counts);
-    if (this.#batch.requests < BATCH_REQUESTS || elapsedMs - this.#openedMs < this.#batchMs) return;
-    const isBad = errorRate(this.#batch) > this.#maxErrorRate;
-    this.#badBatches = isBad ? this.#badBatches + 1 : 0;
-    this.#wasEverGood ||= !isBad;
+    const period = Math.floor(elapsedMs / SAMPLE_PERIOD_MS);
+    if (this.#batch.requests < BATCH_REQUESTS || period === this.#period) return;
+    this.#areBad.push(errorRate(this.#batch) > this.#maxErrorRate);
+    if (this.#areBad.length > WINDOW_BATCHES) this.#areBad.shift();
+    this.#errors += this.#batch.errors;
     this.#batch = noCounts();
-    this.#openedMs = elapsedMs;
+    this.#period = period;
   }
 
   hasMoreErrors(isComplete: boolean): boolean {
-    // A short or quiet step may end before it has all batches.
-    const required =
-      isComplete && !this.#wasEverGood ? CONSECUTIVE_BATCHES - 1 : CONSECUTIVE_BATCHES;
-    return this.#badBatches >= required;
+    const batches = this.#areBad.length;
+    if (this.#errors < MIN_ERRORS || (!isComplete && batches < this.#batchesToStopEarly))
+      return false;
+    return this.#areBad.filter(Boolean).length >= BAD_FRACTION * batches;
   }
 }

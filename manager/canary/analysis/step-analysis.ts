@@ -11,6 +11,7 @@ import { addCounts, type Counts, errorRate, noCounts, type Versions } from './co
 import { describeErrors, describeLatency, failedRequests } from './reasons.ts';
 import { restartFailure, type TaskCounts } from './restarts.ts';
 import { TrafficComparison } from './traffic-comparison.ts';
+import { Unanswered } from './unanswered.ts';
 
 export interface StepInit {
   readonly canaryId: string;
@@ -26,18 +27,15 @@ export interface StepInit {
 
 export interface StepProgress extends Versions<TaskCounts> {
   readonly elapsedMs: number;
-  /** The whole interval was observed. Until then the verdict is pending or failed. */
+  /** The whole interval was observed. The verdict may still be pending, for requests that hang. */
   readonly isComplete: boolean;
 }
 
 /** Per version. With fewer, even 20 % of errors would often go unnoticed. */
-export const MIN_MEASURED_REQUESTS = 50;
+const MIN_MEASURED_REQUESTS = 50;
 const OUTAGE_ERROR_RATE = 0.8;
-const MIN_SILENCE_MS = 10_000;
-/** As a multiple of the old version's 95th percentile: slow requests may still be in flight. */
-const MIN_SILENCE_LATENCIES = 4;
-/** Small, because every response starts another test. */
-const SILENCE_ALPHA = 1e-9;
+/** So much higher an error rate is no measured pass, even if chance could explain it. */
+const INCONCLUSIVE_EXCESS = 0.05;
 
 /** Judges one step of a canary in bounded memory. See docs/internals/canary-analysis.md. */
 export class StepAnalysis {
@@ -45,13 +43,13 @@ export class StepAnalysis {
   readonly #totals: Versions<Counts> = { stable: noCounts(), canary: noCounts() };
   readonly #traffic: TrafficComparison;
   readonly #baseline: BaselineCheck;
-  /** Since the new version's last response. */
-  #silence = { sinceMs: 0, stableRequests: 0 };
+  readonly #unanswered: Unanswered;
 
   constructor(init: StepInit) {
     this.#init = init;
     this.#traffic = new TrafficComparison(init.intervalMs);
-    this.#baseline = new BaselineCheck(init.intervalMs, init.previous);
+    this.#baseline = new BaselineCheck(init.previous);
+    this.#unanswered = new Unanswered(init, this.#totals);
   }
 
   add(nodeId: string, sample: TrafficSample, elapsedMs: number): void {
@@ -60,15 +58,15 @@ export class StepAnalysis {
     const canary = sample.canaryId === canaryId ? sample.canary : undefined;
     addCounts(this.#totals.stable, stable);
     addCounts(this.#totals.canary, canary);
-    if (canary?.requests) this.#silence = { sinceMs: elapsedMs, stableRequests: 0 };
-    else this.#silence.stableRequests += stable?.requests ?? 0;
-    // Requests that chose the new version by header are no random sample.
-    if (share > 0) this.#traffic.add(nodeId, { stable, canary }, elapsedMs);
+    if (share === 0) return;
+    this.#traffic.add(nodeId, { stable, canary }, elapsedMs);
+    this.#unanswered.add(nodeId, { stable, canary }, elapsedMs);
     if (share === 100) this.#baseline.add(canary, elapsedMs);
   }
 
   compare(progress: StepProgress): CanaryComparison {
     this.#traffic.closeStrata(progress.elapsedMs, progress.isComplete);
+    this.#unanswered.advanceTo(progress.elapsedMs);
     return {
       share: this.#init.share,
       durationMs: Math.round(progress.elapsedMs),
@@ -83,9 +81,14 @@ export class StepAnalysis {
     const failure =
       restartFailure(progress, isComplete) ??
       this.#trafficFailure(isComplete) ??
-      this.#silenceFailure(progress);
+      this.#unanswered.failure(progress.elapsedMs, isComplete);
     if (failure) return { verdict: Verdict.FAILED, reason: failure };
     if (!isComplete) return { verdict: Verdict.PENDING, reason: '' };
+    const { awaited } = this.#unanswered;
+    if (awaited > 0) {
+      const reason = `waiting for the new version to answer ${plural(awaited, 'request')}`;
+      return { verdict: Verdict.PENDING, reason };
+    }
     const cause = this.#whyUnmeasured();
     return cause
       ? { verdict: Verdict.PASSED_BY_HEALTH, reason: `${cause}; judged by health and restarts` }
@@ -107,23 +110,6 @@ export class StepAnalysis {
     return `the new version failed ${failedRequests(this.#totals.canary)}${baseline}`;
   }
 
-  /** Requests that hang are in no count yet. An exact binomial test notices that they are missing. */
-  #silenceFailure({ elapsedMs, isComplete }: StepProgress): string | undefined {
-    const { share, isSticky } = this.#init;
-    const { sinceMs, stableRequests } = this.#silence;
-    if (isSticky || stableRequests < MIN_MEASURED_REQUESTS) return undefined;
-    if ((1 - share / 100) ** stableRequests > SILENCE_ALPHA) return undefined;
-    const silentMs = elapsedMs - sinceMs;
-    const neverAnswered = isComplete && this.#totals.canary.requests === 0;
-    if (silentMs < MIN_SILENCE_MS && !neverAnswered) return undefined;
-    if (silentMs < MIN_SILENCE_LATENCIES * quantileMs(this.#totals.stable.latency, 0.95))
-      return undefined;
-    return (
-      `the new version answered no request for ${Math.round(silentMs / 1000)}s ` +
-      `at a share of ${share}%, while the old one answered ${stableRequests}`
-    );
-  }
-
   #whyUnmeasured(): string | undefined {
     const { share, hasRoutes } = this.#init;
     const { stable, canary } = this.#totals;
@@ -138,6 +124,9 @@ export class StepAnalysis {
     }
     if (this.#traffic.comparedRequests < MIN_MEASURED_REQUESTS) {
       return 'too little traffic reached both versions at the same time and entry node to measure';
+    }
+    if (errorRate(canary) - errorRate(stable) >= INCONCLUSIVE_EXCESS) {
+      return `the comparison is inconclusive: ${describeErrors(this.#totals)}`;
     }
     if (errorRate(canary) >= OUTAGE_ERROR_RATE) {
       return `both versions failed too many requests to measure: ${describeErrors(this.#totals)}`;

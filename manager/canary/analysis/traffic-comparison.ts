@@ -14,8 +14,8 @@ interface Thresholds {
   readonly early: number;
 }
 
-const ALPHA = 0.001;
-const TOLERATED_ERROR_ODDS_RATIO = 1.5;
+const ALPHA = 0.003;
+const TOLERATED_ERROR_ODDS_RATIO = 1.2;
 const ERRORS: Thresholds = { final: 0.01, early: 0.05 };
 /** So many more errors over the whole step fail it even as a single burst. */
 const SEVERE_ERRORS = 0.15;

@@ -1,0 +1,95 @@
+import type { Random } from '../../../../common/random.ts';
+import { LATENCY_BOUNDS_MS } from '../../../../common/samples/latency.ts';
+import { SAMPLE_PERIOD_MS } from '../../../../common/samples/period.ts';
+import { type Counts, noCounts } from '../../../../manager/canary/analysis/counts.ts';
+import { StepAnalysis, type StepInit } from '../../../../manager/canary/analysis/step-analysis.ts';
+import {
+  type CanaryComparison,
+  CanaryComparison_Verdict as Verdict,
+} from '../../../../proto/gen/swarm/canary.ts';
+
+export interface Request {
+  readonly atMs: number;
+  readonly node: number;
+  readonly isCanary: boolean;
+}
+
+export interface Response {
+  readonly ms: number;
+  readonly isError?: boolean;
+}
+
+export interface Traffic {
+  readonly rps: number;
+  readonly nodes: number;
+  /** Undefined for a request that hangs. */
+  readonly respond: (request: Request) => Response | undefined;
+}
+
+export const STEP: StepInit = {
+  canaryId: 'c1',
+  share: 10,
+  intervalMs: 60_000,
+  hasRoutes: true,
+  isSticky: false,
+};
+const HEALTHY = { stable: { tasks: 3, restarts: 0 }, canary: { tasks: 1, restarts: 0 } };
+
+/** Poisson arrivals, staggered reports, and a look at the verdict in every sample period. */
+export function runStep(
+  random: Random,
+  traffic: Traffic,
+  init: Partial<StepInit> = {},
+): CanaryComparison {
+  const step = { ...STEP, ...init };
+  const analysis = new StepAnalysis(step);
+  for (let elapsedMs = SAMPLE_PERIOD_MS; ; elapsedMs += SAMPLE_PERIOD_MS) {
+    for (let node = 0; node < traffic.nodes; node++) {
+      const endMs = elapsedMs - SAMPLE_PERIOD_MS * (1 - (node + 0.5) / traffic.nodes);
+      const counts = drawCounts(random, traffic, { node, endMs, share: step.share });
+      const sample = {
+        serviceId: 's',
+        canaryId: STEP.canaryId,
+        concurrency: 0,
+        open: 0,
+        held: 0,
+        ...counts,
+      };
+      analysis.add(`n${node}`, sample, endMs);
+    }
+    const comparison = analysis.compare({
+      ...HEALTHY,
+      elapsedMs,
+      isComplete: elapsedMs >= step.intervalMs,
+    });
+    if (comparison.verdict !== Verdict.PENDING) return comparison;
+  }
+}
+
+function drawCounts(
+  random: Random,
+  traffic: Traffic,
+  { node, endMs, share }: { node: number; endMs: number; share: number },
+) {
+  const counts = { stable: noCounts(), canary: noCounts() };
+  const gapMs = () => exponential(random, (1000 * traffic.nodes) / traffic.rps);
+  for (let atMs = Math.max(0, endMs - SAMPLE_PERIOD_MS) + gapMs(); atMs < endMs; atMs += gapMs()) {
+    const isCanary = random.float() * 100 < share;
+    const response = traffic.respond({ atMs, node, isCanary });
+    if (response) countResponse(isCanary ? counts.canary : counts.stable, response);
+  }
+  return counts;
+}
+
+export function countResponse(counts: Counts, { ms, isError }: Response): void {
+  let bucket = 0;
+  while (ms >= (LATENCY_BOUNDS_MS[bucket] ?? Infinity)) bucket++;
+  while (counts.latency.length <= bucket) counts.latency.push(0);
+  counts.latency[bucket]!++;
+  counts.requests++;
+  if (isError) counts.errors++;
+}
+
+export function exponential(random: Random, mean: number): number {
+  return -mean * Math.log(1 - random.float());
+}
