@@ -80,10 +80,13 @@ const indexes = new WeakMap<Service, ReadonlyMap<string, readonly PortConfig[]>>
 
 /** The ports that a service has or asks for. */
 function portsByKey(service: Service): ReadonlyMap<string, readonly PortConfig[]> {
-  const { endpoint, spec } = service;
+  const { endpoint, stableEndpoint, spec } = service;
   const index =
     indexes.get(service) ??
-    groupBy([...(endpoint?.ports ?? []), ...(spec?.endpoint?.ports ?? [])], portKey);
+    groupBy(
+      [endpoint, stableEndpoint, spec?.endpoint].flatMap((one) => one?.ports ?? []),
+      portKey,
+    );
   indexes.set(service, index);
   return index;
 }

@@ -2,6 +2,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Network, NetworkAttachment, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../proto/gen/swarm/specs.ts';
+import { versionOf } from '../model/canary.ts';
 import { findNetwork, isOverlay, requireNetwork } from '../model/networks.ts';
 import { isPreempted, lacksAddress } from '../model/task-addresses.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -74,7 +75,7 @@ function serviceOf(tx: ReadTx, task: Task): Service | undefined {
   if (!task.serviceId) return undefined;
   const service = tx.get('service', task.serviceId);
   if (!service) throw new SwarmError('SWM_NOT_FOUND', `service ${task.serviceId} not found`);
-  if (isServiceAllocated(tx, service)) return service;
+  if (isServiceAllocated(tx, service)) return versionOf(service, task);
   const name = service.spec?.annotations?.name;
   throw new SwarmError(
     'SWM_FAILED_PRECONDITION',

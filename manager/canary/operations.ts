@@ -3,7 +3,7 @@ import type { Empty, ServiceActionRequest } from '../../proto/gen/swarm/control.
 import { type ControlContext, requireObject, writeOnce } from '../admission/write.ts';
 import { activeCanary } from '../model/canary.ts';
 import { nameOf } from '../model/specs.ts';
-import { promoted } from './outcomes.ts';
+import { promoted } from './transitions.ts';
 
 /** Accepts the new version at any step. Throws SWM_FAILED_PRECONDITION without an active canary. */
 export async function promoteService(

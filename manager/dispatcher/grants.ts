@@ -16,6 +16,7 @@ import type {
   Task,
 } from '../../proto/gen/swarm/objects.ts';
 import { type PortConfig, TaskState } from '../../proto/gen/swarm/types.ts';
+import { versionOf } from '../model/canary.ts';
 import { deployerNamesOn, hostnameOf } from '../model/dns-names.ts';
 import { portKey } from '../model/networks.ts';
 import { taskName } from '../model/task-name.ts';
@@ -94,7 +95,9 @@ export class Grants {
         nodeId,
         version,
         taskId,
-        service: serviceId ? serviceGrant(task, service, attachment) : undefined,
+        service: serviceId
+          ? serviceGrant(task, service && versionOf(service, task), attachment)
+          : undefined,
       }),
     );
     return { ...task, networks };

@@ -7,6 +7,7 @@ import { BackupRunner } from '../backup-runs/run-controller.ts';
 import { BackupScheduler } from '../backup-runs/schedule-controller.ts';
 import { RootRotator } from '../ca/index.ts';
 import { JoinReaper } from '../ca/join-reaper.ts';
+import { CanaryController } from '../canary/controller.ts';
 import { CertificateController } from '../certificates/controller.ts';
 import { CertificatePruner } from '../certificates/pruner.ts';
 import { LimitLog } from '../cluster/limit-log.ts';
@@ -41,6 +42,7 @@ export const CONTROLLERS = [
   [AccessKeeper, 'volumes'],
   [ProtectionKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
+  [CanaryController, 'canary'],
   [CronScheduler, 'cron'],
   [ConstraintEnforcer, 'constraints'],
   [TaskReaper, 'reaper'],

@@ -2,6 +2,7 @@ import type { DrainStatus, DrainStep } from '../../common/docker/api-maintenance
 import { groupBy } from '../../common/group-by.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
+import { stableVersionOf, versionOf } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { asReplacement, canStartFirst, hasLocalData, staysForVolumes } from '../model/mobility.ts';
 import { isJob } from '../model/modes.ts';
@@ -74,14 +75,16 @@ function taskStep(
   if (!service || !isRunnable(task)) return { Name, Action: 'stop', ...STOPPING };
   if (isJob(service)) return { Name, Action: 'finish', ...waiting('a job runs to completion') };
   const progress =
-    ownProgress(tx, service, task) ??
+    ownProgress(tx, versionOf(service, task), task) ??
     obstacle ??
     (preview ? previewMove(tx, service, task, preview) : waiting('waiting for its turn'));
   return { Name, Action: canStartFirst(service, task) ? 'start-first' : 'stop-first', ...progress };
 }
 
 function ownProgress(tx: ReadTx, service: Service, task: Task): Progress | undefined {
-  const slot = [...tx.find('task', { slot: { serviceId: service.id, slot: task.slot } })];
+  const slot = tx
+    .find('task', { slot: { serviceId: service.id, slot: task.slot } })
+    .filter(({ canary }) => canary?.id === task.canary?.id);
   const next = moveIn(slot.filter(isRunnable))?.next;
   if (next && isUnplaced(next)) return noPlace(next.status?.err ?? '');
   if (next) {
@@ -100,7 +103,7 @@ function ownProgress(tx: ReadTx, service: Service, task: Task): Progress | undef
 
 /** What keeps the service's disruption budget from coming free. */
 function budgetObstacle(tx: ReadTx, service: Service): Progress | undefined {
-  if (isUpdating(service)) return waiting("waiting for the service's update");
+  if (isUpdating(stableVersionOf(service))) return waiting("waiting for the service's update");
   const hint = `See "swarmctl service ps ${service.spec?.annotations?.name}".`;
   const obstacles: Progress[] = [];
   for (const slot of groupBy(tx.find('task', { serviceId: service.id }), (t) => t.slot).values()) {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { Placement, TaskSpec } from '../../proto/gen/swarm/specs.ts';
+import { Placement, type ServiceSpec, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import { satisfies } from './satisfies.ts';
@@ -16,6 +16,18 @@ export function isDirty(service: Service, task: Task, node: Node | undefined): b
   if (!wanted || !task.spec) return true;
   if (isComparablySame(wanted, task.spec)) return false;
   return !differsInMetConstraints(wanted, task.spec, node);
+}
+
+/** Whether tasks of the two specs differ, wherever they run. */
+export function changesTasks(from: ServiceSpec | undefined, to: ServiceSpec | undefined): boolean {
+  if (!from?.task || !to?.task) return true;
+  return !isSameEndpointSpec(from.endpoint, to.endpoint) || !isComparablySame(from.task, to.task);
+}
+
+/** Whether they differ in more than a forced restart. */
+export function isNewRelease(from: ServiceSpec | undefined, to: ServiceSpec | undefined): boolean {
+  const forceUpdate = from?.task?.forceUpdate ?? 0;
+  return changesTasks(from, to?.task && { ...to, task: { ...to.task, forceUpdate } });
 }
 
 function sameVersion(service: Service, task: Task): boolean {

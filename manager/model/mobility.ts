@@ -3,6 +3,7 @@ import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as MountType } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
+import { versionOf } from './canary.ts';
 import { hasHostPorts } from './modes.ts';
 import { mountsIn } from './specs.ts';
 import { taskVolumes } from './volumes/claims.ts';
@@ -38,6 +39,7 @@ function writableMounts({ spec }: Task): Mount[] {
 }
 
 /** The task with the spec that its replacement would get: a change of constraints leaves it running. */
-export function asReplacement({ spec, specVersion }: Service, task: Task): Task {
+export function asReplacement(service: Service, task: Task): Task {
+  const { spec, specVersion } = versionOf(service, task);
   return { ...task, spec: spec?.task, specVersion };
 }

@@ -89,6 +89,7 @@ export function isRestart(tx: ReadTx, task: Task): boolean {
   const previous = candidates
     .filter((other) => other.serviceId === serviceId && other.id !== task.id)
     .filter((other) => iterationOf(other) === iterationOf(task))
+    .filter((other) => other.canary?.id === task.canary?.id)
     .sort(byAge)
     .at(-1);
   return previous !== undefined && endedByItself(previous);

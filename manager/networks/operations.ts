@@ -95,7 +95,7 @@ export async function removeNetwork(
 
 function refuseIngressInUse(tx: ReadTx): void {
   for (const service of tx.all('service')) {
-    if (!usesIngress(service.spec?.endpoint)) continue;
+    if (![service.spec?.endpoint, service.stableEndpoint?.spec].some(usesIngress)) continue;
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
       `ingress network cannot be removed because service ${service.id} depends on it`,

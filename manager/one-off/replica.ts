@@ -34,6 +34,8 @@ export function chooseReplica(
   const key = slotKey(service, { slot: replica.slot, nodeId: replica.nodeId ?? '' });
   const joined = tx
     .find('task', { serviceId: service.id })
+    // The job copies the current spec, which during a canary is that of the marked task.
+    .toSorted((a, b) => Number(!a.canary) - Number(!b.canary))
     .find((task) => slotKey(service, task) === key && isRunnable(task) && isRunning(task));
   if (joined) return { ...replica, nodeId: joined.nodeId, joined };
   throw failedPrecondition(

@@ -35,6 +35,11 @@ export function applyAction(tx: WriteTx, action: Action): void {
       if (task?.standby) tx.update('task', { ...task, standby: undefined });
       break;
     }
+    case 'mark': {
+      const task = tx.get('task', action.taskId);
+      if (task?.canary) tx.update('task', { ...task, canary: action.mark });
+      break;
+    }
     case 'remove':
       if (tx.get('task', action.taskId)) tx.remove('task', action.taskId);
       break;

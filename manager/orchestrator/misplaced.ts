@@ -1,6 +1,7 @@
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { versionOf } from '../model/canary.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { reservationsIn } from '../model/sidecars.ts';
 import { awaitsUpdate } from '../model/slots.ts';
@@ -56,7 +57,7 @@ function meets(
   slot: () => readonly Task[],
 ): boolean {
   const allows = (spec: Task['spec']) => satisfies(node, spec?.placement?.constraints ?? []);
-  if (allows(service?.spec?.task ?? task.spec)) return true;
+  if (allows((service && versionOf(service, task).spec?.task) ?? task.spec)) return true;
   // The update stops this task, once it has a successor.
   return service !== undefined && allows(task.spec) && awaitsUpdate(service, task, slot);
 }

@@ -1,6 +1,7 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
+import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { Cluster, Endpoint, Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -33,6 +34,12 @@ export interface ServiceView {
   readonly removedReferences: (spec: ServiceSpec) => readonly string[];
   /** Whether a volume of the task is held on its node. Absent while there are no holds. */
   readonly isHeld?: ((task: Task) => boolean) | undefined;
+  /** It shows one of a canary's two versions, which no update may replace. */
+  readonly isCanarySide?: boolean;
+  /** With those that a canary keeps out of `tasks`. */
+  readonly allTasks?: readonly Task[];
+  /** For the tasks that the plan creates. */
+  readonly mark?: CanaryTask;
 }
 
 export type Action =
@@ -41,6 +48,7 @@ export type Action =
   | { readonly kind: 'stop'; readonly taskId: string }
   | { readonly kind: 'unplan'; readonly taskId: string }
   | { readonly kind: 'promote'; readonly taskId: string }
+  | { readonly kind: 'mark'; readonly taskId: string; readonly mark: CanaryTask | undefined }
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
@@ -84,7 +92,7 @@ export class Plan {
 
   constructor(view: ServiceView, earlier: MonotonicTimes = new Map()) {
     this.#earlier = earlier;
-    this.logicalTime = nextLogicalTime(view.service, view.tasks, view.wallTime);
+    this.logicalTime = nextLogicalTime(view.service, view.allTasks ?? view.tasks, view.wallTime);
     this.view = view;
     this.service = view.service;
   }
@@ -118,11 +126,12 @@ export class Plan {
       now: new Date(view.wallTime),
       logicalTime: this.logicalTime,
       endpoint: this.#newEndpoint(),
+      canary: view.mark,
       listenWait: place.like
         ? undefined
         : listenWaitFor(service, {
             slot: this.slots.get(slotKey(service, place)) ?? [],
-            tasks: view.tasks,
+            tasks: view.allTasks ?? view.tasks,
             isMove: place.replaces !== undefined,
           }),
     });
@@ -177,7 +186,7 @@ export class Plan {
 
   /** By the monotonic clock; now for a task not yet written. */
   createdAt(task: Task): number {
-    return this.#momentOf(task.meta?.createdAt?.getTime() ?? this.view.wallTime);
+    return this.momentOf(task.meta?.createdAt?.getTime() ?? this.view.wallTime);
   }
 
   /**
@@ -190,14 +199,14 @@ export class Plan {
 
   /** When the task entered its state, by the monotonic clock. */
   stateSince(task: Task): number {
-    return this.#momentOf(stateSince(task));
+    return this.momentOf(stateSince(task));
   }
 
   /**
    * A time is converted once, so that no wait gets longer or shorter when the wall clock is set meanwhile.
    * One that is yet to come is of a clock that was ahead.
    */
-  #momentOf(time: number): number {
+  momentOf(time: number): number {
     const { now, wallTime } = this.view;
     const moment = this.#earlier.get(time) ?? now - Math.max(0, wallTime - time);
     this.monotonicTimes.set(time, moment);
@@ -236,6 +245,7 @@ export function newTask(
     logicalTime: number;
     endpoint: Endpoint;
     listenWait: Task['listenWait'];
+    canary?: CanaryTask | undefined;
   },
 ): Task {
   const spec = init.like?.spec ?? service.spec?.task;
@@ -247,6 +257,7 @@ export function newTask(
     specVersion: (init.like ?? service).specVersion,
     endpoint: init.endpoint,
     listenWait: init.listenWait,
+    canary: init.canary,
     replaces: init.replaces,
     standby: init.standby || undefined,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,

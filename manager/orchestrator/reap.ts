@@ -1,3 +1,4 @@
+import { groupBy } from '../../common/group-by.ts';
 import type { Cluster, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isGlobal } from '../model/modes.ts';
@@ -31,7 +32,8 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
   const limit = isStoreFull ? 0 : wanted;
   if (limit < 0) return removed;
   const kept = tasks.filter((task) => !isOver(task)).sort(byAge);
-  const needed = new Set(restartHistory(kept));
+  const versions = groupBy(kept, ({ canary }) => canary?.id);
+  const needed = new Set([...versions.values()].flatMap(restartHistory));
   const historic = kept
     .filter((task) => isHistoric(task, node) && !needed.has(task))
     .sort(byLastWrite);

@@ -1,6 +1,8 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { promotedCanary } from '../model/canary.ts';
 import { modeOf } from '../model/modes.ts';
+import { awaitsHandover, splitSides } from './canary.ts';
 import { mayRestartOn, spreadGlobally } from './global.ts';
 import { holdTasks } from './hold.ts';
 import { reconcileRuns } from './job-runs.ts';
@@ -12,7 +14,7 @@ import { restartTasks } from './restart.ts';
 import { advanceStandbys } from './standby.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
 import { resumeSlots, settleOneOff, stopTasks } from './stopped.ts';
-import { UpdateMemory, updateTasks } from './update.ts';
+import { retireReplaced, UpdateMemory, updateTasks } from './update.ts';
 
 /** What the orchestrator remembers of one service. */
 export class ServiceMemory {
@@ -20,6 +22,8 @@ export class ServiceMemory {
   readonly update = new UpdateMemory();
   readonly moves = new MoveMemory();
   monotonicTimes: MonotonicTimes = new Map();
+  /** Of the new version, during a canary. */
+  canary: ServiceMemory | undefined;
 }
 
 /**
@@ -27,6 +31,19 @@ export class ServiceMemory {
  * the ids of new tasks; calling it again on the outcome, at the same time, does nothing.
  */
 export function* reconcileService(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
+  const sides = yield* splitSides(view);
+  const plan = yield* reconcileTasks(sides.main, memory);
+  for (const action of sides.actions) plan.actions.push(action);
+  memory.canary = sides.canary && (memory.canary ?? new ServiceMemory());
+  if (sides.canary && memory.canary) {
+    const { actions, wakeAt } = yield* reconcileTasks(sides.canary, memory.canary);
+    for (const action of actions) plan.actions.push(action);
+    plan.wake(wakeAt);
+  }
+  return plan;
+}
+
+function* reconcileTasks(view: ServiceView, memory: ServiceMemory): Steps<Plan> {
   const plan = new Plan(view, memory.monotonicTimes);
   yield* plan.load();
   if (view.service.oneOff) {
@@ -48,6 +65,9 @@ export function* reconcileService(view: ServiceView, memory: ServiceMemory): Ste
       yield* restartTasks(plan, memory.starts);
       yield* advanceMoves(plan, memory.starts);
       yield* resumeSlots(plan, memory.starts);
+      if (awaitsHandover(plan)) break;
+      // First, or a scale-down would drop the slots that have both versions.
+      if (promotedCanary(plan.service)) yield* retireReplaced(plan);
       yield* scaleReplicas(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
       yield* advanceStandbys(plan, memory.starts);

@@ -1,19 +1,21 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { promotedCanary } from '../model/canary.ts';
 import { attributeOf } from '../model/constraint.ts';
+import { isDirty } from '../model/dirty.ts';
 import { stateOf } from '../model/tasks.ts';
 import { pinsVolumes, serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { Heap } from '../scheduler/heap.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
 import type { Plan } from './plan.ts';
 
-const WORST_RANK = 2;
+const WORST_RANK = 3;
 
 interface Candidate {
   readonly key: string;
   readonly slot: number;
-  /** 0 for the best kept: it runs; 1 on its way; 2 has no node or does not settle. */
+  /** 0 for the best kept: it runs; 1 runs what a canary has superseded; 2 on its way; 3 has no node or does not settle. */
   readonly rank: number;
   /** From the widest placement preference down to the node. Slots without one share a branch. */
   readonly branches: readonly (string | undefined)[];
@@ -69,16 +71,17 @@ function candidate(plan: Plan, key: string, tasks: readonly Task[]): Candidate {
   return {
     key,
     slot: Number(key),
-    rank: rankOf(tasks),
+    rank: rankOf(plan, tasks),
     branches: node ? branchesOf(plan, node) : [undefined],
   };
 }
 
-function rankOf(tasks: readonly Task[]): number {
+function rankOf(plan: Plan, tasks: readonly Task[]): number {
   const [task] = tasks;
-  if (!task || tasks.length > 1 || task.nodeId === '') return 2;
-  if (stateOf(task) > TaskState.RUNNING) return 2;
-  return stateOf(task) === TaskState.RUNNING && task.desiredState === TaskState.RUNNING ? 0 : 1;
+  if (!task || tasks.length > 1 || task.nodeId === '') return WORST_RANK;
+  if (stateOf(task) > TaskState.RUNNING) return WORST_RANK;
+  if (stateOf(task) !== TaskState.RUNNING || task.desiredState !== TaskState.RUNNING) return 2;
+  return promotedCanary(plan.service) && isDirty(plan.service, task, plan.nodeOf(task)) ? 1 : 0;
 }
 
 function branchesOf(plan: Plan, node: Node): string[] {

@@ -10,6 +10,7 @@ import {
   type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
+import { failedCanary, promotedCanary } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { updateTime } from '../model/logical-time.ts';
 import { hasHostPorts } from '../model/modes.ts';
@@ -68,6 +69,7 @@ export class UpdateMemory {
 export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   const state = plan.service.updateStatus?.state ?? UpdateState.UNKNOWN;
   yield* retireReplaced(plan);
+  if (plan.view.isCanarySide) return;
   if (!isUpdating(plan.service)) {
     memory.clear();
     if (
@@ -80,7 +82,8 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
   }
   memory.follow(updateTime(plan.service));
   const startsFirst =
-    configOf(plan.service).order === Order.START_FIRST && !mustStopFirst(plan.service);
+    (configOf(plan.service).order === Order.START_FIRST || isPromotedEarly(plan)) &&
+    !mustStopFirst(plan.service);
   if (startsFirst) yield* fallBackToStopFirst(plan, starts);
   const slots = yield* progressOf(plan);
   const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
@@ -101,6 +104,12 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, slots);
 }
 
+/** No new task could take the requests of an old one that stops first. */
+function isPromotedEarly(plan: Plan): boolean {
+  const serves = (task: Task) => isRunnable(task) && isRunning(task) && !isDirtyNow(plan, task);
+  return promotedCanary(plan.service) !== undefined && !plan.view.tasks.some(serves);
+}
+
 /** A new task that only fits where the old one runs would wait for ever, so the old one stops first. */
 function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
   if (!plan.view.tasks.some(isUnplaced)) return;
@@ -115,7 +124,7 @@ function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
  * Ends what is left over in slots with several tasks. With start-first, an old task goes when the
  * new one runs (and is healthy, if it can tell); of two that are as they should be, one goes.
  */
-function* retireReplaced(plan: Plan): Steps {
+export function* retireReplaced(plan: Plan): Steps {
   for (const key of plan.slots.keys()) {
     yield;
     const runnable = plan.runnable(key);
@@ -324,10 +333,11 @@ function complete(plan: Plan, slots: readonly Progress[]): void {
   const suffix =
     kept.length > 0 ? keptTasksText(kept.length, causeOf(kept, kept[0]?.created?.id)) : '';
   const rollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
+  const canary = failedCanary(plan.service);
   const updateStatus: UpdateStatus = {
     ...(plan.service.updateStatus as UpdateStatus),
     state: rollback ? UpdateState.ROLLBACK_COMPLETED : UpdateState.COMPLETED,
-    message: `${rollback ? 'rollback' : 'update'} completed${suffix}`,
+    message: `${rollback ? 'rollback' : 'update'} completed${suffix}${canary ? `: ${canary.message}` : ''}`,
     completedAt: new Date(plan.view.wallTime),
   };
   plan.changeService({ updateStatus });

@@ -26,7 +26,9 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { allocateService } from '../allocator/service.ts';
+import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
+import { hasStableVersion } from '../model/canary.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
@@ -124,6 +126,7 @@ export function putService(
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
   else service = updated(admitted, now);
   if (service.isRestart) service = { ...service, isRestart: undefined };
+  if (stored) service = withCanary({ context, tx, stored, write }, service);
   service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);
   if (write.source !== 'rollback' && !write.isStackRollback)
@@ -182,5 +185,14 @@ function rolledBack(tx: ReadTx, service: Service, now: number): Service {
 function fitted(service: Service): Service {
   if (!service.previousSpec || sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max)
     return service;
+  if (hasStableVersion(service)) {
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      'the service is too large to store two versions',
+      {
+        hint: 'Update it without a canary ("--canary none").',
+      },
+    );
+  }
   return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
 }

@@ -2,6 +2,7 @@ import { JobRun_State, type Service } from '../../proto/gen/swarm/objects.ts';
 import { runsOf, withStatus } from '../cron/advance.ts';
 import { ended, isActive } from '../cron/history.ts';
 import { withCronStatus } from '../cron/operations.ts';
+import { hasStableVersion } from '../model/canary.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** Stops or starts a service. An unfinished update ends, since every new task gets the current spec. */
@@ -12,13 +13,10 @@ export function withStopped(
   now: number,
 ): Service {
   if (Boolean(service.stopped) === Boolean(stopped)) return service;
+  // A canary is only suspended: its version is still unjudged.
+  const updateStatus = hasStableVersion(service) ? service.updateStatus : undefined;
   // The instants that a stopped cron job missed are skipped, not caught up.
-  const changed = withCronStatus(
-    tx,
-    service,
-    { ...service, stopped, updateStatus: undefined },
-    now,
-  );
+  const changed = withCronStatus(tx, service, { ...service, stopped, updateStatus }, now);
   if (!stopped || !changed.cronStatus) return changed;
   const runs = runsOf(changed).map((run) =>
     isActive(run) ? ended(run, JobRun_State.FAILED, 'the job was stopped', now) : run,

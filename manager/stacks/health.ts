@@ -1,8 +1,10 @@
 import { isListenWait } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { containersIn } from '../../common/task-containers.ts';
+import { CanaryStatus_Phase as CanaryPhase } from '../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { activeCanary, failedCanary } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
@@ -47,6 +49,8 @@ export interface Health {
   readonly isExhausted?: boolean;
   /** A task has no node or no address. */
   readonly isUnplaced?: boolean;
+  /** Set during a canary. Once that is `running`, only its own deadlines apply. */
+  readonly canary?: 'starting' | 'running';
   /** The wall-clock time at which the state changes without a commit. */
   readonly changesAt?: number;
 }
@@ -65,9 +69,43 @@ export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): 
   if (service.cronStatus)
     return { state: 'ready', message: 'scheduled', upToDate: 0, desired: 0, hasCompleted: true };
   const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);
+  const canary = canaryHealth(service, tasks, options);
+  if (canary) return canary;
   return isJob(service)
     ? jobHealth(tx, service, tasks, options)
-    : serviceHealth(tx, service, tasks, options);
+    : serviceHealth(
+        tx,
+        service,
+        tasks.filter((task) => !task.canary),
+        options,
+      );
+}
+
+/** The canary's controller decides on failure. Dependents wait for its verdict, so nothing `hasStarted`. */
+function canaryHealth(
+  service: Service,
+  all: readonly Task[],
+  { wasWritten }: HealthOptions,
+): Health | undefined {
+  const active = activeCanary(service);
+  const canary =
+    active ?? (wasWritten || isUpdatePaused(service) ? failedCanary(service) : undefined);
+  if (!canary) return undefined;
+  const tasks = all.filter((task) => task.canary?.id === canary.id);
+  const desired = replicasOf(service.spec) ?? 0;
+  const upToDate = tasks.filter((task) => isRunnable(task) && isRunning(task)).length;
+  if (!active) {
+    const failedTask = (tasks.findLast(endedByItself) ?? tasks.findLast(({ nodeId }) => nodeId))
+      ?.id;
+    return { state: 'failed', message: canary.message, upToDate: 0, desired, failedTask };
+  }
+  return {
+    state: desired === 0 ? 'ready' : 'updating',
+    message: service.updateStatus?.message,
+    upToDate,
+    desired,
+    canary: canary.phase === CanaryPhase.STARTING ? 'starting' : 'running',
+  };
 }
 
 function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: HealthOptions): Health {

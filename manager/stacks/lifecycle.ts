@@ -4,6 +4,7 @@ import { conflict, failedPrecondition } from '../../common/errors.ts';
 import type { Empty, ServiceActionRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { refuseInCanary } from '../admission/service/canary.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
@@ -35,6 +36,7 @@ export const startService = operation((tx, service, now) => {
 
 export const restartService = operation((tx, service, now) => {
   requireOperable(tx, service);
+  refuseInCanary(service, 'restart');
   return restarted(withStopped(tx, service, undefined, now), now);
 });
 

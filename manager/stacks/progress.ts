@@ -105,7 +105,9 @@ function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string |
     (key) => progressOf(key)?.state !== 'ready',
   );
   if (successor) return `waiting for ${successor} to take over a route`;
-  const holder = entry.portHolders.find((key) => progressOf(key)?.isPending);
+  const holder = entry.portHolders.find(
+    (key) => progressOf(key)?.isPending || progressOf(key)?.canary,
+  );
   return holder && `waiting for ${holder} to release a port`;
 }
 

@@ -10,6 +10,7 @@ import { admitFeatures } from '../admission/feature-gate.ts';
 import { withRoutes } from '../admission/routes/derive.ts';
 import { revokeGrants } from '../admission/service/volume-access.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
+import { activeCanary } from '../model/canary.ts';
 import { isJob } from '../model/modes.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
@@ -96,7 +97,9 @@ export function writeStep(
   const { revisionId } = context;
   const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: '' };
   const restarts = entry.action === Action.RESTART;
-  if (current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current)) {
+  const isSame = current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current);
+  if (isSame && activeCanary(current)) tx.update('service', { ...current, stackStamp: stamp });
+  else if (isSame) {
     const kept = context.policy?.withSafePreviousSpec(tx, current) ?? current;
     // The status of an earlier rollback by the orchestrator must not count against this revision.
     tx.update('service', { ...kept, stackStamp: stamp, updateStatus: undefined });
@@ -200,6 +203,7 @@ function writeService(
     caller: context.policy?.caller,
     admission: entry.admission,
     isStackRollback: context.isRollback,
+    skipsCanary: current?.stackStamp?.revisionId === context.revisionId,
   });
   const written = requireObject(tx, 'service', id);
   const { jobStatus } = current && !runsJob && !written.cronStatus ? current : written;

@@ -183,6 +183,14 @@ function* taskKeys(task: Task): Iterable<string> {
 }
 
 function* serviceKeys(service: Service): Iterable<string> {
+  yield* specKeys(service);
+  for (const { host } of service.spec?.routing?.routes ?? []) yield* ['/', `u${host}`];
+  // A canary's stable version still starts tasks, and must be able to return.
+  const { previousSpec, stableEndpoint } = service;
+  if (stableEndpoint) yield* specKeys({ ...service, spec: previousSpec, endpoint: stableEndpoint });
+}
+
+function* specKeys(service: Service): Iterable<string> {
   const { spec } = service;
   const wanted = spec?.task?.networks.length ? spec.task.networks : (spec?.networks ?? []);
   const held = service.endpoint?.virtualIps.map(({ networkId }) => networkId) ?? [];
@@ -191,8 +199,7 @@ function* serviceKeys(service: Service): Iterable<string> {
     if (addr) yield addressKey(networkId, addr);
   }
   yield* publishedPortKeys(service);
-  for (const { host, cert, basicAuth } of spec?.routing?.routes ?? []) {
-    yield* ['/', `u${host}`];
+  for (const { cert, basicAuth } of spec?.routing?.routes ?? []) {
     if (cert) yield `x${cert.id}`;
     if (basicAuth) yield `x${basicAuth.id}`;
   }

@@ -1,4 +1,4 @@
-import { isRunnable, type ReadTx } from '../../manager/index.ts';
+import { isRunnable, type ReadTx, stableVersionOf } from '../../manager/index.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ServiceCounts } from './convert/service.ts';
@@ -6,17 +6,17 @@ import type { ServiceCounts } from './convert/service.ts';
 /**
  * How many tasks of a service run, should run, and are complete. A task that is to be stopped does
  * not count as running, although it may still be. Only jobs complete tasks, and only those of the
- * current iteration count.
+ * current iteration count. A canary's tasks are extra.
  */
 export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
   const iteration = service.jobStatus?.jobIteration?.index;
   const tasks = tx
     .find('task', { serviceId: service.id })
     .filter((task) => iteration === undefined || task.jobIteration?.index === iteration);
-  const wanted = tasks.filter(isRunnable);
+  const wanted = tasks.filter((task) => isRunnable(task) && !task.canary);
   return {
     RunningTasks: wanted.filter(isIn(TaskState.RUNNING)).length,
-    DesiredTasks: service.stopped ? 0 : desired(service, tasks, wanted),
+    DesiredTasks: service.stopped ? 0 : desired(stableVersionOf(service), tasks, wanted),
     CompletedTasks: iteration === undefined ? 0 : tasks.filter(isIn(TaskState.COMPLETE)).length,
   };
 }

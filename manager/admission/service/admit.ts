@@ -15,6 +15,7 @@ import { withClientRoutes } from '../routes/derive.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
 import { refuseUnroutable } from '../routes/spec.ts';
 import { refuseNew, type Violations } from '../violations.ts';
+import { admitCanary } from './canary.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
 import { serverLabelViolations } from './labels.ts';
@@ -36,6 +37,8 @@ export interface ServiceWrite {
   readonly spec: ServiceSpec;
   /** The spec is that of an earlier revision of the stack. */
   readonly isStackRollback?: boolean;
+  /** It completes a release that has had its canary. */
+  readonly skipsCanary?: boolean;
   /** From a stack's plan, which also knows the services that are written later. */
   readonly group?: VolumeGroup | undefined;
   /** Undefined for an admin. */
@@ -96,6 +99,7 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
   const service = { ...base, spec, previousSpec: base.spec };
   const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
+  if (!isRollback && !write.isStackRollback) admitCanary(stored, admitted);
   admitFeatures(tx, 'service', { before: stored, after: admitted });
   // A stack's rollback must not fail for a backup target that was removed since.
   if (!write.isStackRollback) {

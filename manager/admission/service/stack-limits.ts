@@ -19,7 +19,8 @@ export function limitRefusal(
   { ceiling, heldPorts = [] }: Partial<EntryAdmission> = {},
 ): SwarmError | undefined {
   const { id, spec } = service;
-  const held = [...(tx.get('service', id)?.endpoint?.ports ?? []), ...heldPorts];
+  const { endpoint, stableEndpoint } = tx.get('service', id) ?? {};
+  const held = [...(endpoint?.ports ?? []), ...(stableEndpoint?.ports ?? []), ...heldPorts];
   const stack = owningStack('service', service);
   return (
     portRefusal(tx, service, held, callerStacks) ??

@@ -1,4 +1,5 @@
 // What services count for against their stack's limits.
+
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { sidecarsIn } from '../../../common/task-containers.ts';
@@ -6,6 +7,9 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { hasStableVersion, stableVersionOf } from '../canary.ts';
+import { changesTasks } from '../dirty.ts';
+import { replicasOf } from '../modes.ts';
 import { owningStack } from '../owners.ts';
 import { satisfies } from '../satisfies.ts';
 import { occupies } from '../tasks.ts';
@@ -81,13 +85,25 @@ function containerUse(resources: TaskSpec['resources']): StackUse {
 }
 
 /** What tasks of earlier specs hold beyond the stored and the `wanted` spec: a paused update keeps them. */
-export function outdatedUse(tx: ReadTx, { id, spec }: Service, wanted = spec): StackUse {
+export function outdatedUse(tx: ReadTx, service: Service, wanted = service.spec): StackUse {
+  if (hasStableVersion(service)) return stableExcess(tx, service, wanted);
+  const { id, spec } = service;
   const counted = maxUse(taskUse(spec?.task), taskUse(wanted?.task));
   const held = tx
     .find('task', { serviceId: id })
     .filter((task) => task.spec !== spec?.task && occupies(task))
     .map((task) => taskUse(task.spec));
   return sumUse(held.map((use) => useFrom((key) => Math.max(0, use[key] - counted[key]))));
+}
+
+/** During a canary the larger version counts, which keeps the headroom for a rollback. */
+function stableExcess(tx: ReadTx, service: Service, wanted: ServiceSpec | undefined): StackUse {
+  const { spec } = stableVersionOf(service);
+  const isScale =
+    replicasOf(wanted) !== replicasOf(service.spec) && !changesTasks(service.spec, wanted);
+  const stable = specUse(tx, spec && isScale ? { ...spec, mode: wanted?.mode } : spec);
+  const counted = specUse(tx, wanted);
+  return useFrom((key) => Math.max(0, stable[key] - counted[key]));
 }
 
 function concurrentTasks(tx: ReadTx, { mode, task }: ServiceSpec): number {

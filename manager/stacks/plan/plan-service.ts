@@ -9,6 +9,7 @@ import {
   type StackEntry,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
+import { activeCanary } from '../../model/canary.ts';
 import { isDirty } from '../../model/dirty.ts';
 import { isJob } from '../../model/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
@@ -192,7 +193,8 @@ function planUpdate(
   if ((mustRestart && (isSameTask || !isReplacing)) || (isExhausted && isSameTask)) {
     return { action: Action.RESTART, change: change('update', withForcedUpdate(merged), true) };
   }
-  const resumes = isUpdatePaused(current) && state !== 'ready';
+  // The deploy adopts a canary of the same spec, so that it fails if the canary does.
+  const resumes = (isUpdatePaused(current) || activeCanary(current)) && state !== 'ready';
   if (isSameSpec(before, merged) && !resumes) return { action: Action.NONE };
   return { action: Action.WRITE, change: change('update', merged, isReplacing) };
 }

@@ -164,8 +164,9 @@ export class RolloutTracker {
     if (step && service.written.has(JSON.stringify(step)))
       return fail('it was removed during the deploy');
     // A waiting service relies on the timeout of its dependency.
-    if (state === 'waiting' || step) service.progressedAt = undefined;
-    if (state === 'waiting' || state === 'failed' || step) return progress;
+    const isUntimed = state === 'waiting' || step || progress.canary === 'running';
+    if (isUntimed) service.progressedAt = undefined;
+    if (isUntimed || state === 'failed') return progress;
     if (upToDate > service.mostUpToDate) service.progressedAt = now;
     service.mostUpToDate = Math.max(service.mostUpToDate, upToDate);
     service.progressedAt ??= now;
@@ -203,6 +204,7 @@ function isSameForDependents(a: Progress | undefined, b: Progress): boolean {
     a?.state === b.state &&
     a.hasStarted === b.hasStarted &&
     a.hasCompleted === b.hasCompleted &&
+    a.canary === b.canary &&
     a.isPending === b.isPending
   );
 }

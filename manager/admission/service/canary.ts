@@ -1,0 +1,33 @@
+import { failedPrecondition, invalid } from '../../../common/errors.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { activeCanary, hasStableVersion } from '../../model/canary.ts';
+import { canaryObstacle } from '../../model/canary-obstacle.ts';
+import { changesTasks, isNewRelease } from '../../model/dirty.ts';
+import { nameOf } from '../../model/specs.ts';
+
+/** An obstacle that appeared later, such as an image's volume, refuses the next release but no scale. */
+export function admitCanary(stored: Service | undefined, service: Service): void {
+  const { spec } = service;
+  if (!spec?.canary) {
+    if (stored && !changesTasks(stored.spec, spec)) refuseInCanary(stored, 'drop its policy');
+    return;
+  }
+  if (stored?.spec?.canary && !isNewRelease(stored.spec, spec)) return;
+  const obstacle = canaryObstacle(service);
+  if (!obstacle) return;
+  throw invalid(
+    `service ${nameOf(spec)} cannot have a canary: ${obstacle.reason}`,
+    `${obstacle.remedy}, or remove the canary policy ("--canary none").`,
+  );
+}
+
+/** For requests that would roll the new version out unjudged. */
+export function refuseInCanary(service: Service, action: string): void {
+  if (!hasStableVersion(service)) return;
+  const name = nameOf(service.spec);
+  const promote = activeCanary(service) ? `"swarmctl service promote ${name}" or ` : '';
+  throw failedPrecondition(
+    `service ${name} cannot ${action} while a canary is in progress`,
+    `First run ${promote}"swarmctl service rollback ${name}".`,
+  );
+}

@@ -1,0 +1,142 @@
+// A write of a service's spec starts, keeps or cancels its canary in the same transaction.
+
+import { newId } from '../../common/ids.ts';
+import {
+  CanaryPolicy,
+  CanaryStatus,
+  CanaryStatus_Phase as Phase,
+} from '../../proto/gen/swarm/canary.ts';
+import { Endpoint, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import type { ServiceWrite } from '../admission/service/admit.ts';
+import type { WriteContext } from '../admission/write.ts';
+import { isSleeping, withReplicas } from '../model/autoscale.ts';
+import { activeCanary, hasStableVersion, stableVersionOf } from '../model/canary.ts';
+import { changesTasks, isDirty, isNewRelease } from '../model/dirty.ts';
+import { replicasOf } from '../model/modes.ts';
+import { isDown } from '../model/nodes.ts';
+import { removedReferences } from '../model/references.ts';
+import { isSameMessage } from '../model/same-message.ts';
+import { endedByItself, isRunnable, isRunning, isUnplaced } from '../model/tasks.ts';
+import { isSameEndpointSpec } from '../store/shared-parts.ts';
+import type { ReadTx } from '../store/types.ts';
+import { atStep, ended, logicalNow, withProgress } from './transitions.ts';
+
+interface SpecWrite {
+  readonly context: WriteContext;
+  readonly tx: ReadTx;
+  readonly stored: Service;
+  readonly write: ServiceWrite;
+}
+
+/** `service` has the new spec, and does not have its VIPs and ports yet. */
+export function withCanary(change: SpecWrite, service: Service): Service {
+  const { context, tx, stored, write } = change;
+  if (hasStableVersion(stored)) return duringCanary(change, service);
+  if (isExempt(write) || !isNewRelease(stored.spec, service.spec)) return service;
+  const plain = service.canaryStatus ? { ...service, canaryStatus: undefined } : service;
+  if (!service.spec?.canary) return plain;
+
+  const old = viableTasks(tx, stored);
+  const canServe = (old.length > 0 || isSleeping(stored)) && !stored.stopped;
+  if (!canServe || replicasOf(service.spec) === 0) {
+    const canaryStatus = newStatus(context, service);
+    const message = 'canary skipped: no task of the old version could serve beside it';
+    return ended({ ...service, canaryStatus }, Phase.SKIPPED, message, context.clock.now());
+  }
+  if (old.length > 0 && old.every((task) => isCurrent(tx, service, task))) return plain;
+  const stable = servingVersion(tx, stored, old);
+  const replicas = replicasOf(stored.spec) || 1;
+  return started(change, withPrevious(service, stable, replicas), stable);
+}
+
+function isExempt({ source, isStackRollback, skipsCanary }: ServiceWrite): boolean {
+  return source === 'rollback' || Boolean(isStackRollback || skipsCanary);
+}
+
+function duringCanary(change: SpecWrite, written: Service): Service {
+  const { context, stored, write } = change;
+  const now = context.clock.now();
+  const stable = stableVersionOf(stored);
+  const cancelled = (service: Service, cause: string) => ({
+    ...ended(service, Phase.CANCELLED, `canary cancelled by ${cause}`, now),
+    endpoint: stable.endpoint,
+  });
+  if (write.source === 'rollback') return cancelled(written, 'a rollback');
+
+  const isSameVersion = !changesTasks(stored.spec, written.spec);
+  const isScale = isSameVersion && replicasOf(stored.spec) !== replicasOf(written.spec);
+  const replicas = (!isScale && replicasOf(stable.spec)) || (replicasOf(written.spec) ?? 0);
+  const service = withPrevious(written, stable, replicas);
+  if (isSameVersion && written.spec?.canary)
+    return withCurrentPolicy({ ...service, updateStatus: stored.updateStatus }, now);
+  if (isExempt(write)) return cancelled(service, 'a rollback of the stack');
+  if (!service.spec?.canary || !isNewRelease(stable.spec, service.spec))
+    return cancelled(service, 'another update');
+  return started(change, service, stable);
+}
+
+/** Passed steps mean nothing under another policy. The tasks stay. */
+function withCurrentPolicy(service: Service, now: number): Service {
+  const canary = activeCanary(service);
+  const policy = service.spec?.canary;
+  if (!canary || isSameMessage(CanaryPolicy, canary.policy, policy)) return service;
+  return withProgress(service, atStep({ ...canary, policy, share: 0, results: [] }, 0, now));
+}
+
+function started({ context, tx }: SpecWrite, service: Service, stable: Service): Service {
+  const canary = newStatus(context, service);
+  const updateStatus = {
+    state: UpdateState.UPDATING,
+    message: '',
+    startedAt: canary.startedAt,
+    logicalTime: logicalNow(tx, service, context.clock.now()),
+  };
+  const endpoint = stable.endpoint ?? Endpoint.fromPartial({});
+  return withProgress({ ...service, updateStatus, endpoint, stableEndpoint: endpoint }, canary);
+}
+
+function newStatus({ clock, random }: WriteContext, { spec }: Service): CanaryStatus {
+  const now = clock.now();
+  const init = { id: newId(random), policy: spec?.canary, startedAt: new Date(now) };
+  return atStep(CanaryStatus.fromPartial(init), 0, now);
+}
+
+function withPrevious(service: Service, { spec, specVersion }: Service, replicas: number): Service {
+  const previousSpec = spec && withReplicas(spec, replicas);
+  return { ...service, previousSpec, previousSpecVersion: specVersion };
+}
+
+/** The tasks that run, or that are starting in a slot which has not failed. */
+function viableTasks(tx: ReadTx, { id }: Service): Task[] {
+  const tasks = tx.find('task', { serviceId: id }).filter(({ canary }) => !canary);
+  const failedSlots = new Set(tasks.filter(endedByItself).map(({ slot }) => slot));
+  return tasks
+    .filter(isRunnable)
+    .filter((task) =>
+      isRunning(task)
+        ? !isDown(tx.get('node', task.nodeId))
+        : !isUnplaced(task) && !failedSlots.has(task.slot),
+    );
+}
+
+/** The stored spec, unless its update has paused or has no running task yet, and the one before serves. */
+function servingVersion(tx: ReadTx, stored: Service, tasks: readonly Task[]): Service {
+  const { previousSpec: spec, previousSpecVersion: specVersion, updateStatus } = stored;
+  const runs = (version: Service) =>
+    tasks.some((task) => isRunning(task) && isCurrent(tx, version, task));
+  const isUnproven =
+    updateStatus?.state === UpdateState.PAUSED ||
+    (updateStatus?.state === UpdateState.UPDATING && !runs(stored));
+  if (!spec || !isUnproven || stored.isRestart) return stored;
+  const previous = { ...stored, spec, specVersion };
+  // Its ports were released, so another service may have them by now.
+  const isIntact =
+    isSameEndpointSpec(spec.endpoint, stored.spec?.endpoint) &&
+    removedReferences(tx, spec).length === 0;
+  return isIntact && runs(previous) ? previous : stored;
+}
+
+function isCurrent(tx: ReadTx, service: Service, task: Task): boolean {
+  return !isDirty(service, task, tx.get('node', task.nodeId));
+}
