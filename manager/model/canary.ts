@@ -65,10 +65,17 @@ export function splitsRequests({ spec, previousSpec }: Service): boolean {
 }
 
 export function trafficSplitOf(service: Service): TrafficSplit | undefined {
-  const canary = activeCanary(service);
+  const promoted = promotedCanary(service);
+  const canary = promoted && ranAllReplicas(promoted) ? promoted : activeCanary(service);
   return canary && splitsRequests(service)
     ? { canaryId: canary.id, share: canary.share }
     : undefined;
+}
+
+/** Its promotion can then move all requests at once. */
+function ranAllReplicas({ policy, results }: CanaryStatus): boolean {
+  const last = policy?.steps.at(-1);
+  return (last === 0 || last === 100) && results.length === policy?.steps.length;
 }
 
 /** The percentage that the current step asks for. */

@@ -194,7 +194,10 @@ function* rehearsal(
         writeStep(later, tx, entry, { type: 'pre-start', index }),
       );
     }
-    const stored = findByName(tx, 'service', name)?.spec;
+    const written = findByName(tx, 'service', name);
+    // A service that needs the stable version's ports or limits is written after the promotion.
+    if (written?.stableEndpoint) tx.update('service', { ...written, stableEndpoint: undefined });
+    const stored = written?.spec;
     warnings.push(...specWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
   }
   for (const entry of plan.content.entries.filter(retainsRoutes)) {

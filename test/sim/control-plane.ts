@@ -2,6 +2,7 @@ import type { Startable } from '../../common/async/startable.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Allocator } from '../../manager/allocator/allocator.ts';
+import { CanaryController } from '../../manager/canary/controller.ts';
 import { CronScheduler } from '../../manager/cron/controller.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
 import { LogBroker } from '../../manager/logbroker/log-broker.ts';
@@ -11,6 +12,7 @@ import { OneOffReaper } from '../../manager/one-off/reaper.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
+import { SampleFeed } from '../../manager/samples/sample-feed.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
 import { leaderControl } from '../../manager/server/operations.ts';
@@ -40,6 +42,7 @@ export class ControlPlane {
   readonly nodes: SimNode[] = [];
   dispatcher!: Dispatcher;
   broker!: LogBroker;
+  samples!: SampleFeed;
   #parts: Startable[] = [];
   #violation: unknown;
 
@@ -162,12 +165,14 @@ export class ControlPlane {
     const membership = { members: () => [], onMembers: () => () => undefined };
     this.dispatcher = new Dispatcher({ ...world, membership }, { nodeId: 'manager' });
     this.broker = new LogBroker(world);
+    this.samples = new SampleFeed();
     this.#parts = [
       this.dispatcher,
       this.broker,
       runnerOf(Allocator, world),
       runnerOf(ClaimKeeper, world),
       runnerOf(Orchestrator, world),
+      runnerOf(CanaryController, { ...world, samples: this.samples }),
       runnerOf(TaskReaper, world),
       runnerOf(ConstraintEnforcer, world),
       new Scheduler(world),

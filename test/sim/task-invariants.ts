@@ -52,7 +52,9 @@ export function assertHandover(tx: ReadTx, change: StoreChange & { kind: 'task' 
   if (task.desiredState > COMPLETE) return;
   if (task.standby) assert.equal(task.desiredState, READY, `standby ${task.id} was told to start`);
   else if (change.type === 'update' && change.old.standby) {
-    const rival = siblingsOf(tx, task).find(({ desiredState }) => desiredState <= COMPLETE);
+    const rival = siblingsOf(tx, task).find(
+      ({ desiredState, canary }) => desiredState <= COMPLETE && !canary,
+    );
     assert.ok(!rival, `standby ${task.id} was promoted beside task ${rival?.id}`);
   }
 }

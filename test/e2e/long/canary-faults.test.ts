@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
+import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
+
+test('a crashing release fails with its exit', async (t) => {
+  const bench = await CanaryBench.start(t, { route: '' });
+  const old = bench.ids();
+  await bench.release('crash', Phase.FAILED);
+  await bench.settle();
+  assert.match(bench.status.message, /restarts.*last exit: .*exit/);
+  assert.deepEqual(bench.ids(), old);
+});
+
+test('an exit that is not retried fails at once', async (t) => {
+  const bench = await CanaryBench.start(t, { task: { restart: { condition: 0 } } });
+  await bench.release('crash', Phase.FAILED);
+  assert.match(bench.status.message, /task \w+ ended/);
+});
+
+test('one crash fails neither the canary nor the update after it', async (t) => {
+  const bench = await CanaryBench.start(t);
+  await bench.release('v2', Phase.MEASURING);
+  bench.crash('v2');
+  await bench.settle();
+  assert.equal(bench.running, 'v2 v2');
+  assert.equal(bench.service.updateStatus?.message, 'update completed');
+});
+
+test('the limit of replicas per node counts both versions', async (t) => {
+  const bench = await CanaryBench.start(t, {
+    replicas: 3,
+    task: { placement: { maxReplicas: 1 } },
+  });
+  await bench.release('v2', Phase.FAILED);
+  assert.match(bench.status.message, /could not be scheduled.*max replicas per node/);
+  assert.equal(bench.running, 'v1 v1 v1');
+});
+
+test('a release that never starts gets no share, and fails', async (t) => {
+  const bench = await CanaryBench.start(t);
+  for (const { engine } of bench.plane.nodes) engine.hangsIn = 'start';
+  await bench.release('v2');
+  await bench.plane.run(500_000);
+  assert.deepEqual([bench.status.phase, bench.status.share], [Phase.STARTING, 0]);
+  await bench.reach(Phase.FAILED);
+  assert.match(bench.status.message, /did not become ready: task \w+ is starting/);
+});
+
+test('the errors of a lost node do not condemn the release', async (t) => {
+  const bench = await CanaryBench.start(t);
+  await bench.release('v2', Phase.MEASURING);
+  const node = bench.nodeOf('v2');
+  bench.silentNodes.add(node.id);
+  bench.errorRate = 1;
+  await bench.plane.during(node.powerOff());
+  await bench.stack.until(() => bench.nodeOf('v2') !== node);
+  bench.errorRate = 0;
+  await bench.settle();
+  assert.equal(bench.running, 'v2 v2');
+});
+
+test('missing reports never promote', async (t) => {
+  const bench = await CanaryBench.start(t);
+  bench.silentNodes.add('n1');
+  await bench.release('v2', Phase.MEASURING);
+  await bench.plane.run(400_000);
+  assert.match(bench.status.message, /samples from n1 are missing/);
+  await bench.reach(Phase.FAILED);
+  assert.match(bench.status.message, /step 1 .*could not be measured/);
+});
+
+test('a new leader measures the step anew', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: 'steps=10,interval=30s' });
+  await bench.release('v2', Phase.MEASURING);
+  await bench.plane.run(28_000);
+  await bench.plane.newLeader();
+  assert.ok((await bench.reach(Phase.PROMOTED)) >= 30_000);
+});
+
+test('a volume of the new image stops the canary, and refuses the next', async (t) => {
+  const bench = await CanaryBench.start(t);
+  for (const { engine } of bench.plane.nodes) engine.images.v2 = { volumes: ['/data'] };
+  await bench.release('v2', Phase.FAILED);
+  assert.match(bench.status.message, /pinned volume at \/data/);
+  await bench.scale(3);
+  await assert.rejects(bench.release('v3'), /pinned volume at \/data/);
+});
+
+test('a refused rollback leaves only the stable version running', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: MANUAL });
+  await bench.release('v2', Phase.MEASURING);
+  await bench.label('swarm.routes', 'new.test:80,tls=off');
+  await bench.plane.control.createService({
+    spec: web({ route: 'web.test:80,tls=off', networks: [] }, 'rival').spec,
+  });
+  await bench.fail();
+  await bench.scale(3);
+  await bench.untilRunning('v1 v1 v1');
+  assert.ok(isUpdatePaused(bench.service));
+  await bench.release('v3', Phase.MEASURING);
+  assert.equal(bench.running, 'v1 v1 v1 v3*');
+});

@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { filesIn } from '../../../manager/model/specs.ts';
+import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
+import { SetStackLimitsRequest } from '../../../proto/gen/swarm/control.ts';
+import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
+import { service } from '../../manager/stacks/models.ts';
+
+test('a failed canary rolls the whole stack back, with its figures in the history', async (t) => {
+  const bench = await CanaryBench.start(t);
+  const model = (image: string) => [
+    web({ image, preStart: [`done-${image}`] }),
+    web({ image, policy: MANUAL }, 'api'),
+    service('db', { image }),
+    service('ui', { image: `ui-${image}`, needs: { web: 'started' } }),
+  ];
+  await bench.stack.deploy(model('v1'));
+  const old = bench.ids();
+  bench.errorRate = 0.5;
+  await bench.stack.deploy(model('v2'));
+  assert.deepEqual(
+    ['web', 'api', 'db'].map((key) => bench.stack.image(key)),
+    ['v1', 'v1', 'v1'],
+  );
+  assert.match(await bench.stack.state(), /^rolled.back/);
+  assert.match(bench.stack.stack?.revisions.at(-2)?.message ?? '', /canary failed.*new: .*old: /);
+  assert.equal(bench.stack.service('api')?.canaryStatus?.phase, Phase.CANCELLED);
+  assert.equal(bench.status.phase, Phase.FAILED);
+  assert.ok(bench.stack.images.includes('done-v2') && !bench.stack.images.includes('ui-v2'));
+  assert.deepEqual(bench.ids(), old);
+});
+
+test('a deploy waits for a manual canary beyond its timeout, and scales down only then', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: '', replicas: 4 });
+  await bench.stack.submit([web({ image: 'v2', policy: MANUAL, replicas: 1 })], {
+    options: { timeoutSeconds: 20 },
+  });
+  await bench.plane.run(120_000);
+  assert.equal(bench.running, 'v1 v1 v1 v1 v2*');
+  const ids = bench.ids('v2');
+  await bench.act('promote');
+  await bench.stack.settle();
+  assert.equal(await bench.stack.state(), 'deployed 2');
+  assert.deepEqual(bench.ids(), ids);
+});
+
+for (const replicas of [2, 3]) {
+  test(`a deploy of the canary's version with ${replicas} replicas adopts it`, async (t) => {
+    const bench = await CanaryBench.start(t, { policy: MANUAL });
+    await bench.release('v2', Phase.MEASURING);
+    const { id } = bench.status;
+    await bench.stack.submit([web({ image: 'v2', policy: MANUAL, replicas })]);
+    await bench.reach(Phase.AWAITING_PROMOTION);
+    assert.deepEqual([bench.status.id, bench.ids('v1').length], [id, replicas]);
+    await bench.fail();
+    await bench.stack.settle();
+    assert.match(await bench.stack.state(), /^rolled.back.*canary failed/);
+  });
+}
+
+test('the stable version keeps its secrets, networks and ports', async (t) => {
+  const bench = await CanaryBench.start(
+    t,
+    { secret: 'app_password', port: 8080 },
+    { password: 'one' },
+  );
+  const { endpoint, spec } = bench.service;
+  await bench.stack.submit([
+    web({ image: 'v2', policy: MANUAL, networks: [], route: 'web.test:81,tls=off' }),
+  ]);
+  await bench.reach(Phase.MEASURING);
+  bench.crash('v1');
+  await bench.reach(Phase.AWAITING_PROMOTION);
+  assert.equal(bench.running, 'v1 v1 v2*');
+  for (const task of bench.tasks('v1'))
+    assert.deepEqual([task.spec, task.endpoint, task.networks.length], [spec?.task, endpoint, 2]);
+  assert.equal(bench.service.routeClaims?.claims[0]?.previousPort, 80);
+  const { control } = bench.plane;
+  await assert.rejects(
+    control.removeSecret({ id: filesIn(spec?.task).secrets[0]?.secretId ?? '' }),
+    /in use/,
+  );
+  await assert.rejects(
+    control.createService({ spec: service('rival', { port: 8080 }).spec }),
+    /already in use/,
+  );
+  const old = bench.ids('v1');
+  await bench.fail();
+  await bench.stack.settle();
+  assert.deepEqual([bench.service.endpoint, bench.ids()], [endpoint, old]);
+});
+
+test('a port passes to another service after the promotion', async (t) => {
+  const bench = await CanaryBench.start(t, { port: 8080 });
+  await bench.stack.deploy([web({ image: 'v2' }), service('api', { port: 8080 })]);
+  assert.equal(await bench.stack.state(), 'deployed 2');
+  assert.equal(bench.status.phase, Phase.PROMOTED);
+});
+
+test('a rename has no canary', async (t) => {
+  const bench = await CanaryBench.start(t);
+  await bench.stack.deploy([web({ image: 'v2', route: 'web.test:80,tls=off' }, 'shop')], {
+    prune: true,
+  });
+  assert.equal(await bench.stack.state(), 'deployed 2');
+  assert.equal(bench.stack.service('shop')?.canaryStatus, undefined);
+});
+
+test('stack limits count the larger version', async (t) => {
+  const bench = await CanaryBench.start(t, { task: { resources: { limits: { nanoCpus: 1e9 } } } });
+  await bench.plane.control.setStackLimits(
+    SetStackLimitsRequest.fromPartial({ stack: 'app', spec: { nanoCpus: 3e9 } }),
+  );
+  await bench.stack.submit([
+    web({ policy: MANUAL, task: { resources: { limits: { nanoCpus: 1e8 } } } }),
+  ]);
+  await bench.reach(Phase.MEASURING);
+  await bench.scale(3);
+  await assert.rejects(bench.scale(4), /needs 4 CPUs/);
+  await bench.fail();
+  assert.equal(isUpdatePaused(bench.service), false);
+});
