@@ -76,7 +76,7 @@ export type { HostProbes } from './findings/routes/diagnose-host.ts';
 export type { DataPorts } from './leader/components.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
-export { isSleeping, isSleeping, scalesToZero } from './model/autoscale.ts';
+export { isSleeping, scalesToZero } from './model/autoscale.ts';
 export { activeCanary, stableVersionOf } from './model/canary.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
