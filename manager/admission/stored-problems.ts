@@ -18,6 +18,7 @@ import { nodeOverLimits } from './node.ts';
 import { protectionWarnings } from './protection/service.ts';
 import { acmeWarnings, routeLabelWarnings } from './routes/warnings.ts';
 import { fileOverLimits } from './secret.ts';
+import { autoscaleWarnings } from './service/autoscale.ts';
 import { containerWarnings } from './service/container.ts';
 import { footprintOverLimits, specOverLimits } from './service/limits.ts';
 import { optionWarnings } from './service/options.ts';
@@ -76,6 +77,7 @@ export function specWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[
   return [
     ...warnings,
     ...scheduleWarnings(service),
+    ...autoscaleWarnings(service),
     ...reservedPortWarnings(tx, service).slice(0, WARNINGS_MAX),
   ];
 }

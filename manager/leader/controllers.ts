@@ -3,6 +3,7 @@ import { AlertPruner } from '../alerts/alert-pruner.ts';
 import { WebhookNotifier } from '../alerts/webhook-notifier.ts';
 import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
+import { Autoscaler } from '../autoscale/controller.ts';
 import { BackupRunner } from '../backup-runs/run-controller.ts';
 import { BackupScheduler } from '../backup-runs/schedule-controller.ts';
 import { RootRotator } from '../ca/index.ts';
@@ -43,6 +44,7 @@ export const CONTROLLERS = [
   [ProtectionKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
   [CanaryController, 'canary'],
+  [Autoscaler, 'autoscaler'],
   [CronScheduler, 'cron'],
   [ConstraintEnforcer, 'constraints'],
   [TaskReaper, 'reaper'],

@@ -1,9 +1,13 @@
 // The replica count of an autoscaled service belongs to the autoscaler: other writes carry it over.
+import { isDeepStrictEqual } from 'node:util';
+import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { replicasOf } from './modes.ts';
-import { pinsVolumes } from './volumes/local-volumes.ts';
+import { pinsVolumes, serviceVolumes } from './volumes/local-volumes.ts';
+import { describeData } from './volumes/obstacles.ts';
 
 export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
 
@@ -44,4 +48,26 @@ export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSp
   if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
   if (!service.spec?.autoscale || pinsVolumes({ ...service, spec: previous })) return previous;
   return withReplicas(previous, Math.max(replicasOf(previous) ?? 0, replicasOf(service.spec) || 1));
+}
+
+/** Why the service cannot have a second replica, if it has pinned data. */
+export function pinnedDataProblem(service: Service): { message: string; hint: string } | undefined {
+  const pinned = serviceVolumes(service).find(({ policy }) => policy === 'pin');
+  if (!pinned) return undefined;
+  const { name, target } = pinned;
+  const data = target ? `the volume at ${target}` : describeData(name);
+  const how = target || isBindName(name) ? 'label the service ' : 'mount it with volume-label=';
+  return {
+    message: `${data} is pinned to one node, so the service autoscales between 0 and 1 only`,
+    hint: `Set max=1. If the data is disposable or on shared storage, ${how}${VOLUME_POLICY_LABEL}=any.`,
+  };
+}
+
+/** For a write by anyone but the autoscaler, after which a stored limit may no longer apply. */
+export function withCurrentScaleStatus(service: Service, stored: Service | undefined): Service {
+  const { spec, stopped, autoscaleStatus } = service;
+  if (!autoscaleStatus) return service;
+  if (!spec?.autoscale) return { ...service, autoscaleStatus: undefined };
+  if (!stopped && isDeepStrictEqual(spec.autoscale, stored?.spec?.autoscale)) return service;
+  return { ...service, autoscaleStatus: { ...autoscaleStatus, limit: undefined } };
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
+import { rollbackSpec, withCurrentScaleStatus } from '../model/autoscale.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { Action } from './plan.ts';
@@ -50,7 +51,13 @@ export function applyAction(tx: WriteTx, action: Action): void {
       // A request may have taken the rollback's headroom or port since the plan.
       if (spec && automaticRollbackRefusal(tx, service, spec)) return;
       const changed = { ...service, ...action.change };
-      tx.update('service', spec ? withRouteClaims(tx, changed, updateStatus?.startedAt) : changed);
+      // The autoscaler may have changed the count since the plan.
+      const restored =
+        spec && withCurrentScaleStatus({ ...changed, spec: rollbackSpec(service, spec) }, service);
+      tx.update(
+        'service',
+        restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed,
+      );
       break;
     }
   }

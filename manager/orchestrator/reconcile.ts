@@ -68,7 +68,7 @@ function* reconcileTasks(view: ServiceView, memory: ServiceMemory): Steps<Plan> 
       if (awaitsHandover(plan)) break;
       // First, or a scale-down would drop the slots that have both versions.
       if (promotedCanary(plan.service)) yield* retireReplaced(plan);
-      yield* scaleReplicas(plan);
+      yield* scaleReplicas(plan, memory.starts);
       yield* updateTasks(plan, memory.starts, memory.update);
       yield* advanceStandbys(plan, memory.starts);
       yield* startMoves(plan, memory.starts, memory.moves);

@@ -29,6 +29,7 @@ import { allocateService } from '../allocator/service.ts';
 import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { hasStableVersion } from '../model/canary.ts';
+import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
@@ -37,6 +38,7 @@ import { serviceChanges } from '../model/spec-changes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
+import { withWakingUpdate } from './woken.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -90,6 +92,7 @@ export function writeUpdate(
   const write: ServiceWrite = rollback ? rollbackOf(stored) : { source: 'client', spec };
   const updated = putService(context, tx, stored, {
     ...write,
+    readVersion: request.isRedeploy ? undefined : version,
     caller: restrictedCaller(context.origin),
   });
   auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
@@ -127,6 +130,8 @@ export function putService(
   else service = updated(admitted, now);
   if (service.isRestart) service = { ...service, isRestart: undefined };
   if (stored) service = withCanary({ context, tx, stored, write }, service);
+  if (stored) service = withWakingUpdate(tx, stored, service, now);
+  service = withCurrentScaleStatus(service, stored);
   service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);
   if (write.source !== 'rollback' && !write.isStackRollback)

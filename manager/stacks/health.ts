@@ -5,6 +5,7 @@ import { CanaryStatus_Phase as CanaryPhase } from '../../proto/gen/swarm/canary.
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { activeCanary, failedCanary } from '../model/canary.ts';
+import { awakeMin, isSleeping } from '../model/autoscale.ts';
 import { isDirty } from '../model/dirty.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
@@ -66,6 +67,7 @@ export interface HealthOptions {
 export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
   // Only a rollback or an on-demand deploy leaves a service stopped, and neither waits for it.
   if (service.stopped) return { state: 'ready', upToDate: 0, desired: 0, hasCompleted: true };
+  if (isSleeping(service)) return { state: 'ready', message: 'sleeping', upToDate: 0, desired: 0 };
   if (service.cronStatus)
     return { state: 'ready', message: 'scheduled', upToDate: 0, desired: 0, hasCompleted: true };
   const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);
@@ -137,8 +139,10 @@ function serviceHealth(
 ): Health {
   const isCurrent = (task: Task) =>
     task.desiredState !== TaskState.REMOVE && !isDirty(service, task, tx.get('node', task.nodeId));
-  const current = tasks.filter(isCurrent);
-  const { desired, slots } = slotsOf(tx, service, current);
+  const surplus = unschedulableSurplus(service, tasks);
+  const current = tasks.filter((task) => isCurrent(task) && !surplus.has(task.slot));
+  const { desired: replicas, slots } = slotsOf(tx, service, current);
+  const desired = replicas - surplus.size;
   const running = slots.flatMap(
     (slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [],
   );
@@ -193,6 +197,17 @@ function serviceHealth(
   }
   const down = slots.filter((slot) => !slot.some((task) => isRunnable(task) && isRunning(task)));
   return { ...counts, ...(crashLoop(down, options) ?? waitingFor(current)) };
+}
+
+/** Slots beyond `min` that the autoscaler wants and no node takes. They must not fail a deploy. */
+function unschedulableSurplus({ spec }: Service, tasks: readonly Task[]): Set<number> {
+  if (!spec?.autoscale) return new Set();
+  const slots = [...groupBy(tasks.filter(isRunnable), ({ slot }) => slot)];
+  const unplaced = slots.filter(([, slot]) =>
+    slot.every((task) => isUnplaced(task) && !task.canary),
+  );
+  const count = (replicasOf(spec) ?? 0) - awakeMin(spec.autoscale);
+  return new Set(unplaced.slice(0, count).map(([number]) => number));
 }
 
 /** A task that runs is not healthy while another copy has writes of its slot. */

@@ -11,6 +11,7 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
+import { awake, withKeptCount } from '../model/autoscale.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
@@ -75,10 +76,13 @@ export function mergedSpec(
   { spec, keepsReplicas }: StackService,
   current: ServiceSpec | undefined,
 ): ServiceSpec {
-  if (!spec?.task || !current?.task) return spec as ServiceSpec;
+  if (!spec?.task || !current?.task) return withKeptCount(spec as ServiceSpec, undefined);
   const keepsMode = keepsReplicas && current.mode?.$case === spec.mode?.$case;
   const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
-  const merged = { ...spec, task, mode: keepsMode ? current.mode : spec.mode };
+  const merged = withKeptCount(
+    { ...spec, task, mode: keepsMode ? awake(current).mode : spec.mode },
+    current,
+  );
   const withAuth = withKeptCredentials(merged, current);
   // The orchestrator compares encodings, so another order of map keys would restart the tasks.
   const kept = withCredentialsOf(current, withAuth).task;

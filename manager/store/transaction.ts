@@ -96,13 +96,18 @@ export class Transaction implements WriteTx {
     this.#put(kind, object, { version: { index: 0 }, createdAt: this.#now, updatedAt: this.#now });
   }
 
-  update<K extends Kind>(kind: K, object: ObjectTypes[K]): void {
+  update<K extends Kind>(
+    kind: K,
+    object: ObjectTypes[K],
+    options?: { keepsSpecVersion: boolean },
+  ): void {
     const current = this.#view.get(kind, object.id);
     if (!current) throw notFound(kind, object.id);
     const version = current.meta?.version;
     if (object.meta?.version?.index !== version?.index) throw outOfSequence();
     refuseTakenName(this.#view, kind, object);
-    const specVersion = hasSameSpec(object, current) ? current.meta?.specVersion : undefined;
+    const isKept = options?.keepsSpecVersion || hasSameSpec(object, current);
+    const specVersion = isKept ? current.meta?.specVersion : undefined;
     this.#put(kind, object, { ...current.meta, specVersion, updatedAt: this.#now });
   }
 

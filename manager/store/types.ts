@@ -118,9 +118,14 @@ export interface WriteTx extends ReadTx {
    * ("update out of sequence") unless `object.meta.version` is the version of the object in this
    * transaction's view. Code that read the object in the same transaction always passes.
    * `meta.specVersion` becomes the new version unless `object.spec` is the very spec of the object
-   * in this view: writers keep the specs that they do not replace.
+   * in this view: writers keep the specs that they do not replace. With `keepsSpecVersion` it stays
+   * in any case, so that a client that read the object earlier may still update it.
    */
-  update<K extends Kind>(kind: K, object: ObjectTypes[K]): void;
+  update<K extends Kind>(
+    kind: K,
+    object: ObjectTypes[K],
+    options?: { keepsSpecVersion: boolean },
+  ): void;
   /** Throws SWM_NOT_FOUND. */
   remove(kind: Kind, id: string): void;
   /** Sets the transaction's audit record. A transaction that changes nothing drops it. */

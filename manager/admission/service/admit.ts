@@ -16,6 +16,7 @@ import { checkRouteSecrets } from '../routes/secrets.ts';
 import { refuseUnroutable } from '../routes/spec.ts';
 import { refuseNew, type Violations } from '../violations.ts';
 import { admitCanary } from './canary.ts';
+import { autoscaleViolations, withAdmittedCount } from './autoscale.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
 import { serverLabelViolations } from './labels.ts';
@@ -35,6 +36,8 @@ export interface ServiceWrite {
   /** A client sends back what it read, a stack states the whole spec, a rollback has the previous spec. */
   readonly source: 'client' | 'stack' | 'rollback';
   readonly spec: ServiceSpec;
+  /** The version of the service whose spec the client has edited. */
+  readonly readVersion?: number | undefined;
   /** The spec is that of an earlier revision of the stack. */
   readonly isStackRollback?: boolean;
   /** It completes a release that has had its canary. */
@@ -63,6 +66,7 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
     // A stack's plan has derived its routes and policies, and a previous spec has its own.
     spec = withDerivedPolicies(withClientRoutes(tx, spec, base.spec), base.spec);
   }
+  spec = withAdmittedCount(spec, stored, write);
 
   // The spec and its references. That of a rollback was valid once, so only the limits apply to it.
   const isRollback = write.source === 'rollback';
@@ -99,7 +103,10 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
   const service = { ...base, spec, previousSpec: base.spec };
   const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
-  if (!isRollback && !write.isStackRollback) admitCanary(stored, admitted);
+  if (!isRollback && !write.isStackRollback) {
+    admitCanary(stored, admitted);
+    refuseNew(autoscaleViolations(tx, admitted), stored && autoscaleViolations(tx, stored));
+  }
   admitFeatures(tx, 'service', { before: stored, after: admitted });
   // A stack's rollback must not fail for a backup target that was removed since.
   if (!write.isStackRollback) {

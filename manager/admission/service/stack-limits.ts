@@ -2,6 +2,7 @@ import { forbidden, type SwarmError } from '../../../common/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
+import { rollbackSpec } from '../../model/autoscale.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -35,7 +36,7 @@ export function automaticRollbackRefusal(
   spec: ServiceSpec,
 ): SwarmError | undefined {
   const stack = owningStack('service', service);
-  const restored = { ...service, spec };
+  const restored = { ...service, spec: rollbackSpec(service, spec) };
   return (
     limitRefusal(tx, restored, stack ? [stack] : []) ??
     routeConflict(tx, restored) ??

@@ -140,5 +140,5 @@ function needsSeveralNodes(service: Service): boolean {
 }
 
 function hasSlots({ spec }: Service): boolean {
-  return replicasOf(spec) !== 0;
+  return replicasOf(spec) !== 0 || spec?.autoscale !== undefined;
 }

@@ -2,6 +2,7 @@ import { listeningText } from '../../../common/net/listening.ts';
 import { routedPortsOf } from '../../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { isSleeping } from '../autoscale.ts';
 import { isDirty } from '../dirty.ts';
 import { listenStatusOf } from '../listen-wait.ts';
 import { replicasOf } from '../modes.ts';
@@ -23,7 +24,7 @@ export interface Backends {
   readonly fault?: RouteFault;
 }
 
-/** `serving` is that of the route's service. A redirect needs no task. */
+/** `serving` is that of the route's service. A redirect needs no task, nor does a sleeping service. */
 export function backendsOf(
   tx: ReadTx,
   target: ServiceRoute,
@@ -31,7 +32,7 @@ export function backendsOf(
   now: number,
 ): Backends {
   const { route, service } = target;
-  if (route.redirect) return { ready: 0 };
+  if (route.redirect || isSleeping(service)) return { ready: 0 };
   const ports = [route.port, claimOf(target).previousPort];
   const portOf = (task: Task) =>
     ports.find((port) => routedPortsOf(task.endpoint?.spec).includes(port));

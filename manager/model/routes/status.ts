@@ -2,6 +2,7 @@
 // cures neither a certificate nor an entry node.
 import type { ApiCertificate, ApiRoute } from '../../../common/docker/api-routes.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { isSleeping } from '../autoscale.ts';
 import { servingOf } from '../serving.ts';
 import { backendsOf } from './backends.ts';
 import { INTERNAL_SOURCE } from './certificate-schedule.ts';
@@ -27,7 +28,8 @@ export function routeStatus(
     backends.fault,
   ];
   const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean);
-  if (!fault) return { State: 'serving', Message: '', ReadyTasks: backends.ready };
+  const note = isSleeping(service) && !route.redirect ? 'sleeping: a request starts a task' : '';
+  if (!fault) return { State: 'serving', Message: note, ReadyTasks: backends.ready };
   const { isPending, problem, advice } = fault;
   const Message = advice ? `${problem.replace(/\.$/, '')}. ${advice}` : problem;
   return { State: isPending ? 'pending' : 'failing', Message, ReadyTasks: backends.ready };

@@ -106,8 +106,9 @@ function stableExcess(tx: ReadTx, service: Service, wanted: ServiceSpec | undefi
   return useFrom((key) => Math.max(0, stable[key] - counted[key]));
 }
 
-function concurrentTasks(tx: ReadTx, { mode, task }: ServiceSpec): number {
-  if (mode?.$case === 'replicated') return mode.replicated.replicas;
+function concurrentTasks(tx: ReadTx, { mode, task, autoscale }: ServiceSpec): number {
+  // A sleeping service keeps the replica that it needs to wake.
+  if (mode?.$case === 'replicated') return Math.max(mode.replicated.replicas, autoscale ? 1 : 0);
   if (mode?.$case === 'replicatedJob')
     return Math.min(mode.replicatedJob.maxConcurrent, mode.replicatedJob.totalCompletions);
   // Nodes that are down or drained count, because they return without a request by the stack.

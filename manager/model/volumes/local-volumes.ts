@@ -65,7 +65,7 @@ export function localVolumesOf(service: Service, task: SlotTask): LocalVolume[] 
       name,
       policy: earlier?.policy === 'pin' ? 'pin' : policy,
       isWritable: !mount.readonly || earlier?.isWritable === true,
-      isPerNode: !isPerSlot && !hasOneSlot(service) && rule !== Rule.PIN_ALL,
+      isPerNode: !isPerSlot && mayHaveSeveralSlots(service) && rule !== Rule.PIN_ALL,
     });
   }
   return [...volumes.values(), ...slotVolumesOf(service, task)];
@@ -148,12 +148,16 @@ export function ownerOf({ spec, stackStamp, oneOff }: Service, { slot }: SlotTas
   return { service: spec?.annotations?.name ?? '', slot };
 }
 
-/** At most one replica, or a job with one completion. */
+/** At most one replica, or a job with one completion. Autoscaling goes by `min`, not by the load. */
 export function hasOneSlot({ spec, oneOff }: Service): boolean {
   if (oneOff) return oneOff.hasOneSlot;
   const mode = spec?.mode;
   if (mode?.$case === 'replicatedJob') return mode.replicatedJob.totalCompletions <= 1;
-  return mode?.$case === 'replicated' && mode.replicated.replicas <= 1;
+  return mode?.$case === 'replicated' && (spec?.autoscale?.min ?? mode.replicated.replicas) <= 1;
+}
+
+function mayHaveSeveralSlots(service: Service): boolean {
+  return !hasOneSlot(service) || (service.spec?.autoscale?.max ?? 0) > 1;
 }
 
 export function volumeMounts(spec: TaskSpec | undefined): Mount[] {
@@ -226,11 +230,11 @@ function bindPolicy(service: Service, rule: Rule | undefined, slot: number): Vol
   if (labelled) return labelled;
   if (rule === Rule.PIN_ALL) return 'pin';
   if (rule === undefined) return hasOneSlot(service) ? upgradedPolicy(service) : 'any';
-  if (slot > 1 && !hasOneSlot(service)) return 'any';
+  if (slot > 1 && mayHaveSeveralSlots(service)) return 'any';
   return rule === Rule.PIN_FIRST ? 'pin' : 'prefer';
 }
 
-function isKeptAnonymous(mount: Mount): boolean {
+export function isKeptAnonymous(mount: Mount): boolean {
   const { type, source, target, readonly } = mount;
   if (type !== Mount_MountType.VOLUME || source || readonly || target.includes('{{')) return false;
   return isOnNodeDisk(mount) && labelledPolicy(mount) !== 'any';

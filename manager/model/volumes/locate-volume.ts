@@ -73,7 +73,7 @@ export function otherWriters(
   service: Service,
   { volume, location }: LocatedVolume,
 ): Service[] {
-  const keepsRunning = ({ spec }: Service) => (replicasOf(spec) ?? 0) > 0;
+  const keepsRunning = ({ spec }: Service) => (spec?.autoscale?.max ?? replicasOf(spec) ?? 0) > 0;
   if (!volume.isWritable || location.kind !== 'at' || !keepsRunning(service)) return [];
   return location.copies
     .flatMap((claim) => usesOf(tx, claim))

@@ -5,6 +5,7 @@ import type { Steps } from '../../../common/async/time-slices.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { isSleeping } from '../../model/autoscale.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { nameOf } from '../../model/specs.ts';
 import { accessOf } from '../../model/volumes/access.ts';
@@ -53,7 +54,8 @@ export function* surveyData(tx: ReadTx, stack: string): Steps<Survey> {
       slots.push({ task, volumes: locateVolumes(tx, task) });
       yield;
     } while (slots.length < Math.min(count, CLUSTER_LIMITS.plannedSlots.max));
-    services.push({ name: nameOf(service.spec), service, slots, isScaledToZero: count === 0 });
+    const isScaledToZero = count === 0 && !isSleeping(service);
+    services.push({ name: nameOf(service.spec), service, slots, isScaledToZero });
   }
   return { tx, services: services.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }

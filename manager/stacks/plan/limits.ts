@@ -7,7 +7,7 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { EntryAdmission, type StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
-import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import { StackEntry_Action as Action, type StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import { heldPortKey } from '../../admission/service/published-ports.ts';
 import { nameOf } from '../../model/specs.ts';
 import {
@@ -27,8 +27,9 @@ import {
   useChange,
   useFrom,
 } from '../../model/stack-limits/use.ts';
+import type { ReadTx } from '../../store/types.ts';
 import { preStartName, preStartOf, preStartSpec, withStepLimits } from '../pre-start.ts';
-import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
+import { awaitedKeys, contentOf, findStack, isUnderWay, keyOf, serviceOf } from '../revisions.ts';
 import { findByName, mergedSpec } from '../specs.ts';
 import type { Fate } from './handover.ts';
 import { dependenciesFirst } from './order.ts';
@@ -76,8 +77,7 @@ export function* withinLimits(
   ]);
   const refusal = useRefusal(tx, stack, specs);
   if (refusal) throw refusal;
-  const growth = all.flatMap(({ changes }) => changes).map((change) => maxUse(change, NO_USE));
-  const ordered = exceeds(sumUse([before, ...growth]), ceiling)
+  const ordered = exceeds(sumUse([before, growthOf(all)]), ceiling)
     ? yield* releasingFirst(context, all, { allowed, before, ceiling, removed })
     : all.map(({ entry }) => entry);
   return new Map(ordered.map((entry) => [keyOf(entry), entry]));
@@ -123,7 +123,28 @@ function* withPortAdmission(
   return entries;
 }
 
-function writesOf({ tx, stack, isRollback }: PlanContext, entry: StackEntry): Writes {
+/** The specs that the stack's rollout has yet to write, and the most that they add to its use. */
+export function pendingWrites(
+  tx: ReadTx,
+  stack: string,
+): { specs: ServiceSpec[]; growth: StackUse } {
+  const stored = findStack(tx, stack);
+  const revision = isUnderWay(stored) ? stored?.revisions.at(-1) : undefined;
+  const context = { tx, stack, isRollback: Boolean(revision?.rollbackOf) };
+  const all = contentOf(tx, revision)
+    .entries.filter(({ action }) => action >= Action.WRITE)
+    .map((entry) => writesOf(context, entry));
+  return { specs: all.flatMap(({ specs }) => specs), growth: growthOf(all) };
+}
+
+function growthOf(all: readonly Writes[]): StackUse {
+  return sumUse(all.flatMap(({ changes }) => changes).map((change) => maxUse(change, NO_USE)));
+}
+
+function writesOf(
+  { tx, stack, isRollback }: Pick<PlanContext, 'tx' | 'stack' | 'isRollback'>,
+  entry: StackEntry,
+): Writes {
   const service = serviceOf(entry);
   const current = findByName(tx, 'service', nameOf(service.spec));
   const spec = mergedSpec(service, current?.spec);

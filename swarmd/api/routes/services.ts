@@ -213,6 +213,8 @@ async function readUpdate(
     version: { index: version },
     spec: complete,
     rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
+    // A spec that was read has a runtime, which `docker stack deploy` does not send.
+    isRedeploy: !json.object('TaskTemplate')?.has('Runtime'),
   };
   return { update, current, notes: { inUse, warnings } };
 }

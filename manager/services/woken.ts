@@ -1,0 +1,28 @@
+import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { isSleeping } from '../model/autoscale.ts';
+import { isDirty } from '../model/dirty.ts';
+import { nextLogicalTime } from '../model/logical-time.ts';
+import type { ReadTx } from '../store/types.ts';
+
+/**
+ * A sleeping service has no task to replace, so the orchestrator would start no update, and a bad
+ * release would escape its failure action.
+ */
+export function withWakingUpdate(
+  tx: ReadTx,
+  stored: Service,
+  service: Service,
+  now: number,
+): Service {
+  if (!isSleeping(stored) || service.updateStatus) return service;
+  const old = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
+  if (!isDirty(service, old, undefined)) return service;
+  const updateStatus = {
+    state: UpdateState.UPDATING,
+    message: 'update in progress',
+    startedAt: new Date(now),
+    logicalTime: nextLogicalTime(stored, tx.find('task', { serviceId: stored.id }), now),
+  };
+  return { ...service, updateStatus };
+}
