@@ -6,7 +6,8 @@ export type CanaryPhase =
   | 'awaiting_promotion'
   | 'promoted'
   | 'failed'
-  | 'cancelled';
+  | 'cancelled'
+  | 'skipped';
 
 /** `passed_by_health`: there were too few requests to measure. */
 export type CanaryVerdict = 'pending' | 'passed' | 'passed_by_health' | 'failed';

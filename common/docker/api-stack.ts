@@ -227,6 +227,8 @@ export interface StackServiceStatus {
   readonly Desired: number;
   /** The task whose logs explain a failure. */
   readonly FailedTask?: string;
+  /** Its canary, while one is active. */
+  readonly CanaryID?: string;
   /** The names of its sidecars. */
   readonly Sidecars?: readonly string[];
 }

@@ -7,6 +7,7 @@ import {
   type StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { activeCanary } from '../model/canary.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -122,6 +123,7 @@ export function statusOf(tx: ReadTx, name: string, { key, progress }: Row): Stac
   const service = findByName(tx, 'service', name);
   const { id, spec } = service ?? {};
   const sidecars = sidecarsIn(spec?.task).map((sidecar) => sidecar.name);
+  const canary = service && activeCanary(service);
   return {
     Key: key,
     Name: name,
@@ -132,6 +134,7 @@ export function statusOf(tx: ReadTx, name: string, { key, progress }: Row): Stac
     UpToDate: upToDate,
     Desired: desired,
     ...(failedTask ? { FailedTask: failedTask } : {}),
+    ...(canary ? { CanaryID: canary.id } : {}),
     ...(sidecars.length > 0 ? { Sidecars: sidecars } : {}),
   };
 }

@@ -35,7 +35,7 @@ export const OTHER_ROUTES = {
     ...['/exec/:id/resize', '/exec/:id/start', '/jobs/:id/run', '/networks/:id/disconnect'],
     ...['/nodes/:id/drain', '/services/rebalance', '/stacks/:name/rollback'],
     ...['/webhooks/:id/test', '/certificates/:name/renew', '/stacks/:name/files'],
-    ...['stop', 'start', 'restart'].map((action) => `/services/:id/${action}`),
+    ...['stop', 'start', 'restart', 'promote'].map((action) => `/services/:id/${action}`),
     ...['/backups/create', '/backup-runs/:id/cancel', '/backup-targets/:id/verify'],
     ...['/auth', '/grpc', '/plugins/*', '/session', '/swarm/leave', '/swarm/unlock'],
     ...['/volume-moves/create', '/volume-moves/:id/cancel'],

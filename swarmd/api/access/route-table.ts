@@ -121,6 +121,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /services/{id}/stop': ['operate', 'service.stop', { redact: 'none' }],
   'POST /services/{id}/start': ['operate', 'service.start', { redact: 'none' }],
   'POST /services/{id}/restart': ['operate', 'service.restart', { redact: 'none' }],
+  'POST /services/{id}/promote': ['operate', 'service.promote', { redact: 'none' }],
   'POST /services/{id}/run': ['exec', 'service.run'],
   'POST /services/rebalance': ['admin', 'service.rebalance'],
 

@@ -15,6 +15,7 @@ const PHASES: Partial<Record<Phase, Api.CanaryPhase>> = {
   [Phase.PROMOTED]: 'promoted',
   [Phase.FAILED]: 'failed',
   [Phase.CANCELLED]: 'cancelled',
+  [Phase.SKIPPED]: 'skipped',
 };
 
 export function canaryStatusToApi(status: CanaryStatus): Api.CanaryStatus {

@@ -1,5 +1,5 @@
 import type * as Api from '../../../common/docker/api-types.ts';
-import { runSpecOf } from '../../../manager/index.ts';
+import { isSleeping, runSpecOf } from '../../../manager/index.ts';
 import type { Endpoint, Service } from '../../../proto/gen/swarm/objects.ts';
 import {
   type JobStatus,
@@ -41,6 +41,7 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api
     Spec: { Name: '', ...specToApi(service.spec ?? { networks: [] }) },
     ...optional('PreviousSpec', service.previousSpec && specToApi(service.previousSpec)),
     ...optional('Stopped', service.stopped && true),
+    ...optional('Sleeping', isSleeping(service) || undefined),
     ...optional('CanaryStatus', service.canaryStatus && canaryStatusToApi(service.canaryStatus)),
     ...optional('AutoscaleStatus', autoscaleStatusToApi(service)),
     Endpoint: endpointToApi(service.endpoint),

@@ -9,6 +9,7 @@ import type { ApiEvent, EventType } from './event-hub.ts';
 import { moveEvents } from './move-events.ts';
 import { policyEvents } from './policy-events.ts';
 import { certificateEvents, routeConfigEvents } from './route-events.ts';
+import { servicePolicyEvents } from './service-policy-events.ts';
 import { taskEvents } from './task-events.ts';
 
 const KINDS: Partial<Record<StoreChange['kind'], EventType>> = {
@@ -36,22 +37,28 @@ export function clusterEvents(commit: Commit, now: number): ApiEvent[] {
     if (change.kind === 'task') return taskEvents(change, now);
     if (change.kind === 'certificate') return certificateEvents(change, now);
     if (change.kind === 'routeConfig') return routeConfigEvents(change, now);
-    const type = KINDS[change.kind];
-    const changed = change.type === 'update' ? differences(change) : {};
-    if (!type || !changed) return [];
-    const { id, meta } = change.object;
-    const time = change.type === 'create' ? meta?.createdAt : meta?.updatedAt;
-    return [
-      {
-        type,
-        action: change.type,
-        id,
-        attributes: { name: nameOf(change.object), ...changed },
-        scope: 'swarm',
-        timeMs: change.type === 'remove' ? now : (time?.getTime() ?? now),
-      },
-    ];
+    if (change.kind === 'service' && change.type === 'update')
+      return [...servicePolicyEvents(change.old, change.object, now), ...objectEvents(change, now)];
+    return objectEvents(change, now);
   });
+}
+
+function objectEvents(change: StoreChange, now: number): ApiEvent[] {
+  const type = KINDS[change.kind];
+  const changed = change.type === 'update' ? differences(change) : {};
+  if (!type || !changed) return [];
+  const { id, meta } = change.object;
+  const time = change.type === 'create' ? meta?.createdAt : meta?.updatedAt;
+  return [
+    {
+      type,
+      action: change.type,
+      id,
+      attributes: { name: nameOf(change.object), ...changed },
+      scope: 'swarm',
+      timeMs: change.type === 'remove' ? now : (time?.getTime() ?? now),
+    },
+  ];
 }
 
 /** Undefined when there is nothing to tell. */

@@ -103,6 +103,13 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     return { Warnings: answered(manager, service, notes) };
   });
 
+  app.post<ById>('/services/:id/promote', async (request, reply) => {
+    const manager = requireManager(node);
+    const { id } = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
+    await controlFor(manager, request).promoteService({ serviceId: id });
+    return reply.code(204).send();
+  });
+
   app.post('/services/plan', async (request) => {
     const manager = requireManager(node);
     return plan(manager, request, await readCreation(components, manager, request));

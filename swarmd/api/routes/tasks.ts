@@ -94,6 +94,8 @@ function matches(manager: ManagerApi, filters: Filters, task: Task): boolean {
 }
 
 function isUpToDate(tx: ReadTx, task: Task): boolean {
+  // The Docker CLI would count a canary's tasks, and report success before the verdict.
+  if (task.canary) return false;
   const service = tx.get('service', task.serviceId);
   return service !== undefined && !isDirty(service, task, tx.get('node', task.nodeId));
 }

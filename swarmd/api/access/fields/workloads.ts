@@ -136,14 +136,14 @@ export const WORKLOAD_FIELDS = {
     Services: {
       [STACK]: (service: { ID?: string }, reader: Reader) =>
         service.ID ? stackOfStored('service')(service, reader) : reader.stack,
-      $: 'Key Name ID State UpToDate Desired FailedTask Sidecars',
+      $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Sidecars',
       Message: message,
       Warning: message,
     },
   }),
   member: fieldsOf<StackMember>()({
     [STACK]: stackOfStored('service'),
-    $: 'Key Name ID State UpToDate Desired FailedTask Started Completed Serving Job Unplaced OnDemand Sidecars',
+    $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Started Completed Serving Job Unplaced OnDemand Sidecars',
     DependsOn: 'Key Condition Optional Restart',
     Message: message,
     Warning: message,
