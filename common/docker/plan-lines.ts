@@ -1,6 +1,7 @@
 // The text of plans, for the CLI and the dashboard.
 
 import { escapeLine } from '../escape.ts';
+import { SERVICE_POLICY_LABELS } from '../service-policies/labels.ts';
 import {
   type FieldChange,
   POLICY_FIELD,
@@ -41,6 +42,7 @@ export function dataLines(data: readonly StackData[]): string[] {
 }
 
 function isAlwaysShown({ Path }: FieldChange): boolean {
+  if (Object.values(SERVICE_POLICY_LABELS).some((label) => Path === `Labels.${label}`)) return true;
   return [ROUTE_FIELD, POLICY_FIELD].some((field) => Path.startsWith(`${field}[`));
 }
 

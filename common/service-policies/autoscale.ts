@@ -23,7 +23,7 @@ const DEFAULT_DOWN_DELAY_MS = 300_000;
 const TARGET_MIN = 0.01;
 const EXAMPLE = 'Write the whole policy, such as min=2,max=20,cpu=70.';
 
-const SYNTAX: Syntax<AutoscalePolicy> = {
+export const AUTOSCALE_SYNTAX: Syntax<AutoscalePolicy> = {
   name: 'autoscale',
   options: {
     min: (value) => ({ min: replicasOf('autoscale min', value) }),
@@ -45,7 +45,7 @@ const SYNTAX: Syntax<AutoscalePolicy> = {
 /** Applies the defaults. Undefined for `none`. */
 export function parseAutoscale(text: string): AutoscalePolicy | undefined {
   if (isNoPolicy(text)) return undefined;
-  const given = parseOptions(SYNTAX, text);
+  const given = parseOptions(AUTOSCALE_SYNTAX, text);
   const { min = 1, max, rps = 0, concurrency = 0, downDelayMs = DEFAULT_DOWN_DELAY_MS } = given;
   if (max === undefined) throw invalid('autoscale needs max', EXAMPLE);
   if (max === 0) throw expected('autoscale max', '0', 'at least 1');

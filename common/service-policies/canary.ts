@@ -1,8 +1,7 @@
-import { booleanOf } from '../boolean.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { SERVICE_POLICY_LIMITS as LIMITS } from '../limits/service-policies.ts';
 import { expected, switchOf } from '../routes/values.ts';
-import { isNoPolicy } from './labels.ts';
+import { isDefaultPolicy, isNoPolicy } from './labels.ts';
 import { formatPeriod, parseOptions, periodOf, type Syntax } from './options.ts';
 
 /** Has the shape of the stored message, which clients cannot import. */
@@ -24,7 +23,7 @@ export const DEFAULT_CANARY: CanaryPolicy = {
 const RESERVED_HEADER =
   /^(host|cookie|authorization|connection|upgrade|te|content-length|transfer-encoding|forwarded|x-forwarded-.*|x-real-ip)$/i;
 
-const SYNTAX: Syntax<CanaryPolicy> = {
+export const CANARY_SYNTAX: Syntax<CanaryPolicy> = {
   name: 'canary',
   options: {
     steps: (value) => ({ steps: stepsOf(value) }),
@@ -42,9 +41,7 @@ const SYNTAX: Syntax<CanaryPolicy> = {
 /** Applies the defaults, which `true` selects. Undefined for `none`. */
 export function parseCanary(text: string): CanaryPolicy | undefined {
   if (isNoPolicy(text)) return undefined;
-  // "1" is more likely a percentage than a boolean.
-  const isDefault = !/\d/.test(text) && booleanOf(text.trim());
-  return { ...DEFAULT_CANARY, ...parseOptions(SYNTAX, isDefault ? '' : text) };
+  return { ...DEFAULT_CANARY, ...parseOptions(CANARY_SYNTAX, isDefaultPolicy(text) ? '' : text) };
 }
 
 export function formatCanary({ steps, intervalMs, isManual, header }: CanaryPolicy): string {

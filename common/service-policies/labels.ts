@@ -12,3 +12,7 @@ export const SERVICE_POLICIES_FEATURE_LEVEL = 3;
 export function isNoPolicy(text: string): boolean {
   return /^(|none|off|false|no)$/i.test(text.trim());
 }
+
+export function isDefaultPolicy(text: string): boolean {
+  return /^(true|on|yes)$/i.test(text.trim());
+}

@@ -6,7 +6,7 @@ import { SERVICE_POLICY_LIMITS } from '../limits/service-policies.ts';
 import { quoted } from '../routes/address.ts';
 import { expected, millisecondsOf } from '../routes/values.ts';
 import { closestWord } from '../spelling.ts';
-import { splitPair } from '../text.ts';
+import { splitOnce } from '../text.ts';
 import type { ServicePolicyName } from './labels.ts';
 
 /** Covers at least two reports of samples. */
@@ -20,25 +20,36 @@ export interface Syntax<Policy> {
 }
 
 export function parseOptions<Policy>(syntax: Syntax<Policy>, text: string): Partial<Policy> {
+  const given: Partial<Policy> = {};
+  for (const [key, value = ''] of splitOptions(syntax, text))
+    Object.assign(given, syntax.options[key]?.(value));
+  return given;
+}
+
+/** Checks the keys only. A key without `=` has no value. */
+export function splitOptions<Policy>(
+  syntax: Syntax<Policy>,
+  text: string,
+): Map<string, string | undefined> {
   const { name, options } = syntax;
   checkLimit(SERVICE_POLICY_LIMITS.text, name, text.length);
-  const given: Partial<Policy> = {};
-  const seen = new Set<string>();
+  const given = new Map<string, string | undefined>();
   for (const field of text.split(/[,\n]/).filter((one) => one.trim())) {
-    const [written, value] = splitPair(field.trim());
+    const [written, value] = splitOnce(field.trim(), '=');
     const key = written.trim().toLowerCase().replaceAll('_', '-');
-    const parse = Object.hasOwn(options, key) ? options[key] : undefined;
-    if (!parse) throw invalid(`unknown ${name} option ${quoted(written)}`, hintFor(syntax, key));
-    if (seen.has(key)) throw invalid(`${name} option ${key} is given twice`);
-    if (value.includes('='))
+    if (!Object.hasOwn(options, key))
+      throw invalid(`unknown ${name} option ${quoted(written)}`, hintFor(syntax, key));
+    if (given.has(key)) throw invalid(`${name} option ${key} is given twice`);
+    if (value === '') throw invalid(`${name} option ${key} is empty`);
+    if (value?.includes('='))
       throw invalid(`invalid ${name} option ${quoted(field)}`, 'Separate options with commas.');
-    seen.add(key);
-    Object.assign(given, parse(value.trim()));
+    given.set(key, value?.trim());
   }
   return given;
 }
 
 function hintFor<Policy>({ options, hints }: Syntax<Policy>, key: string): string {
+  if (/^[a-z-]+[: ]/.test(key)) return 'Write options as key=value, separated by commas.';
   const keys = Object.keys(options);
   const closest = closestWord(key, keys) ?? keys.find((one) => key.includes(one));
   return (

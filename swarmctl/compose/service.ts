@@ -1,6 +1,7 @@
 /** A service of the resolved Compose model. */
 
 import type { WrittenRoute } from './routes.ts';
+import type { WrittenPolicy } from './service-policies.ts';
 import type { Bytes, Extensible, Mapping, Nanoseconds, Variables } from './values.ts';
 import type { VolumePolicies } from './volume-policies.ts';
 
@@ -103,6 +104,8 @@ export interface Service extends Extensible {
   volumes?: Mount[];
   volumes_from?: string[];
   working_dir?: string;
+  'x-autoscale'?: WrittenPolicy;
+  'x-canary'?: WrittenPolicy;
   'x-routes'?: WrittenRoute[];
 }
 

@@ -1,6 +1,7 @@
 import { hasSchedule } from '../../../common/cron/labels.ts';
 import { isIngressPort, mayConflict } from '../../../common/net/published-ports.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -8,7 +9,6 @@ import {
   StackChange,
   type StackEntry,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { activeCanary } from '../../model/canary.ts';
 import { isDirty } from '../../model/dirty.ts';
 import { isJob } from '../../model/modes.ts';
@@ -104,11 +104,17 @@ export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
 function creationOf(spec: ServiceSpec | undefined): StackChange {
   const change = changeOf('service', nameOf(spec), 'create');
   const mounts = policyMounts(spec).map(({ mount }) => mount);
-  if (!spec || (!spec.routing && mounts.length === 0)) return change;
+  const labels = Object.entries(spec?.annotations?.labels ?? {}).filter(([key]) =>
+    [ROUTES_LABEL, CANARY_LABEL, AUTOSCALE_LABEL].includes(key),
+  );
+  if (labels.length + mounts.length === 0) return change;
   const task = { runtime: { $case: 'container', container: { mounts } } } as const;
-  const labelled = (label: string) =>
-    ServiceSpec.fromPartial({ annotations: { labels: { [ROUTES_LABEL]: label } }, task });
-  return { ...change, before: withoutPolicies(labelled('')), after: labelled(routesLabelOf(spec)) };
+  const before = withoutPolicies(ServiceSpec.fromPartial({ annotations: {}, task }));
+  const after = ServiceSpec.fromPartial({
+    annotations: { labels: Object.fromEntries(labels) },
+    task,
+  });
+  return { ...change, before, after };
 }
 
 /** Records the replicas and credentials that an update would keep, since `current` is gone by the write. */

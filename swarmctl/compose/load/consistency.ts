@@ -3,6 +3,7 @@ import { ComposeError } from '../compose-error.ts';
 import type { ModelPath, Project, Service } from '../project.ts';
 import { referencesOf } from './normalize.ts';
 import { checkRoutes } from './routes.ts';
+import { checkServicePolicies } from './service-policies.ts';
 import { suggestion } from './tree.ts';
 
 /** `path` is within the service. */
@@ -15,6 +16,7 @@ export function checkConsistency(
   locate: (path: ModelPath) => string,
 ): void {
   checkRoutes(project, locate);
+  checkServicePolicies(project, locate);
   for (const [name, service] of Object.entries(project.services)) {
     const fail: Fail = (path, problem) => {
       throw new ComposeError(locate(['services', name, ...path]), `service "${name}" ${problem}`);

@@ -27,10 +27,10 @@ const SUCCESSORS: ReadonlyMap<string, string> = new Map([
  */
 export function decode(schema: Schema | undefined, raw: Tree, scope: Scope, path: ModelPath): Tree {
   if (raw.value === null) return { at: raw.at, value: null };
-  if (schema?.kind === 'scalar' && schema.orMapping && isMapping(raw.value)) {
-    return decode(schema.orMapping, raw, scope, path);
-  }
   const tree = schema?.expand?.(raw, scope, path) ?? raw;
+  if (schema?.kind === 'scalar' && schema.orMapping && isMapping(tree.value)) {
+    return decode(schema.orMapping, tree, scope, path);
+  }
   const { at, value } = tree;
   if (isList(value)) {
     if (schema && schema.kind !== 'list') throw mismatch(schema, raw, path);

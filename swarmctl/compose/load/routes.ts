@@ -5,18 +5,10 @@ import { type Route, routeName } from '../../../common/routes/route.ts';
 import { ComposeError } from '../compose-error.ts';
 import type { ModelPath, Project } from '../project.ts';
 import { ROUTES_KEY, routeOf, type WrittenRoute } from '../routes.ts';
-import { string } from './scalars.ts';
-import { list, object, type ScalarSchema, type Scope } from './schema.ts';
+import { option, string } from './scalars.ts';
+import { list, object, type Scope } from './schema.ts';
 import { oneOrMany } from './short-forms.ts';
 import { entriesOf, errorAt, fingerprint, itemsOf, pathText, plain, type Tree } from './tree.ts';
-
-/** An unset variable yields an empty value, which must not switch an option on. */
-const option: ScalarSchema = {
-  kind: 'scalar',
-  expected: 'a string, a number or a boolean',
-  parse: (value) => (value === '' ? undefined : value),
-  printsZero: true,
-};
 
 const allow = list(string, {
   expand: oneOrMany,

@@ -153,3 +153,11 @@ function durationText(ns: number): string {
   if (ns < 1e3) return `${ns}ns`;
   return ns < 1e6 ? `${ns / 1e3}µs` : formatDuration(ns / 1e6);
 }
+
+/** An unset variable yields an empty value, which must not switch an option on. */
+export const option: ScalarSchema = {
+  kind: 'scalar',
+  expected: 'a string, a number or a boolean',
+  parse: (value) => (value === '' ? undefined : value),
+  printsZero: true,
+};

@@ -31,6 +31,7 @@ import {
   text,
 } from './scalars.ts';
 import { list, map, type ObjectSchema, object, type Schema, type Scope } from './schema.ts';
+import { servicePolicies } from './service-policies.ts';
 import { expandDevice, expandExternal, fromList, fromString, oneOrMany } from './short-forms.ts';
 import * as parts from './spec-parts.ts';
 import {
@@ -230,6 +231,7 @@ export const SERVICE = object({
   volumes_from: stringSet,
   working_dir: string,
   [ROUTES_KEY]: routes,
+  ...servicePolicies,
 });
 
 function resources(fields: ObjectSchema['fields'], complete: Schema['complete']): Schema {

@@ -3,6 +3,7 @@ import { checkExtensionKey, optionsOf } from './extensions.ts';
 import { KEY_RULES, type KeyRule } from './keys.ts';
 import { Report } from './report.ts';
 import { checkTopLevelRoutes } from './routes.ts';
+import { checkTopLevelServicePolicies } from './service-policies.ts';
 import { checkTopLevelPolicies } from './volume-policies.ts';
 
 interface KeyNode {
@@ -35,6 +36,7 @@ export function extensionWarnings(loaded: LoadedProject): string[] {
   const report = new Report((path) => loaded.locate(path));
   visit(project, keyTree(false), '', report);
   checkTopLevelRoutes({ project, loaded, report });
+  checkTopLevelServicePolicies({ project, loaded, report });
   checkTopLevelPolicies({ project, loaded, report });
   for (const [key, service] of Object.entries(project.services))
     optionsOf('services.*', service, report.at('services', key));

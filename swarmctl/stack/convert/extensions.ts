@@ -5,6 +5,7 @@ import { parseCronLabels } from '../../../common/cron/settings.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import type { Extensible, Mapping } from '../../compose/project.ts';
 import { ROUTES_KEY } from '../../compose/routes.ts';
+import { SERVICE_POLICY_KEYS } from '../../compose/service-policies.ts';
 import { POLICY_KEYS } from '../../compose/volume-policies.ts';
 import type { Report } from './report.ts';
 
@@ -45,12 +46,15 @@ export function checkExtensionKey(place: string, key: string, report: Report): v
   const options = Object.keys(EXTENSION_OPTIONS[place as Place] ?? {});
   const option = closestWord(key.replace(/^x-(swarm.)?/, ''), options);
   const policy = closestPolicyKey(key);
+  const servicePolicy = closestServicePolicyKey(key);
   if (key === EXTENSION) {
     if (options.length === 0) report.refuse('belongs on a service, a port or a top-level volume');
-  } else if (key === ROUTES_KEY) {
+  } else if (key === ROUTES_KEY || key === servicePolicy) {
     if (place !== 'services.*') report.refuse('belongs directly under a service');
   } else if (/^x-(swarm.)?routes?$/i.test(key)) {
     report.refuse(`unknown key; did you mean ${ROUTES_KEY}?`);
+  } else if (servicePolicy) {
+    report.warn(`ignored; did you mean ${servicePolicy}?`);
   } else if (policy) {
     if (!POLICY_PLACES.includes(place))
       report.warn(`ignored: ${policy} belongs under a top-level volume`);
@@ -97,6 +101,13 @@ function closestPolicyKey(key: string): string | undefined {
   return POLICY_KEYS.find((known) => name.startsWith(known)) ?? closestWord(name, POLICY_KEYS);
 }
 
+function closestServicePolicyKey(key: string): string | undefined {
+  return closestWord(
+    key.replace(/^(x-(swarm.)?)?/, 'x-').replace(/ing$/, 'e'),
+    SERVICE_POLICY_KEYS,
+  );
+}
+
 function knownEntries(value: unknown, known: readonly string[], report: Report): object {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return report.refuse(`expected a mapping of ${known.join(', ')}`) ?? {};
@@ -104,8 +115,9 @@ function knownEntries(value: unknown, known: readonly string[], report: Report):
   const entries = Object.entries(value).filter(([key]) => {
     if (known.includes(key)) return true;
     const policy = closestPolicyKey(key);
-    const closest = /^(x-)?routes?$/.test(key)
-      ? `${ROUTES_KEY}, directly under the service`
+    const ofService = /^(x-)?routes?$/.test(key) ? ROUTES_KEY : closestServicePolicyKey(key);
+    const closest = ofService
+      ? `${ofService}, directly under the service`
       : (closestWord(key, known) ?? (policy && `${policy}, directly under a top-level volume`));
     const hint = closest ? `did you mean ${closest}?` : `expected ${known.join(', ')}`;
     return report.at(key).refuse(`unknown option; ${hint}`);

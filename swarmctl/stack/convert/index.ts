@@ -11,6 +11,7 @@ import { Report } from './report.ts';
 import { checkTopLevelRoutes } from './routes.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
 import { convertService } from './service.ts';
+import { checkTopLevelServicePolicies } from './service-policies.ts';
 import { groupSidecars } from './sidecar-groups.ts';
 import { foldSidecars } from './sidecars.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
@@ -35,6 +36,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   };
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
   checkTopLevelRoutes(stack);
+  checkTopLevelServicePolicies(stack);
   checkTopLevelPolicies(stack);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');

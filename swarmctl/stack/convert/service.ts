@@ -22,6 +22,7 @@ import { convertEndpoint } from './ports.ts';
 import { convertResources } from './resources.ts';
 import { routeLabels } from './routes.ts';
 import { type ServiceScope, stackLabels } from './scope.ts';
+import { servicePolicyLabels } from './service-policies.ts';
 import { nonEmpty, sortedBy } from './values.ts';
 
 /** The parts of a conversion that depend on other services. */
@@ -49,6 +50,7 @@ export function convertService(
     ...service.deploy?.labels,
     ...serviceLabels,
     ...routeLabels(scope),
+    ...servicePolicyLabels(scope),
     [STACK_IMAGE_LABEL]: image,
   });
   const isAwaited = awaited.has(key);

@@ -4,6 +4,7 @@ import { append } from '../../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { ROUTES_KEY } from '../../compose/routes.ts';
+import { SERVICE_POLICY_KEYS } from '../../compose/service-policies.ts';
 import { joinedService } from '../../compose/sidecars.ts';
 import { EXTENSION } from './extensions.ts';
 import { type ServiceScope, type StackScope, serviceScope } from './scope.ts';
@@ -26,6 +27,7 @@ const OF_TASK = [
     'extra_hosts',
     'ports',
     ROUTES_KEY,
+    ...SERVICE_POLICY_KEYS,
   ].map((key) => [key]),
   ...['endpoint_mode', 'update_config', 'rollback_config'].map((key) => ['deploy', key]),
   ...['preferences', 'max_replicas_per_node'].map((key) => ['deploy', 'placement', key]),

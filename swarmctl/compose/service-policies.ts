@@ -1,0 +1,19 @@
+/** The service keys `x-canary` and `x-autoscale`. */
+import type { ServicePolicyName } from '../../common/service-policies/labels.ts';
+import { normalizePolicy } from '../../common/service-policies/normalize.ts';
+
+export const SERVICE_POLICY_KEYS = ['x-canary', 'x-autoscale'] as const;
+
+/** A mapping of the flag's options, `true` for the defaults, or `false` for no policy. */
+export type WrittenPolicy = boolean | Readonly<Record<string, string | number | boolean>>;
+
+/** Undefined without a policy. Throws `SwarmError`. */
+export function policyLabelOf(
+  name: ServicePolicyName,
+  written: WrittenPolicy | undefined,
+): string | undefined {
+  if (!written) return undefined;
+  const options = Object.entries(written).map(([key, value]) => `${key}=${value}`);
+  // An empty text would mean no policy.
+  return normalizePolicy(name, `${options.join(',')},`);
+}
