@@ -80,6 +80,7 @@ const PROGRAM: Table = {
       create: () => import('./commands/service/create.ts'),
       'update rollback': () => import('./commands/service/update.ts'),
       'ls list ps inspect rm remove scale': () => import('./commands/service/service.ts'),
+      promote: () => import('./commands/service/promote.ts'),
       logs: () => import('./commands/service/logs.ts'),
       rebalance: () => import('./commands/service/rebalance.ts'),
       stats: () => import('./commands/service/stats.ts'),

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type BackupRunObject, hasRunEnded } from '../../common/docker/api-backups.ts';
 import { type Context, print } from '../context.ts';
 import { Lines } from '../output/lines.ts';
-import { Reconnect } from '../stack/reconnect.ts';
+import { Reconnect } from '../reconnect.ts';
 import { runOutcome, runStatus, runTitle } from './run-status.ts';
 
 const POLL_MS = 250;

@@ -6,17 +6,24 @@ const DEFAULT_COLUMNS = 80;
 /** On a terminal some lines that are rewritten; elsewhere each line whenever it changes. None when quiet. */
 export class Lines {
   readonly #context: Context;
-  readonly #quiet: boolean;
+  readonly isQuiet: boolean;
   #shown: readonly string[] = [];
 
   constructor(context: Context, { quiet = false }: { quiet?: boolean } = {}) {
     this.#context = context;
-    this.#quiet = quiet;
+    this.isQuiet = quiet;
+  }
+
+  /** Prints lines that stay, above those of the next `show`. */
+  log(lines: readonly string[]): void {
+    if (this.isQuiet) return;
+    if (this.#context.isTerminal) this.show([]);
+    for (const line of lines) print(this.#context, escapeLine(line));
   }
 
   show(given: readonly string[]): void {
     const lines = given.map(escapeLine);
-    if (this.#quiet || lines.join('\n') === this.#shown.join('\n')) return;
+    if (this.isQuiet || lines.join('\n') === this.#shown.join('\n')) return;
     const { isTerminal, out } = this.#context;
     if (isTerminal) {
       if (this.#shown.length > 0) out.raw.write(`\x1b[${this.#shown.length}A\r\x1b[J`);

@@ -7,6 +7,10 @@ import type {
 import { binarySize } from '../../common/docker/units.ts';
 import { type Context, print } from '../context.ts';
 import { routesOf } from '../service/routes.ts';
+import { comparisonTable, phaseText, verdictText } from './canary.ts';
+import { ago } from './human.ts';
+
+const DECISIONS_SHOWN = 5;
 
 /** `service inspect --pretty`. */
 export async function printService(context: Context, service: ServiceObject): Promise<void> {
@@ -21,8 +25,10 @@ export async function printService(context: Context, service: ServiceObject): Pr
       Object.entries(spec.Labels ?? {}).map(([k, v]) => `${k}=${v}`),
     ),
     ...modeLines(service),
+    ...autoscaleLines(service),
     ...listLines('Warnings:', service.Warnings ?? []),
     ...updateStatusLines(service),
+    ...canaryLines(service),
     'Placement:',
     ...listLines(' Constraints:', placement?.Constraints ?? []),
     ...listLines(
@@ -65,6 +71,32 @@ function modeLines({ Spec: { Mode } }: ServiceObject): string[] {
     ];
   }
   return ['Service Mode:\tReplicated', ` Replicas:\t${Mode?.Replicated?.Replicas ?? 1}`];
+}
+
+function autoscaleLines({ AutoscaleStatus: status, Sleeping }: ServiceObject): string[] {
+  if (!status) return [];
+  return [
+    'Autoscale:',
+    ` Range:\t\t${status.Min}-${status.Max}${Sleeping ? ' (sleeping)' : ''}`,
+    ...(status.Limit ? [` Limited:\t${status.Limit.Message}`] : []),
+    ...status.Decisions.slice(-DECISIONS_SHOWN).map(
+      ({ At, From, To, Reason }) => ` ${ago(At, Date.now())}: ${From} -> ${To}, ${Reason}`,
+    ),
+  ];
+}
+
+function canaryLines({ CanaryStatus: status }: ServiceObject): string[] {
+  if (!status) return [];
+  const { EndedAt, Header, Results } = status;
+  return [
+    'Canary:',
+    ` State:\t\t${phaseText(status)}`,
+    EndedAt ? ` Ended:\t\t${ago(EndedAt, Date.now())}` : ` Header:\t${Header}`,
+    ...Results.flatMap((result, index) => [
+      ` ${verdictText(status, result, index)}`,
+      ...comparisonTable(result),
+    ]),
+  ];
 }
 
 function updateStatusLines({ UpdateStatus: status }: ServiceObject): string[] {

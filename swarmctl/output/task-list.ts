@@ -48,10 +48,13 @@ export async function printTasks(
       arrival: pullProgressNote(task, names.node),
     }))
     .flatMap((row) => (containersOf && !flags.quiet ? containerRows(row, containersOf) : row))
-    .sort((a, b) => naturalCompare(a.name, b.name) || newestFirst(a.task, b.task));
+    .sort(
+      (a, b) =>
+        naturalCompare(a.name, b.name) || canaryLast(a.task, b.task) || newestFirst(a.task, b.task),
+    );
   const rows = sorted.map((row, i) => ({
     ...row,
-    older: i > 0 && sorted[i - 1]?.name === row.name,
+    older: i > 0 && sorted[i - 1]?.name === row.name && !isLiveCanary(row.task),
   }));
   const id = ({ task }: TaskRow) => (flags.trunc && !flags.quiet ? shortId(task.ID) : task.ID);
   printList(context, rows, columns(flags, id), flags, id);
@@ -86,7 +89,7 @@ function columns(flags: TaskListFlags, id: (row: TaskRow) => string): Column<Tas
     {
       key: 'Name',
       header: 'NAME',
-      value: ({ name, older }) => (older && !flags.format ? ` \\_ ${name}` : name),
+      value: (row) => (flags.format ? row.name : nameCell(row)),
     },
     { key: 'Image', header: 'IMAGE', value: ({ task }) => imageOf(task, flags.trunc) },
     { key: 'Node', header: 'NODE', value: ({ node }) => node },
@@ -106,6 +109,10 @@ function columns(flags: TaskListFlags, id: (row: TaskRow) => string): Column<Tas
     { key: 'Error', header: 'ERROR', value: ({ task }) => errorOf(task, flags.trunc) },
     { key: 'Ports', header: 'PORTS', value: ({ task }) => portsOf(task) },
   ];
+}
+
+function nameCell({ name, older, task }: TaskRow): string {
+  return `${older ? ' \\_ ' : ''}${name}${task.CanaryID ? ' (canary)' : ''}`;
 }
 
 interface Names {
@@ -139,6 +146,15 @@ async function nameLookup(context: Context, tasks: readonly TaskObject[]): Promi
 function taskName(task: TaskObject, service: (id: string) => string): string {
   if (!task.ServiceID) return task.ID;
   return `${service(task.ServiceID)}.${task.Slot || task.NodeID || task.ID}`;
+}
+
+/** It runs beside the slot's task, and has not replaced it. */
+function isLiveCanary({ CanaryID, DesiredState }: TaskObject): boolean {
+  return Boolean(CanaryID) && (DesiredState === 'running' || DesiredState === 'ready');
+}
+
+function canaryLast(a: TaskObject, b: TaskObject): number {
+  return Number(Boolean(a.CanaryID)) - Number(Boolean(b.CanaryID));
 }
 
 function newestFirst(a: TaskObject, b: TaskObject): number {

@@ -13,6 +13,7 @@ import {
 } from '../options/parse.ts';
 import { addCronFlags, type CronFlags } from './cron-flags.ts';
 import { DRY_RUN } from './dry-run.ts';
+import { addPolicyFlags, type PolicyFlags } from './policy-flags.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
   new Option(flags, text).choices(choices);
@@ -21,7 +22,7 @@ const ACTIONS = ['pause', 'continue', 'rollback'];
 const ORDERS = ['stop-first', 'start-first'];
 
 /** Options that `service create` and `service update` share: one value each. */
-export interface CommonFlags extends HealthFlags, CronFlags {
+export interface CommonFlags extends HealthFlags, CronFlags, PolicyFlags {
   containerLabel?: string[];
   detach?: boolean;
   dryRun?: boolean;
@@ -72,7 +73,7 @@ export interface CommonFlags extends HealthFlags, CronFlags {
 export function addCommonFlags(command: Command): Command {
   refuseFlag(command, '--credential-spec <spec>', 'it is for Windows containers');
   refuseFlag(command, '--isolation <name>', 'Linux has only the default isolation', ['default']);
-  return addCronFlags(addHealthFlags(command))
+  return addPolicyFlags(addCronFlags(addHealthFlags(command)))
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option(...DRY_RUN)
     .option('-q, --quiet', 'do not print progress')

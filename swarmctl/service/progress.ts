@@ -8,6 +8,8 @@ import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
+import { Reconnect } from '../reconnect.ts';
+import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
 import {
@@ -22,6 +24,7 @@ import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
 
 const POLL_MS = 200;
+const POLL_MAX_MS = 10_000;
 const POLL_PAUSE_FACTOR = 2;
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 const ROLLING_BACK = new Set(['rollback_started', 'rollback_paused', 'rollback_completed']);
@@ -36,6 +39,7 @@ interface Count {
  * Follows a service until it has what its spec asks for and kept it for `verifyPeriodMs`.
  * Throws when its update is paused, a task's data stays unavailable, or a job has failed for good.
  * With the service from `before` an update, it also throws when that update is rolled back.
+ * Returns early when a canary awaits its promotion.
  */
 export async function waitUntilConverged(
   context: Context,
@@ -46,16 +50,37 @@ export async function waitUntilConverged(
   const screen = new Lines(context, options);
   const arrivals = new PreparingLines(context);
   const watch = new StartWatch(context.api, serviceId, performance.now());
+  const canary = new CanaryWatch(
+    context,
+    screen,
+    ({ ID }) => before !== undefined && ID !== before.CanaryStatus?.ID,
+  );
   let convergedAt: number | undefined;
   for (;;) {
     const began = performance.now();
-    const service = await context.api.get<ServiceObject>(`/services/${serviceId}`);
+    const service = await read<ServiceObject>(context, `/services/${serviceId}`);
     if (service.Stopped) return screen.show(['the change applies when the service is started']);
     if (isJob(service) && hasSchedule(service.Spec.Labels)) {
       return screen.show([`next run: ${nextRunText(await fetchJob(context, serviceId))}`]);
     }
+    const live = await canary.next(service);
+    canary.throwIfCancelled();
+    if (canary.phase === 'awaiting_promotion') return;
+    if (live) {
+      if (service.Spec.Mode?.Replicated?.Replicas === 0)
+        return screen.show(['the canary continues when the service has replicas']);
+      const isStarting = canary.phase === 'starting';
+      screen.show([
+        ...live,
+        ...(isStarting ? await canaryStartLines(context, service, arrivals) : []),
+      ]);
+      convergedAt = undefined;
+      await delay(CANARY_POLL_MS);
+      continue;
+    }
+    throwIfCanaryFailed(service, canary);
     const tasks = await upToDateTasks(context, serviceId);
-    const nodes = await context.api.get<NodeObject[]>('/nodes');
+    const nodes = await read<NodeObject[]>(context, '/nodes');
     const listedMs = performance.now() - began;
     const { Message } = service.UpdateStatus ?? {};
     if (hasKeptTasks(Message)) throw new CliError(`service ${Message}`);
@@ -76,7 +101,7 @@ export async function waitUntilConverged(
         count,
         volumeLines.length > 0 ? '' : waitingReason(tasks),
       );
-      if (count === undefined || count.done !== count.wanted) {
+      if (count === undefined || !hasEnoughTasks(service, count) || canary.phase === 'failed') {
         const failed = convergedAt === undefined ? [] : ['verify: Detected task failure'];
         screen.show([overall, ...volumeLines, ...preparing, ...listenWaitLines(tasks), ...failed]);
         convergedAt = undefined;
@@ -95,8 +120,73 @@ export async function waitUntilConverged(
       }
     }
     // The tasks of a large service take the manager long to list: leave it time for other work.
-    await delay(Math.max(POLL_MS, POLL_PAUSE_FACTOR * listedMs));
+    await delay(Math.max(POLL_MS, Math.min(POLL_MAX_MS, POLL_PAUSE_FACTOR * listedMs)));
   }
+}
+
+/** During a canary, scaling waits for the number of tasks, and not for the verdict. */
+export async function waitUntilScaled(context: Context, serviceId: string): Promise<void> {
+  const screen = new Lines(context);
+  const query = { ...filtersQuery([`id=${serviceId}`]), status: true };
+  for (;;) {
+    const [service] = await read<ServiceObject[]>(context, '/services', query);
+    if (!service) throw new CliError(`service ${serviceId} was removed`);
+    const { RunningTasks: done = 0, DesiredTasks: wanted = 0 } = service.ServiceStatus ?? {};
+    screen.show([overallLine(service, { done, wanted }, '')]);
+    if (done === wanted) return;
+    await delay(CANARY_POLL_MS);
+  }
+}
+
+/** Lasts through a change of leader or a daemon restart. */
+async function read<T>(
+  { api }: Context,
+  ...request: Parameters<Context['api']['get']>
+): Promise<T> {
+  const reconnect = new Reconnect();
+  for (;;) {
+    try {
+      return await api.get<T>(...request);
+    } catch (error) {
+      await reconnect.after(error);
+    }
+  }
+}
+
+async function canaryStartLines(
+  context: Context,
+  service: ServiceObject,
+  arrivals: PreparingLines,
+): Promise<string[]> {
+  const all = await read<TaskObject[]>(context, '/tasks', filtersQuery([`service=${service.ID}`]));
+  const tasks = all.filter(({ CanaryID }) => CanaryID === service.CanaryStatus?.ID);
+  const reason = waitingReason(tasks);
+  return [
+    ...(reason ? [`  ${reason}`] : []),
+    ...arrivals.next(service, tasks, await read<NodeObject[]>(context, '/nodes')),
+    ...listenWaitLines(tasks),
+  ];
+}
+
+/** Waits for the end of the rollback first. */
+function throwIfCanaryFailed({ Spec, UpdateStatus }: ServiceObject, canary: CanaryWatch): void {
+  if (canary.phase !== 'failed' || UpdateStatus?.State === 'rollback_started') return;
+  const outcome =
+    UpdateStatus?.State === 'rollback_completed'
+      ? 'service update rolled back'
+      : `service update failed: see "swarmctl why ${Spec.Name}"`;
+  throw new CliError([outcome, ...canary.failureLines()].join('\n'));
+}
+
+/** A command does not wait for the tasks that the autoscaler adds: they may never find a node. */
+function hasEnoughTasks(
+  { AutoscaleStatus, UpdateStatus }: ServiceObject,
+  { done, wanted }: Count,
+): boolean {
+  if (done === wanted) return true;
+  if (!AutoscaleStatus || /^(updating|rollback_started)$/.test(UpdateStatus?.State ?? ''))
+    return false;
+  return done >= Math.max(1, AutoscaleStatus.Min);
 }
 
 function printNotes(context: Context, { Spec }: ServiceObject, tasks: readonly TaskObject[]): void {
@@ -106,7 +196,7 @@ function printNotes(context: Context, { Spec }: ServiceObject, tasks: readonly T
 
 function upToDateTasks(context: Context, serviceId: string): Promise<TaskObject[]> {
   const query = filtersQuery([`service=${serviceId}`, '_up-to-date=true']);
-  return context.api.get<TaskObject[]>('/tasks', query);
+  return read<TaskObject[]>(context, '/tasks', query);
 }
 
 /** Undefined while a global service has no tasks yet. */

@@ -105,7 +105,7 @@ function isIdle(route: ApiRoute, wait: RouteWait): boolean {
 
 function routeLine(route: ApiRoute, wait: RouteWait): string {
   const target = route.Port > 0 ? `${route.ServiceName}:${route.Port}` : 'redirect';
-  const state = isIdle(route, wait) ? 'no replicas' : route.State;
+  const state = route.State !== 'serving' && isIdle(route, wait) ? 'no replicas' : route.State;
   return escapeLine(`  ${route.URL} -> ${target}${state === 'serving' ? '' : ` (${state})`}`);
 }
 

@@ -1,9 +1,9 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
-import type { Info, ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
-import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
+import { requireSupport } from './support.ts';
 
 export function hasRoutes(spec: Pick<ServiceSpec, 'Labels'> | undefined): boolean {
   return Boolean(spec?.Labels?.[ROUTES_LABEL]);
@@ -30,13 +30,8 @@ export async function applyRouteFlags(
   return { ...spec, Labels: label ? { ...others, [ROUTES_LABEL]: label } : others };
 }
 
-/** An older daemon would store the label and serve nothing. */
-export async function requireRouteSupport({ api }: Context): Promise<void> {
-  const { Swarm } = await api.get<Info>('/info');
-  if ((Swarm?.NodeFeatureLevel ?? 0) >= ROUTES_FEATURE_LEVEL) return;
-  throw new CliError(
-    `the daemon at ${api.host} does not support routes: upgrade the swarm to swarm-ts 0.3.0 or later`,
-  );
+export function requireRouteSupport(context: Context): Promise<void> {
+  return requireSupport(context, ROUTES_FEATURE_LEVEL, 'routes');
 }
 
 /** Throws if a route does not serve, except one that is the same in `before`. */
@@ -57,6 +52,7 @@ export async function waitForServiceRoutes(
     outcome: 'The service stays deployed.',
     quiet,
     isRequired: ({ Name }) => old.get(Name) !== wanted.get(Name),
-    isScaledToZero: () => service?.Stopped || spec?.Mode?.Replicated?.Replicas === 0,
+    isScaledToZero: () =>
+      service?.Stopped || (!service?.AutoscaleStatus && spec?.Mode?.Replicated?.Replicas === 0),
   });
 }

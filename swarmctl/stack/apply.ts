@@ -9,6 +9,7 @@ import { escapeLine } from '../output/text-output.ts';
 import { waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
 import { revisionsOf } from './api.ts';
+import { StackCanaries } from './canaries.ts';
 import { examine, type Failure, failureLines } from './failure-report.ts';
 import { progressLines } from './progress-lines.ts';
 import { isUnderWay, watchStack } from './watch.ts';
@@ -61,7 +62,20 @@ export async function followPlan(
     if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);
     return;
   }
-  const stack = await waitUntilDeployed(context, name, Revision, flags);
+  await followRevision(context, name, Revision, flags);
+}
+
+/** Follows a rollout to its end, or until it awaits the promotion of a canary. */
+export async function followRevision(
+  context: Context,
+  name: string,
+  revision: number,
+  flags: ApplyFlags,
+): Promise<void> {
+  const say = (text: string) => (flags.quiet ? undefined : print(context, text));
+  const stack = await waitUntilDeployed(context, name, revision, flags);
+  if (stack && isUnderWay(stack))
+    return say(`Revision ${revision} of stack ${name} continues after the promotion.`);
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
   await waitForRoutes(context, {
@@ -77,7 +91,7 @@ export async function followPlan(
   if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));
   const health = stack?.State === 'stopped' ? 'stopped' : 'healthy';
   const outcome = faulty.length === 0 ? health : 'deployed with warnings';
-  say(`Stack ${name} is ${outcome} at revision ${Revision}.`);
+  say(`Stack ${name} is ${outcome} at revision ${revision}.`);
 }
 
 /** Resolves with the stack, unless a later revision has replaced this one. */
@@ -90,6 +104,7 @@ async function waitUntilDeployed(
   const screen = new Lines(context, flags);
   const rows = context.isTerminal ? (context.out.raw.rows || DEFAULT_ROWS) - 2 : undefined;
   const failures = new Map<string, Promise<Failure>>();
+  const canaries = new StackCanaries(context, screen);
   let hasProgress = false;
   let followed = revision;
   for await (const stack of watchStack(context, name, revision)) {
@@ -104,13 +119,21 @@ async function waitUntilDeployed(
     }
     hasProgress ||= isUnderWay(stack);
     const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
-    if (hasProgress) screen.show([...heading, ...progressLines(stack, rows)]);
+    const live = (await canaries.next(stack)).slice(0, rows && Math.floor(rows / 2));
+    if (hasProgress)
+      screen.show([...heading, ...progressLines(stack, rows && rows - live.length), ...live]);
+    if (canaries.awaitsPromotion && followed === revision) return stack;
     if (isUnderWay(stack)) continue;
     if (stack.State !== 'failed' && followed === revision) return stack;
-    for (const failure of failures.values()) {
-      context.err.write(`\n${(await failureLines(context, await failure)).join('\n')}\n`);
+    const reports = canaries.failures();
+    for (const failure of await Promise.all(failures.values())) {
+      const { Key, ID = Key } = failure.service;
+      // A task's failure needs its logs; a canary's figures speak for themselves.
+      if (reports.has(ID) && !failure.service.FailedTask) continue;
+      reports.set(ID, [...(await failureLines(context, failure)), ...(reports.get(ID) ?? [])]);
     }
-    if (failures.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
+    for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
+    if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
     throw new CliError(`\n${escapeLine(await verdict(context, stack, revision))}`);
   }
   return undefined;

@@ -1,12 +1,13 @@
 /** Resolves the short names of a stack's services to services, tasks and containers. */
 import { Option } from 'commander';
 import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
-import type { TaskObject } from '../../common/docker/api-types.ts';
+import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
+import { filtersQuery, ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { parseCount } from '../options/parse.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { sleepingText } from '../service/sleeping.ts';
 
 export function indexOption(): Option {
   const help = 'the replica, by its number in "stack ps"';
@@ -41,7 +42,7 @@ export function requireMember(stack: StackObject, word: string): Member {
   throw new CliError(escapeLine(`stack ${stack.Name} has no service ${word}; it has ${known}`));
 }
 
-/** The tasks whose containers run, healthy ones first. `index` is a slot, or counts the nodes of a global service. */
+/** The tasks whose containers run, healthy and stable ones first. `index` is a slot, or counts the nodes of a global service. */
 export async function runningTasks(
   context: Pick<Context, 'api'>,
   { ID, Name }: Pick<StackServiceStatus, 'ID' | 'Name'>,
@@ -53,9 +54,14 @@ export async function runningTasks(
   const tasks = all.filter(hasProcess).sort(bySlot);
   const numberOf = (task: TaskObject) => task.Slot || tasks.indexOf(task) + 1;
   const matches = tasks.filter((task) => !index || numberOf(task) === index);
-  const rank = ({ Status }: TaskObject) => (Status.State === 'running' ? 0 : 1);
+  const rank = ({ Status, CanaryID }: TaskObject) =>
+    (Status.State === 'running' ? 0 : 2) + (CanaryID ? 1 : 0);
   const [first, ...others] = matches.sort((a, b) => rank(a) - rank(b));
   if (first) return [first, ...others];
+  const service = ID
+    ? await context.api.get<ServiceObject>(`/services/${ID}`).catch(ignoreNotFound)
+    : undefined;
+  if (service?.Sleeping) throw new CliError(sleepingText(service));
   throw new CliError(
     tasks.length > 0
       ? `service ${Name} has no running replica ${index}; it has ${tasks.map(numberOf).join(', ')}`

@@ -1,10 +1,12 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { StackObject, StackState } from '../../common/docker/api-stack.ts';
 import { CliError } from '../cli-error.ts';
 import { isNotFound } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { jsonLines } from '../output/json-lines.ts';
+import { Reconnect } from '../reconnect.ts';
+import { CANARY_POLL_MS } from '../service/canary-watch.ts';
 import { stackPath } from './api.ts';
-import { Reconnect } from './reconnect.ts';
 
 const UNDER_WAY: readonly StackState[] = ['deploying', 'rolling-back'];
 
@@ -28,6 +30,11 @@ export async function* watchStack(
         if (stack.Revision < revision) continue;
         reconnect.reset();
         yield stack;
+        // A canary's figures change without a change of the stack, so it is polled.
+        if (stack.Services.some(({ CanaryID }) => CanaryID)) {
+          await delay(CANARY_POLL_MS);
+          break;
+        }
       }
     } catch (error) {
       if (error === removed || isNotFound(error)) throw removed;

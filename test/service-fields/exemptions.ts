@@ -31,6 +31,8 @@ export const NOT_IN_CREATE_BODY: Exemptions = {
   networks: 'read by the allocator',
   'task.networks': 'read by the allocator',
   endpoint: 'read by the allocator',
+  canary: 'read by the canary controller',
+  autoscale: 'read by the autoscaler',
   routing: 'read by the entry nodes',
   annotations: 'copied to the task by the orchestrator',
   'task.logDriver': 'copied to the task by the orchestrator',

@@ -1,3 +1,6 @@
+export const CANARY = 'steps=5/20,interval=30s,manual,header=X-Preview';
+export const AUTOSCALE = 'min=0,max=5,cpu=50,rps=9,concurrency=4,idle=1m,down-delay=2m';
+
 /** The flags of both `service create` and `service update`. */
 const COMMON = `
   --endpoint-mode dnsrr --entrypoint sh --hostname h --init --limit-cpu 1 --limit-memory 1g
@@ -8,6 +11,7 @@ const COMMON = `
   --stop-signal SIGINT --tty --user u --workdir /d --cap-add NET_ADMIN --cap-drop CHOWN
   --health-cmd true --health-interval 1s --health-retries 5 --health-start-interval 4s
   --health-start-period 3s --health-timeout 2s
+  --canary ${CANARY} --autoscale ${AUTOSCALE}
   --update-delay 1s --update-failure-action continue --update-max-failure-ratio 0.5
   --update-monitor 2s --update-order start-first --update-parallelism 2
   --rollback-delay 1s --rollback-failure-action continue --rollback-max-failure-ratio 0.5

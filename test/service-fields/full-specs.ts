@@ -1,5 +1,5 @@
 import type * as Api from '../../common/docker/api-types.ts';
-import { ROUTES } from './flags.ts';
+import { AUTOSCALE, CANARY, ROUTES } from './flags.ts';
 
 const SECOND = 1e9;
 const File = { Name: 'f', UID: '1', GID: '2', Mode: 0o400 };
@@ -117,7 +117,12 @@ const PORT: Required<Api.EndpointPort> = {
 
 const FULL: Required<Api.ServiceSpec> = {
   Name: 'web',
-  Labels: { ...labels, 'swarm.routes': ROUTES.join(' ') },
+  Labels: {
+    ...labels,
+    'swarm.routes': ROUTES.join(' '),
+    'swarm.canary': CANARY,
+    'swarm.autoscale': AUTOSCALE,
+  },
   TaskTemplate: {
     ContainerSpec: CONTAINER,
     Resources: {

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { JsonReader } from '../../common/docker/json-reader.ts';
 import { withDerivedRoutes } from '../../manager/admission/routes/derive.ts';
+import { withDerivedPolicies } from '../../manager/admission/service/policy-labels.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeDescription } from '../../proto/gen/swarm/types.ts';
@@ -27,7 +28,10 @@ import { affecting, allFields } from './proto-fields.ts';
 
 const fromApi = (json: unknown) =>
   withDerivedRoutes(
-    serviceSpecFromApi(new JsonReader(JSON.parse(JSON.stringify(json)))),
+    withDerivedPolicies(
+      serviceSpecFromApi(new JsonReader(JSON.parse(JSON.stringify(json)))),
+      undefined,
+    ),
     undefined,
   );
 

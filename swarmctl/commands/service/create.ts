@@ -29,6 +29,7 @@ import {
 } from '../../service/generic-resources.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
+import { applyPolicyFlags } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
@@ -169,7 +170,7 @@ async function create(
   const bare = await bareSpec(context, image, args, flags);
   const routed = await applyRouteFlags(context, bare, flags.route);
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
-  const wanted = withRoutedOrder(bare, flagged, flags);
+  const wanted = await applyPolicyFlags(context, withRoutedOrder(bare, flagged, flags), flags);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const request = { body: spec, headers: await authHeaders(context, spec, flags) };
   if (flags.dryRun) return printServicePlan(context, '/services/plan', request);

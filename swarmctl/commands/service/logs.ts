@@ -6,6 +6,7 @@ import { copyOutput, frames, write } from '../../container/copy-output.ts';
 import type { Context } from '../../context.ts';
 import { formatLine, type LineFlags, parseLine, TaskPrefixes } from '../../logs/log-lines.ts';
 import { toTimestamp } from '../../options/parse.ts';
+import { printSleeping } from '../../service/sleeping.ts';
 
 export interface LogsFlags extends LineFlags {
   /** Sidecar names, and `MAIN_CONTAINER`. Default: all. */
@@ -76,6 +77,7 @@ async function findSource(context: Context, name: string): Promise<Source> {
   const id = encodeURIComponent(name);
   const service = await context.api.get<ServiceObject>(`/services/${id}`).catch(ignoreNotFound);
   if (service) {
+    printSleeping(context, [service]);
     const { Mode, TaskTemplate } = service.Spec;
     return {
       path: `/services/${service.ID}/logs`,

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { hasSchedule } from '../../../common/cron/labels.ts';
+import { isCanaryActive } from '../../../common/docker/api-service-policies.ts';
 import type { EndpointPort, ServiceObject } from '../../../common/docker/api-types.ts';
 import { consecutiveRanges } from '../../../common/ranges.ts';
 import { CliError } from '../../cli-error.ts';
@@ -12,9 +13,12 @@ import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../out
 import { bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
-import { waitUntilConverged } from '../../service/progress.ts';
+import { refuseManualScale } from '../../service/policy-flags.ts';
+import { waitUntilConverged, waitUntilScaled } from '../../service/progress.ts';
 import { hasRoutes, routesOf, waitForServiceRoutes } from '../../service/routes.ts';
-import { printServiceWarnings, printWarnings, type Warned } from '../../service/warnings.ts';
+import { printSleeping } from '../../service/sleeping.ts';
+import { submitUpdate } from '../../service/submit-update.ts';
+import { printServiceWarnings } from '../../service/warnings.ts';
 
 const COLUMNS: readonly Column<ServiceObject>[] = [
   { key: 'ID', header: 'ID', value: ({ ID }) => shortId(ID) },
@@ -115,6 +119,7 @@ async function ps(
   if (found.size === 0) return;
   const filters = [...flags.filter, ...[...found.keys()].map((id) => `service=${id}`)];
   await printTasks(context, filters, flags);
+  if (!flags.quiet) printSleeping(context, found.values());
   printServiceWarnings(context, [...found.values()]);
 }
 
@@ -151,7 +156,7 @@ async function inspect(
 }
 
 async function scale(context: Context, pairs: readonly string[], flags: { detach?: boolean }) {
-  const scaled = new Map<string, ServiceObject['Spec']>();
+  const scaled = new Map<string, ServiceObject>();
   await forEachName(context, pairs, async (pair) => {
     const [name, count] = parseScale(pair);
     const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
@@ -163,17 +168,15 @@ async function scale(context: Context, pairs: readonly string[], flags: { detach
       ? { ReplicatedJob: { ...mode.ReplicatedJob, TotalCompletions: count } }
       : { Replicated: { Replicas: count } };
     const spec = { ...service.Spec, Mode };
-    const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, {
-      query: { version: service.Version.Index },
-      body: spec,
-    });
-    printWarnings(context, answer);
+    refuseManualScale(service, count);
+    await submitUpdate(context, service, { body: spec }, { replicas: count });
     print(context, `${name} scaled to ${count}`);
-    scaled.set(service.ID, spec);
+    scaled.set(service.ID, { ...service, Spec: spec });
   });
   if (flags.detach) return;
-  for (const [id, spec] of scaled) {
-    await waitUntilConverged(context, id);
+  for (const [id, { Spec: spec, CanaryStatus }] of scaled) {
+    if (CanaryStatus && isCanaryActive(CanaryStatus)) await waitUntilScaled(context, id);
+    else await waitUntilConverged(context, id);
     await waitForServiceRoutes(context, id, { spec }, { quiet: true });
   }
 }
@@ -191,7 +194,8 @@ function modeOf({ Spec: { Mode, Labels } }: ServiceObject): string {
   return Mode?.GlobalJob ? 'global job' : 'replicated';
 }
 
-function replicasOf({ Spec, ServiceStatus: status, Stopped }: ServiceObject): string {
+function replicasOf(service: ServiceObject): string {
+  const { Spec, ServiceStatus: status, Stopped } = service;
   const counts = `${status?.RunningTasks ?? 0}/${status?.DesiredTasks ?? 0}`;
   if (Stopped) return `0/${Spec.Mode?.Replicated?.Replicas ?? 0} (stopped)`;
   const most = Spec.TaskTemplate.Placement?.MaxReplicas;
@@ -204,7 +208,21 @@ function replicasOf({ Spec, ServiceStatus: status, Stopped }: ServiceObject): st
     const total = Spec.Mode.ReplicatedJob.TotalCompletions ?? 0;
     return `${counts} (${status?.CompletedTasks ?? 0}/${total} completed)`;
   }
-  return most ? `${counts} (max ${most} per node)` : counts;
+  const notes = [...policyNotes(service), ...(most ? [`max ${most} per node`] : [])];
+  return notes.length > 0 ? `${counts} (${notes.join(', ')})` : counts;
+}
+
+function policyNotes({
+  Sleeping,
+  AutoscaleStatus: range,
+  CanaryStatus: canary,
+}: ServiceObject): string[] {
+  return [
+    ...(Sleeping ? ['sleeping'] : []),
+    ...(range ? [`autoscale ${range.Min}-${range.Max}`] : []),
+    ...(canary && isCanaryActive(canary) ? [`canary ${canary.Share}%`] : []),
+    ...(canary?.Phase === 'awaiting_promotion' ? ['awaiting promotion'] : []),
+  ];
 }
 
 function imageOf({ Spec }: ServiceObject): string {

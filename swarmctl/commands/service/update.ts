@@ -22,7 +22,7 @@ import {
   resolveFiles,
   resolveNetworks,
 } from '../../service/attachments.ts';
-import { DRY_RUN, printServicePlan } from '../../service/dry-run.ts';
+import { DRY_RUN } from '../../service/dry-run.ts';
 import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
 import {
   addCommonFlags,
@@ -46,12 +46,14 @@ import {
 import { missingRemovals } from '../../service/missing-removals.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
+import { applyPolicyFlags, refuseManualScale } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
+import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
-import { printWarnings, type Warned } from '../../service/warnings.ts';
+import { printWarnings } from '../../service/warnings.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };
 
@@ -179,16 +181,20 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   const listed = await applyLists(context, service.Spec, flags);
   const routed = await applyRouteFlags(context, listed, flags.routeAdd, flags.routeRm);
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
-  const changed = withRoutedOrder(service.Spec, flagged, flags);
+  const changed = await applyPolicyFlags(
+    context,
+    withRoutedOrder(service.Spec, flagged, flags),
+    flags,
+  );
+  if (flags.replicas !== undefined) refuseManualScale(service, flags.replicas, changed);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const request = {
-    query: { version: service.Version.Index, registryAuthFrom: 'spec' },
+    query: { registryAuthFrom: 'spec' },
     body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
   };
-  if (flags.dryRun) return printServicePlan(context, `/services/${service.ID}/plan`, request);
-  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, request);
-  printWarnings(context, answer);
+  await submitUpdate(context, service, request, flags);
+  if (flags.dryRun) return;
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags, service);
@@ -198,12 +204,11 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
   const request = {
-    query: { version: service.Version.Index, rollback: 'previous' },
+    query: { rollback: 'previous' },
     body: service.Spec,
   };
-  if (flags.dryRun) return printServicePlan(context, `/services/${service.ID}/plan`, request);
-  const answer = await context.api.post<Warned>(`/services/${service.ID}/update`, request);
-  printWarnings(context, answer);
+  await submitUpdate(context, service, request, flags);
+  if (flags.dryRun) return;
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags);

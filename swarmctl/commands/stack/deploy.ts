@@ -5,6 +5,7 @@ import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../.
 import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
+import { requirePolicySupport } from '../../service/policy-flags.ts';
 import { hasRoutes, requireRouteSupport } from '../../service/routes.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
@@ -92,6 +93,10 @@ async function deploy(
   const send = async (prepared: PreparedStack, options = applyOptions(flags)) => {
     if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
       await requireRouteSupport(context);
+    await requirePolicySupport(
+      context,
+      prepared.Spec.Services.map(({ Spec }) => Spec),
+    );
     await requireSidecarSupport(context, prepared.Spec);
     const body: StackDeployRequest = {
       ...prepared,

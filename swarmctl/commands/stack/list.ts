@@ -10,6 +10,7 @@ import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
+import { printSleeping } from '../../service/sleeping.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
 import { allMembers, requireMember } from '../../stack/members.ts';
@@ -129,7 +130,9 @@ async function ps(
   }
   const scope = isAll ? [stackFilter(stack.Name)] : services.map(({ ID }) => `service=${ID}`);
   if (scope.length > 0) await printTasks(context, [...flags.filter, ...scope], flags, containersOf);
-  if (!flags.quiet) printServiceWarnings(context, services);
+  if (flags.quiet) return;
+  printSleeping(context, services);
+  printServiceWarnings(context, services);
 }
 
 async function printLogs(

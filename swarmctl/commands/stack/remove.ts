@@ -3,8 +3,8 @@ import type { StackRemoval } from '../../../common/docker/api-stack.ts';
 import { isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { escapeLine } from '../../output/text-output.ts';
+import { Reconnect } from '../../reconnect.ts';
 import { findStack, stackPath } from '../../stack/api.ts';
-import { Reconnect } from '../../stack/reconnect.ts';
 
 export interface RemoveFlags {
   /** The caller deletes the volumes afterwards. */

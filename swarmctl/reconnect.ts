@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { ApiError } from '../client.ts';
-import { FAILOVER_TIMEOUT_MS } from '../poll.ts';
+import { ApiError } from './client.ts';
+import { FAILOVER_TIMEOUT_MS } from './poll.ts';
 
 const RETRY_MS = 250;
 

@@ -1,0 +1,50 @@
+import type {
+  CanaryComparison,
+  CanaryStatus,
+  CanaryVerdict,
+  VersionFigures,
+} from '../../common/docker/api-service-policies.ts';
+import { formatErrors, formatLatency } from '../../common/service-policies/figures.ts';
+import { renderTable } from './table.ts';
+
+const HEADER = ['VERSION', 'TASKS', 'REQUESTS', 'ERRORS', 'MEDIAN', 'P95', 'RESTARTS'];
+
+const VERDICTS: Readonly<Record<CanaryVerdict, string>> = {
+  pending: 'was not judged',
+  passed: 'passed',
+  passed_by_health: 'passed by health only',
+  failed: 'failed',
+};
+
+export function comparisonTable({ Stable, Canary }: CanaryComparison): string[] {
+  const table = renderTable(HEADER, [row('old', Stable), row('new', Canary)]);
+  return table.split('\n').map((line) => `  ${line}`);
+}
+
+/** `step 1 of 2 (10%) passed: …` */
+export function verdictText(
+  { Steps }: CanaryStatus,
+  { Share, Verdict, Reason }: CanaryComparison,
+  index: number,
+): string {
+  // A canary can also fail after its last step, while it awaits promotion.
+  const step = index < Steps.length ? stepText(Steps, index) : `the wait at ${Share}%`;
+  return `${step} ${VERDICTS[Verdict]}${Reason && `: ${Reason}`}`;
+}
+
+export function phaseText({ Phase, Share, Step, Steps }: CanaryStatus): string {
+  if (Phase === 'awaiting_promotion') return `awaiting promotion at ${Share}%`;
+  return Phase === 'starting' || Phase === 'measuring'
+    ? `${Phase} ${stepText(Steps, Step)}`
+    : Phase;
+}
+
+function stepText(steps: readonly number[], index: number): string {
+  return `step ${index + 1} of ${steps.length} (${steps[index]}%)`;
+}
+
+function row(version: string, figures: VersionFigures): string[] {
+  const { Tasks, Requests, MedianMs, P95Ms, Restarts } = figures;
+  const latencies = [MedianMs, P95Ms].map((ms) => (ms ? formatLatency(ms) : '-'));
+  return [version, `${Tasks}`, `${Requests}`, formatErrors(figures), ...latencies, `${Restarts}`];
+}

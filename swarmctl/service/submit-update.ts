@@ -1,0 +1,44 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+import type { Context } from '../context.ts';
+import { retryStale } from '../retry-stale.ts';
+import { printServicePlan } from './dry-run.ts';
+import { printWarnings, type Warned } from './warnings.ts';
+
+interface UpdateRequest {
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body: ServiceSpec;
+  readonly headers?: Record<string, string>;
+}
+
+/**
+ * Sends or plans an update of the service as it was `read`. A write by the autoscaler or a canary
+ * in between is no conflict. Another spec is: a repeated rollback would restore a failed release.
+ */
+export async function submitUpdate(
+  context: Context,
+  read: ServiceObject,
+  request: UpdateRequest,
+  { dryRun, replicas }: { readonly dryRun?: boolean; readonly replicas?: number },
+): Promise<void> {
+  const path = `/services/${read.ID}`;
+  let current = read;
+  const send = async () => {
+    const Mode = read.AutoscaleStatus && replicas === undefined ? current.Spec.Mode : undefined;
+    const rebased = {
+      ...request,
+      query: { version: current.Version.Index, ...request.query },
+      body: { ...request.body, ...(Mode && { Mode }) },
+    };
+    if (dryRun) return printServicePlan(context, `${path}/plan`, rebased);
+    printWarnings(context, await context.api.post<Warned>(`${path}/update`, rebased));
+  };
+  await retryStale(send, async () => {
+    current = await context.api.get<ServiceObject>(path);
+    return isDeepStrictEqual(writtenSpec(current), writtenSpec(read));
+  });
+}
+
+function writtenSpec({ Spec, AutoscaleStatus }: ServiceObject): ServiceSpec {
+  return AutoscaleStatus ? { ...Spec, Mode: {} } : Spec;
+}
