@@ -4,8 +4,8 @@ import { normalizePolicy } from '../../common/service-policies/normalize.ts';
 
 export const SERVICE_POLICY_KEYS = ['x-canary', 'x-autoscale'] as const;
 
-/** A mapping of the flag's options, `true` for the defaults, or `false` for no policy. */
-export type WrittenPolicy = boolean | Readonly<Record<string, string | number | boolean>>;
+/** The flag's text or a mapping of its options, `true` for the defaults, or `false` for no policy. */
+export type WrittenPolicy = boolean | string | Readonly<Record<string, string | number | boolean>>;
 
 /** Undefined without a policy. Throws `SwarmError`. */
 export function policyLabelOf(
@@ -13,6 +13,7 @@ export function policyLabelOf(
   written: WrittenPolicy | undefined,
 ): string | undefined {
   if (!written) return undefined;
+  if (typeof written === 'string') return normalizePolicy(name, written);
   const options = Object.entries(written).map(([key, value]) => `${key}=${value}`);
   // An empty text would mean no policy.
   return normalizePolicy(name, `${options.join(',')},`);

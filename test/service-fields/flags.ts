@@ -42,6 +42,7 @@ const LISTS = `
 
 export const CREATE_LINES = [
   `${COMMON} ${LISTS} --name web nginx arg`,
+  '--autoscale max=2 nginx',
   '--mode global nginx',
   '--mode global-job nginx',
   '--mode replicated-job nginx',

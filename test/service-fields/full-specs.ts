@@ -167,6 +167,7 @@ function variant(Mode: Api.ServiceMode, Privileges: Api.Privileges): Api.Service
 /** Together these set every field to a value other than its default. They need not be valid. */
 export const FULL_SPECS: readonly Api.ServiceSpec[] = [
   FULL,
+  { ...FULL, Labels: { 'swarm.autoscale': 'max=2' } },
   variant({ Global: {} }, { CredentialSpec: { Registry: 'r' } }),
   variant({ GlobalJob: {} }, { CredentialSpec: { Config: 'c' } }),
   variant({ ReplicatedJob: { MaxConcurrent: 2, TotalCompletions: 3 } }, {}),

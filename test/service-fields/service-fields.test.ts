@@ -99,6 +99,7 @@ test('`service create` can set every field', async () => {
 test('`service update` can set every field', async () => {
   const specs = [
     await sentBy('update', UPDATE_LINE),
+    await sentBy('update', '--autoscale max=2 web'),
     await sentBy('update', UPDATE_JOB_LINE, { ReplicatedJob: {} }),
   ];
   assertCovered(affecting(specs), { ...NOT_IN_CLI, ...NOT_IN_CLI_UPDATE });

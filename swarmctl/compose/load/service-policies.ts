@@ -51,21 +51,24 @@ function policy<Policy>(syntax: Syntax<Policy>, example: string): ScalarSchema {
   return {
     kind: 'scalar',
     expected: `a mapping such as ${example}, the text of --${syntax.name}, or none`,
-    parse: (value) => (typeof value === 'boolean' ? value : undefined),
+    parse: (value) => (typeof value === 'boolean' || `${value}`.includes('$') ? value : undefined),
     printsZero: true,
     orMapping: object(Object.fromEntries(fields), {
+      printsZero: true,
       expand: (tree, _scope, path) => withUnderscores(tree, path),
     }),
     expand: fromString((text, fail) => {
       // An unset variable must not switch a policy off.
       if (!text.trim()) return '';
+      // With --no-interpolate, the options are not known yet.
+      if (text.includes('$')) return text;
       if (isNoPolicy(text) || isDefaultPolicy(text)) return isDefaultPolicy(text);
       try {
         return Object.fromEntries(
           [...splitOptions(syntax, text)].map(([key, value]) => [key, value ?? true]),
         );
       } catch (error) {
-        return fail(`is invalid: ${refusalOf(error)}`);
+        return fail(refusalOf(error));
       }
     }),
   };

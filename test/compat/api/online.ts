@@ -207,6 +207,8 @@ async function deployStack(node: RecordingClient): Promise<void> {
     for (const action of ['stop', 'start']) await node.must(`POST /services/{shop_idle}/${action}`);
     await node.must('GET /stacks/{shop}/services');
   }
+  if (node.hasRoute('POST /services/:id/promote'))
+    await node.send('POST /services/{shop_idle}/promote');
   if (node.hasRoute('POST /stacks/:id/uploads')) {
     await node.must('POST /stacks/{shop}/uploads', imageArchive(layerWith('')));
     await node.must('GET /stacks/{shop}/uploads');
