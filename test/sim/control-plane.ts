@@ -2,6 +2,7 @@ import type { Startable } from '../../common/async/startable.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { Allocator } from '../../manager/allocator/allocator.ts';
+import { Autoscaler } from '../../manager/autoscale/controller.ts';
 import { CanaryController } from '../../manager/canary/controller.ts';
 import { CronScheduler } from '../../manager/cron/controller.ts';
 import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
@@ -173,6 +174,7 @@ export class ControlPlane {
       runnerOf(ClaimKeeper, world),
       runnerOf(Orchestrator, world),
       runnerOf(CanaryController, { ...world, samples: this.samples }),
+      runnerOf(Autoscaler, { ...world, samples: this.samples }),
       runnerOf(TaskReaper, world),
       runnerOf(ConstraintEnforcer, world),
       new Scheduler(world),
