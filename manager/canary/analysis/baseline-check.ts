@@ -8,7 +8,7 @@ const BATCH_REQUESTS = 20;
 const WINDOW_BATCHES = 25;
 /** If the new version had no share before, errors from the switch onwards are likely its own. */
 const BATCHES_AFTER_SWITCH = 8;
-const BAD_FRACTION = 0.8;
+const BAD_FRACTION = 0.9;
 const MIN_ERRORS = 25;
 
 /**
