@@ -23,6 +23,7 @@ interface Reporter {
 export class Measurement {
   readonly startedAt: number;
   readonly #intervalMs: number;
+  readonly #hasSplit: boolean;
   readonly #analysis: StepAnalysis;
   readonly #reporters = new Map<string, Reporter>();
   #failure: { readonly at: number; readonly result: CanaryComparison } | undefined;
@@ -30,11 +31,12 @@ export class Measurement {
   constructor(service: Service, { id, share, policy, results }: CanaryStatus, now: number) {
     this.startedAt = now;
     this.#intervalMs = policy?.intervalMs ?? 0;
+    this.#hasSplit = splitsRequests(service);
     this.#analysis = new StepAnalysis({
       canaryId: id,
       share,
       intervalMs: this.#intervalMs,
-      hasRoutes: splitsRequests(service),
+      hasRoutes: this.#hasSplit,
       isSticky: routesOf(service.spec).some(({ stickyCookie }) => stickyCookie !== ''),
       previous: results.findLast((result) => result.share < share),
     });
@@ -45,7 +47,7 @@ export class Measurement {
     const before = this.#reporters.get(nodeId)?.coveredMs ?? 0;
     const coveredMs = Math.min(elapsedMs, before + (report.coversTraffic ? report.durationMs : 0));
     this.#reporters.set(nodeId, { coveredMs, reportedAt: now });
-    if (sample) this.#analysis.add(nodeId, sample, elapsedMs);
+    if (sample && this.#hasSplit) this.#analysis.add(nodeId, sample, elapsedMs);
   }
 
   /** A failed verdict is final. */

@@ -88,7 +88,7 @@ export class CanaryMonitor {
     const failure =
       this.#taskFailure(view, tasks) ??
       (this.#confirmFailure(view) ? this.#withLastExit(comparison.reason) : undefined) ??
-      this.#timeout(view, missing);
+      this.#timeout(view, missing ?? comparison.reason);
     if (failure) {
       return {
         kind: 'fail',
@@ -145,10 +145,10 @@ export class CanaryMonitor {
     return false;
   }
 
-  #timeout({ canary, now }: CanaryView, missing: string | undefined): string | undefined {
+  #timeout({ canary, now }: CanaryView, cause: string): string | undefined {
     const timeoutMs = MAX_INTERVALS * (canary.policy?.intervalMs ?? 0) + PROGRESS_DEADLINE_MS;
     if (canary.phase !== Phase.MEASURING || now - this.#phase.since < timeoutMs) return undefined;
-    return `the step could not be measured: ${missing ?? 'the new tasks did not stay ready'}`;
+    return `the step could not be measured: ${cause || 'the new tasks did not stay ready'}`;
   }
 
   #missingSamples({ tx, service }: CanaryView): string | undefined {

@@ -1,6 +1,7 @@
 // A write of a service's spec starts, keeps or cancels its canary in the same transaction.
 
 import { newId } from '../../common/ids.ts';
+import type { Random } from '../../common/random.ts';
 import {
   CanaryPolicy,
   CanaryStatus,
@@ -9,7 +10,6 @@ import {
 import { Endpoint, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import type { ServiceWrite } from '../admission/service/admit.ts';
-import type { WriteContext } from '../admission/write.ts';
 import { isSleeping, withReplicas } from '../model/autoscale.ts';
 import { activeCanary, hasStableVersion, stableVersionOf } from '../model/canary.ts';
 import { changesTasks, isDirty, isNewRelease } from '../model/dirty.ts';
@@ -23,7 +23,8 @@ import type { ReadTx } from '../store/types.ts';
 import { atStep, ended, logicalNow, withProgress } from './transitions.ts';
 
 interface SpecWrite {
-  readonly context: WriteContext;
+  readonly random: Random;
+  readonly now: number;
   readonly tx: ReadTx;
   readonly stored: Service;
   readonly write: ServiceWrite;
@@ -31,7 +32,7 @@ interface SpecWrite {
 
 /** `service` has the new spec, and does not have its VIPs and ports yet. */
 export function withCanary(change: SpecWrite, service: Service): Service {
-  const { context, tx, stored, write } = change;
+  const { now, tx, stored, write } = change;
   if (hasStableVersion(stored)) return duringCanary(change, service);
   if (isExempt(write) || !isNewRelease(stored.spec, service.spec)) return service;
   const plain = service.canaryStatus ? { ...service, canaryStatus: undefined } : service;
@@ -40,9 +41,9 @@ export function withCanary(change: SpecWrite, service: Service): Service {
   const old = viableTasks(tx, stored);
   const canServe = (old.length > 0 || isSleeping(stored)) && !stored.stopped;
   if (!canServe || replicasOf(service.spec) === 0) {
-    const canaryStatus = newStatus(context, service);
+    const canaryStatus = newStatus(change, service);
     const message = 'canary skipped: no task of the old version could serve beside it';
-    return ended({ ...service, canaryStatus }, Phase.SKIPPED, message, context.clock.now());
+    return ended({ ...service, canaryStatus }, Phase.SKIPPED, message, now);
   }
   if (old.length > 0 && old.every((task) => isCurrent(tx, service, task))) return plain;
   const stable = servingVersion(tx, stored, old);
@@ -55,8 +56,7 @@ function isExempt({ source, isStackRollback, skipsCanary }: ServiceWrite): boole
 }
 
 function duringCanary(change: SpecWrite, written: Service): Service {
-  const { context, stored, write } = change;
-  const now = context.clock.now();
+  const { now, stored, write } = change;
   const stable = stableVersionOf(stored);
   const cancelled = (service: Service, cause: string) => ({
     ...ended(service, Phase.CANCELLED, `canary cancelled by ${cause}`, now),
@@ -84,20 +84,20 @@ function withCurrentPolicy(service: Service, now: number): Service {
   return withProgress(service, atStep({ ...canary, policy, share: 0, results: [] }, 0, now));
 }
 
-function started({ context, tx }: SpecWrite, service: Service, stable: Service): Service {
-  const canary = newStatus(context, service);
+function started(change: SpecWrite, service: Service, stable: Service): Service {
+  const { tx, now } = change;
+  const canary = newStatus(change, service);
   const updateStatus = {
     state: UpdateState.UPDATING,
     message: '',
     startedAt: canary.startedAt,
-    logicalTime: logicalNow(tx, service, context.clock.now()),
+    logicalTime: logicalNow(tx, service, now),
   };
   const endpoint = stable.endpoint ?? Endpoint.fromPartial({});
   return withProgress({ ...service, updateStatus, endpoint, stableEndpoint: endpoint }, canary);
 }
 
-function newStatus({ clock, random }: WriteContext, { spec }: Service): CanaryStatus {
-  const now = clock.now();
+function newStatus({ now, random }: SpecWrite, { spec }: Service): CanaryStatus {
   const init = { id: newId(random), policy: spec?.canary, startedAt: new Date(now) };
   return atStep(CanaryStatus.fromPartial(init), 0, now);
 }

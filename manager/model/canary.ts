@@ -15,14 +15,19 @@ export function activeCanary({ canaryStatus }: Service): CanaryStatus | undefine
   return canaryStatus && canaryStatus.phase <= Phase.AWAITING_PROMOTION ? canaryStatus : undefined;
 }
 
-/** The canary whose failure caused the latest rollback, or paused the update. */
-export function failedCanary(service: Service): CanaryStatus | undefined {
+/** The failed or cancelled canary that ended with the latest rollback, or paused the update. */
+export function rejectedCanary(service: Service): CanaryStatus | undefined {
   const { canaryStatus, updateStatus } = service;
-  if (canaryStatus?.phase !== Phase.FAILED || !updateStatus) return undefined;
+  const phase = canaryStatus?.phase;
+  if ((phase !== Phase.FAILED && phase !== Phase.CANCELLED) || !updateStatus) return undefined;
   const isCause =
     updateStatus.state >= UpdateState.ROLLBACK_STARTED &&
-    canaryStatus.endedAt?.getTime() === updateStatus.startedAt?.getTime();
+    canaryStatus?.endedAt?.getTime() === updateStatus.startedAt?.getTime();
   return isCause || hasStableVersion(service) ? canaryStatus : undefined;
+}
+
+export function failedCanary(service: Service): CanaryStatus | undefined {
+  return service.canaryStatus?.phase === Phase.FAILED ? rejectedCanary(service) : undefined;
 }
 
 /** The promoted canary whose rolling update is under way. */

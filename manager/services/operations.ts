@@ -28,8 +28,8 @@ import {
 import { allocateService } from '../allocator/service.ts';
 import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
-import { hasStableVersion } from '../model/canary.ts';
 import { withCurrentScaleStatus } from '../model/autoscale.ts';
+import { hasStableVersion } from '../model/canary.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
@@ -129,7 +129,7 @@ export function putService(
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
   else service = updated(admitted, now);
   if (service.isRestart) service = { ...service, isRestart: undefined };
-  if (stored) service = withCanary({ context, tx, stored, write }, service);
+  if (stored) service = withCanary({ tx, stored, write, now, random: context.random }, service);
   if (stored) service = withWakingUpdate(tx, stored, service, now);
   service = withCurrentScaleStatus(service, stored);
   service = withOwner(tx, 'service', service, context.origin);

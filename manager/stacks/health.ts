@@ -4,8 +4,8 @@ import { containersIn } from '../../common/task-containers.ts';
 import { CanaryStatus_Phase as CanaryPhase } from '../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
-import { activeCanary, failedCanary } from '../model/canary.ts';
 import { awakeMin, isSleeping } from '../model/autoscale.ts';
+import { activeCanary, rejectedCanary } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
@@ -91,7 +91,7 @@ function canaryHealth(
 ): Health | undefined {
   const active = activeCanary(service);
   const canary =
-    active ?? (wasWritten || isUpdatePaused(service) ? failedCanary(service) : undefined);
+    active ?? (wasWritten || isUpdatePaused(service) ? rejectedCanary(service) : undefined);
   if (!canary) return undefined;
   const tasks = all.filter((task) => task.canary?.id === canary.id);
   const desired = replicasOf(service.spec) ?? 0;

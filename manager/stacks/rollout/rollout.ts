@@ -7,6 +7,7 @@ import {
   StackFailure,
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { activeCanary, rejectedCanary } from '../../model/canary.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
@@ -145,7 +146,9 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
   if (failure) {
     // A revision that was healthy once remains a rollback target.
     const isNew = !verifiesOnly && revision.state === RevisionState.DEPLOYING;
-    state = isNew && stack.spec?.rollsBackOnFailure ? State.ROLLING_BACK : State.FAILED;
+    const rollsBack =
+      stack.spec?.rollsBackOnFailure || (!isRollback && isOfCanary(tx, failure, revision.id));
+    state = isNew && rollsBack ? State.ROLLING_BACK : State.FAILED;
     ended = isNew
       ? { ...revision, state: RevisionState.FAILED, message: describeFailure(failure) }
       : revision;
@@ -157,6 +160,13 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
     failures: failure ? [...stack.failures, failure] : stack.failures,
     hadServices: tx.find('service', { stack: nameOf(stack.spec) }).length > 0,
   });
+}
+
+/** A canary that fails, is rolled back by a user or times out takes its whole deploy with it. */
+function isOfCanary(tx: WriteTx, { name }: StackFailure, revisionId: string): boolean {
+  const [service] = tx.find('service', { name });
+  if (service?.stackStamp?.revisionId !== revisionId) return false;
+  return Boolean(activeCanary(service) ?? rejectedCanary(service));
 }
 
 function refusing(subject: Partial<StackFailure>, write: () => void): void {

@@ -40,12 +40,12 @@ test('the limit of replicas per node counts both versions', async (t) => {
 
 test('a release that never starts gets no share, and fails', async (t) => {
   const bench = await CanaryBench.start(t);
-  for (const { engine } of bench.plane.nodes) engine.hangsIn = 'start';
+  for (const { engine } of bench.plane.nodes) engine.hangsIn = 'create';
   await bench.release('v2');
   await bench.plane.run(500_000);
   assert.deepEqual([bench.status.phase, bench.status.share], [Phase.STARTING, 0]);
   await bench.reach(Phase.FAILED);
-  assert.match(bench.status.message, /did not become ready: task \w+ is starting/);
+  assert.match(bench.status.message, /did not become ready: task \w+ is preparing/);
 });
 
 test('the errors of a lost node do not condemn the release', async (t) => {

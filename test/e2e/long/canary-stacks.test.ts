@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { filesIn } from '../../../manager/model/specs.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
-import { SetStackLimitsRequest } from '../../../proto/gen/swarm/control.ts';
+import { SetStackLimitsRequest } from '../../../proto/gen/swarm/stack_limits.ts';
 import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
 import { service } from '../../manager/stacks/models.ts';
 
@@ -96,6 +96,20 @@ test('a port passes to another service after the promotion', async (t) => {
   await bench.stack.deploy([web({ image: 'v2' }), service('api', { port: 8080 })]);
   assert.equal(await bench.stack.state(), 'deployed 2');
   assert.equal(bench.status.phase, Phase.PROMOTED);
+});
+
+test('a rejected canary, or one that outlasts the timeout while starting, undoes its deploy', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: MANUAL });
+  const old = bench.ids();
+  await bench.stack.submit([web({ image: 'v2', policy: MANUAL })]);
+  await bench.reach(Phase.AWAITING_PROMOTION);
+  await bench.rollBack();
+  await bench.stack.settle();
+  assert.match(await bench.stack.state(), /^rolled.back.*canary cancelled/);
+  const task = { placement: { constraints: ['node.id==none'] } };
+  await bench.stack.deploy([web({ task })], { options: { timeoutSeconds: 10 } });
+  assert.match(await bench.stack.state(), /^rolled.back.*timed out/);
+  assert.deepEqual(bench.ids(), old);
 });
 
 test('a rename has no canary', async (t) => {

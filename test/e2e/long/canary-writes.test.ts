@@ -9,7 +9,6 @@ import {
   CanaryStatus_Phase as Phase,
   CanaryComparison_Verdict as Verdict,
 } from '../../../proto/gen/swarm/canary.ts';
-import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
 import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
 
@@ -61,13 +60,7 @@ test('a second update is compared with the stable version, and rolls back to it'
   await bench.release('v2', Phase.AWAITING_PROMOTION);
   await bench.release('v3', Phase.MEASURING);
   assert.equal(bench.running, 'v1 v1 v3*');
-  const { id: serviceId, meta, spec } = bench.service;
-  await bench.plane.control.updateService({
-    serviceId,
-    version: meta?.version,
-    spec,
-    rollback: Rollback.PREVIOUS,
-  });
+  await bench.rollBack();
   await bench.settle();
   assert.equal(bench.status.phase, Phase.CANCELLED);
   await bench.release('v4', Phase.MEASURING);

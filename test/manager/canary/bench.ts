@@ -8,6 +8,7 @@ import { imageOf, withContainer } from '../../../manager/model/specs.ts';
 import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
 import { isUpdating } from '../../../manager/model/update-config.ts';
 import type { CanaryStatus, CanaryStatus_Phase } from '../../../proto/gen/swarm/canary.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { SampleReport } from '../../../proto/gen/swarm/samples.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
@@ -94,6 +95,12 @@ export class CanaryBench {
   async release(image: string, phase?: CanaryStatus_Phase): Promise<void> {
     await this.stack.update('web', (spec) => withContainer(spec, { image }));
     if (phase !== undefined) await this.reach(phase);
+  }
+
+  rollBack(): Promise<unknown> {
+    const { id: serviceId, meta, spec } = this.service;
+    const request = { serviceId, version: meta?.version, spec, rollback: Rollback.PREVIOUS };
+    return this.plane.control.updateService(request);
   }
 
   scale(replicas: number): Promise<void> {
