@@ -70,7 +70,6 @@ export type FindingKind =
   | 'autoscale-at-max'
   | 'autoscale-blocked'
   | 'sleeping'
-  | 'cannot-wake'
   // Nodes.
   | 'node-down'
   | 'node-disconnected'

@@ -16,13 +16,13 @@ import {
   hasEndedRecently,
 } from '../findings/canary-findings.ts';
 import { stepShare } from '../model/canary.ts';
-import { after, type Found, NOT_SERVING_MS } from './condition.ts';
+import { after, type Found } from './condition.ts';
 
 /** Covers a burst of load. */
 const AT_MAX_MS = 2 * 60_000;
 const BLOCKED_MS = 60_000;
 /** A stack records only the message of a service's failure. */
-const CANARY_FAILURE = /^(the )?canary failed/;
+const CANARY_FAILURE = /^canary failed/;
 
 export function canaryFailed(service: Service, now: number): Found | undefined {
   const canary = failedRelease(service);
@@ -46,8 +46,6 @@ export function isRolledBackByCanary({ state, failures }: Stack): boolean {
 export function scaleLimited(service: Service): Found | undefined {
   const { kind, summary = '', advice } = autoscaleFinding(service) ?? {};
   const text = { summary, ...(advice && { advice }) };
-  if (kind === 'cannot-wake')
-    return { ...text, kind: 'not-serving', causes: after(NOT_SERVING_MS) };
   if (kind === 'autoscale-at-max') return { ...text, kind, causes: after(AT_MAX_MS) };
   return kind === 'autoscale-blocked' ? { ...text, kind, causes: after(BLOCKED_MS) } : undefined;
 }

@@ -15,13 +15,16 @@ export function autoscaleFinding(service: Service): Finding | undefined {
   const limit = scaleLimitOf(service);
   const base = { object: serviceRef(service), details: [], advice: '' };
   if (limit) {
-    const limited = { ...base, since: timestamp(limit.since?.getTime()), summary: limit.message };
-    if (isSleeping(service)) {
-      const summary = `the service cannot wake: ${limit.message}`;
-      return { ...limited, kind: 'cannot-wake', severity: 'error', serving: false, summary };
-    }
-    const kind = limit.cause === 'max' ? 'autoscale-at-max' : 'autoscale-blocked';
-    return { ...limited, kind, severity: 'warning' };
+    // The sentences after the first are the remedy.
+    const [problem, ...remedy] = limit.message.split('. ');
+    return {
+      ...base,
+      kind: limit.cause === 'max' ? 'autoscale-at-max' : 'autoscale-blocked',
+      severity: 'warning',
+      since: timestamp(limit.since?.getTime()),
+      summary: `the service cannot scale up: ${problem}`,
+      advice: remedy.join('. '),
+    };
   }
   if (!isSleeping(service)) return undefined;
   return {

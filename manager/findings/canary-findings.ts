@@ -8,13 +8,7 @@ import {
   CanaryComparison_Verdict as Verdict,
 } from '../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import {
-  activeCanary,
-  canaryReplicas,
-  hasStableVersion,
-  splitsRequests,
-  stepShare,
-} from '../model/canary.ts';
+import { activeCanary, hasStableVersion, splitsRequests, stepShare } from '../model/canary.ts';
 import { byAge, endedByItself } from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
@@ -92,9 +86,7 @@ function activeFinding(service: Service, canary: CanaryStatus): Finding {
       advice: `Run "swarmctl service promote ${object.name}" or "swarmctl service rollback ${object.name}".`,
     };
   }
-  const activity = phase === Phase.STARTING ? 'starting tasks' : 'being measured';
-  const state = canaryReplicas(service) === 0 ? 'suspended without replicas' : activity;
-  const summary = `the canary is ${state}, in step ${step + 1} of ${policy?.steps.length} (${stepShare(canary)}%)`;
+  const summary = `the canary is in step ${step + 1} of ${policy?.steps.length} (${stepShare(canary)}%): ${canary.message}`;
   return { ...base, kind: 'canary-running', summary, advice: '' };
 }
 

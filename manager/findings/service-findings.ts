@@ -34,9 +34,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
   const serving = servingOf(context.tx, service);
   const { status, findings } = diagnoseTasks(context, service, serving);
   const ofRoutes = routeFindings(context, service, serving);
-  const serves = [...findings, ...ofRoutes].some((one) => one.serving === false)
-    ? false
-    : serving.serves;
+  const serves = ofRoutes.some((one) => one.serving === false) ? false : serving.serves;
   const verdict = serves === undefined ? {} : { serving: serves };
   const namesPort = findings.some(
     ({ kind, severity }) => kind === 'not-listening' && severity === 'error',

@@ -151,9 +151,7 @@ export function tasksCheck(context: Context, target: ServiceRoute): Outcome {
   if (!fault) {
     return {
       summary,
-      findings: problems.map((one) =>
-        one.kind === 'cannot-wake' ? one : { ...one, severity: 'warning', serving: true },
-      ),
+      findings: problems.map((one) => ({ ...one, severity: 'warning', serving: true })),
     };
   }
   const causes = problems.map((one) => ({ ...one, serving: false }));

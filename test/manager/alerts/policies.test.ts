@@ -88,7 +88,7 @@ test('a failed canary is one finding and one alert, with its figures, until the 
   assert.match(`${(await world.why('web')).findings[0]?.details}`, figures);
   await world.after(10);
   await world.failover();
-  assert.deepEqual(await world.after(3_600), ['firing canary-failed web']);
+  assert.deepEqual(await world.after(300), ['firing canary-failed web']);
   assert.match(`${world.requests[0]?.notification.alerts[0]?.summary}`, figures);
   await setCanary(world, Phase.MEASURING, UpdateState.UPDATING);
   assert.deepEqual((await world.after(10)).slice(1), ['resolved canary-failed web']);
@@ -125,12 +125,14 @@ test('a sleeping service is explained, and raises an alert only if it cannot wak
   assert.deepEqual([await kinds(world), await kinds(world, HOST)], [[], []]);
   assert.match(`${(await world.why(HOST)).checks?.at(-1)?.summary}`, /is sleeping/);
   assert.deepEqual(await world.after(3_600), []);
-  await setScale(world, 0, 5, 'stack-limit');
+  await setScale(world, 1, 5, 'unschedulable');
+  await world.task('web', UNPLACED);
   for (const ref of ['web', HOST]) {
-    assert.deepEqual(await kinds(world, ref), ['error cannot-wake']);
+    assert.equal((await kinds(world, ref))[0], 'error unschedulable');
     assert.equal((await world.why(ref)).serving, false);
   }
   assert.deepEqual(await world.after(40), ['firing not-serving web']);
+  assert.equal((await world.after(200)).length, 1);
 });
 
 test('staying at max raises an alert, unless max is 1', async (t) => {

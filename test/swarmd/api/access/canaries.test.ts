@@ -61,7 +61,9 @@ async function sweep(
   }
   const { json: diagnosis } = await bench.call('GET', '/findings');
   responses.push(['dashboard findings', serialize({ type: 'findings', diagnosis })]);
-  responses.push(['metrics', await new ClusterMetrics(source).scrape(bench.manager)]);
+  const metrics = await new ClusterMetrics(source).scrape(bench.manager);
+  // The constant help texts mention canary releases.
+  responses.push(['metrics', metrics.replace(/^# (HELP|TYPE) .*/gm, '')]);
   return responses;
 }
 
