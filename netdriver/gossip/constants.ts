@@ -4,6 +4,8 @@ import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 
 /** Local changes of this long go out as one message per network. */
 export const COALESCE_MS = 100;
+/** Between publications ahead of their tick. Together with the ticks they stay within the rate that peers accept. */
+export const EXPEDITE_GAP_MS = 250;
 /** What a tick is later than this is time in which this node could hear nobody. */
 export const TICK_MAX_MS = 2 * COALESCE_MS;
 /** Anti-entropy with a random peer: what gossipsub lost (it has no history) is late by this much. */

@@ -87,6 +87,10 @@ export class Gossip implements GossipApi {
     this.#active().remove(networkId, table, key);
   }
 
+  expedite(): void {
+    this.#session?.expedite();
+  }
+
   rows(networkId: string, table: GossipTable): readonly GossipTableEntry[] {
     return this.#session?.tables.rows(networkId, table) ?? [];
   }

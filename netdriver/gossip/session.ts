@@ -11,6 +11,7 @@ import { AntiEntropy } from './anti-entropy.ts';
 import { blockedPairWarnings } from './blocked-pairs.ts';
 import {
   CLUSTER_TOPIC,
+  EXPEDITE_GAP_MS,
   MESSAGE_BYTES_MAX,
   networkTopic,
   REAP_INTERVAL_MS,
@@ -86,6 +87,7 @@ export class GossipSession {
   #ranked: readonly string[] = [];
   /** The membership revision that the neighbours were chosen for; undefined after a change of liveness. */
   #neighboursRevision: number | undefined;
+  #nextExpediteAt = 0;
   #nextSyncAt: number;
   #nextReapAt: number;
   #leaving = false;
@@ -248,6 +250,13 @@ export class GossipSession {
   put(networkId: string, table: GossipTable, key: string, value: Uint8Array): void {
     this.#outbox.addRows([this.tables.put(networkId, table, key, value)]);
     this.#events.rows(networkId, [{ table, key, owner: this.identity.nodeId, value }]);
+  }
+
+  expedite(): void {
+    const now = this.#components.clock.monotonic();
+    if (this.#outbox.isEmpty || now < this.#nextExpediteAt) return;
+    this.#nextExpediteAt = now + EXPEDITE_GAP_MS;
+    this.#flush();
   }
 
   remove(networkId: string, table: GossipTable, key: string): void {

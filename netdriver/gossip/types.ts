@@ -60,6 +60,8 @@ export interface GossipApi {
   /** Creates or replaces a row of this node. The network must have been joined. */
   put(networkId: string, table: GossipTable, key: string, value: Uint8Array): void;
   remove(networkId: string, table: GossipTable, key: string): void;
+  /** Publishes this node's pending rows now rather than with the next tick. Rate-limited. */
+  expedite(): void;
 
   rows(networkId: string, table: GossipTable): readonly GossipTableEntry[];
   /**

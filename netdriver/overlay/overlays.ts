@@ -254,6 +254,15 @@ export class Overlays {
     });
   }
 
+  /** The part of `refresh` that the proxy needs, without its batching. A `refresh` must follow, which logs failures. */
+  refreshRoutes(ingressId: string): void {
+    const sync = async () => {
+      await this.#present.get(ingressId)?.syncPeers();
+      this.#ingressChanged.emit();
+    };
+    this.#lock.run(ingressId, sync).catch(() => {});
+  }
+
   /**
    * Puts back what others changed in the namespaces of a network. Before this node is in its swarm, it
    * does not know the port of the VXLAN devices.

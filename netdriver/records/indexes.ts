@@ -45,6 +45,11 @@ export class GroupIndex implements EntryIndex {
     return affected;
   }
 
+  /** Cheaper than `get`, because it ignores conflicts. */
+  some(group: string, matches: (entry: EndpointEntry) => boolean): boolean {
+    return this.#groups.get(group)?.some(matches) ?? false;
+  }
+
   /** The group's entries that no later assignment contradicts. */
   get(group: string): EndpointEntry[] {
     const rivals = this.#rivalsOf(this.#groups.get(group) ?? []);

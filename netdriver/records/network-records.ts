@@ -2,7 +2,13 @@ import { DirtyKeys } from '../base/dirty-keys.ts';
 import type { GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
 import type { Endpoint, EndpointEntry, PeerEntry } from './endpoint.ts';
 import { AddressIndex, GroupIndex, groupOf } from './indexes.ts';
-import { forNames, forNewConnections, forRoutes, type NameHolder } from './new-connections.ts';
+import {
+  forNames,
+  forNewConnections,
+  forRoutes,
+  isServing,
+  type NameHolder,
+} from './new-connections.ts';
 
 export const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
 
@@ -119,6 +125,17 @@ export class NetworkRecords {
   /** `endpoints`, and the routed-only canary tasks. */
   routed(group: string): EndpointEntry[] {
     return forRoutes(this.lingering(group), this.#silent);
+  }
+
+  /** Whether the entry is the only serving task of a routed service, for which proxies may hold requests. */
+  isSoleRoutedBackend({ table, owner, key, value }: GossipChange): boolean {
+    if (!value || table !== 'endpoints') return false;
+    const entry = this.#stored[table].get(owner)?.get(key)?.indexed;
+    if (!entry?.record.routedPorts || !isServing(entry.record)) return false;
+    return !this.#indexes.endpoints.some(
+      groupOf(entry),
+      (other) => other !== entry && isServing(other.record),
+    );
   }
 
   /** The endpoints that have DNS names, including unready tasks. */

@@ -102,7 +102,7 @@ export function withoutStarting(rows: readonly EndpointEntry[]): EndpointEntry[]
   });
 }
 
-function isServing({ serviceDisabled, serviceStarting, unready }: Endpoint): boolean {
+export function isServing({ serviceDisabled, serviceStarting, unready }: Endpoint): boolean {
   return !serviceDisabled && !serviceStarting && !unready;
 }
 

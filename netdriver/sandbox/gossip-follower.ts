@@ -53,8 +53,21 @@ export class GossipFollower {
     // Without any change of entries, a node was added, moved or removed.
     const endpointsChanged = !changes?.length || changes.some(({ table }) => table === 'endpoints');
     const checking = this.#components.records.verify(networkId, changes);
-    if (!checking) this.#follow(networkId, endpointsChanged);
-    else void checking.then(() => stay === this.#stay && this.#follow(networkId, endpointsChanged));
+    const apply = () => {
+      this.#expedite(networkId, changes ?? []);
+      this.#follow(networkId, endpointsChanged);
+    };
+    if (!checking) apply();
+    else void checking.then(() => stay === this.#stay && apply());
+  }
+
+  /** A routed service's first task skips the batching on both sides, because requests wait for it. */
+  #expedite(networkId: string, changes: readonly GossipChange[]): void {
+    const { gossip, overlays, records } = this.#components;
+    if (networkId !== overlays.ingress?.network.id) return;
+    const urgent = changes.filter((change) => records.of(networkId).isSoleRoutedBackend(change));
+    if (urgent.some(({ owner }) => owner === records.selfId)) gossip.expedite();
+    if (urgent.length > 0) overlays.refreshRoutes(networkId);
   }
 
   #follow(networkId: string, endpointsChanged: boolean): void {

@@ -52,6 +52,31 @@ describe('the driver of a node', () => {
     assert.deepEqual(announced(back), [[false, true]]);
   });
 
+  test("only a routed service's first listening task is expedited in gossip", async (t) => {
+    const bus = new GossipBus();
+    const gossip = bus.node();
+    t.mock.method(bus, 'node', () => gossip);
+    const { mock } = t.mock.method(gossip, 'expedite');
+    const node = await newNode(1, bus);
+    await node.driver.setNodeAttachments(attachments);
+    const routed = { ...web, routedPorts: [{ targetPort: 81, dialPort: 81 }] };
+    const counts: number[] = [];
+    for (const slot of [5, 6]) {
+      const config = sandboxConfig(`web.${slot}.task`);
+      await node.driver.createSandbox(config);
+      await node.driver.connect(
+        config.containerId,
+        endpointConfig(`${slot}`, ingressNetwork, `10.0.0.${slot}/24`, routed),
+      );
+      for (const starting of [true, false]) {
+        await node.driver.enableService(config.containerId, { starting });
+        await pass(node);
+        counts.push(mock.callCount());
+      }
+    }
+    assert.deepEqual(counts, [0, 1, 1, 1]);
+  });
+
   test('there is none that should balance with IPVS where the kernel has none', (t) => {
     const refused = /^SwarmError: the IPVS load balancer is configured, but the kernel lacks IPVS/;
     const node = new FakeNode();

@@ -27,6 +27,19 @@ test('a write is seen by all 30 nodes within a second', async () => {
   await cluster.stop();
 });
 
+test('an expedited write does not wait for the tick, unless it follows another', async () => {
+  const cluster = await onNetwork(2, 3);
+  for (const value of ['a', 'b']) {
+    put(cluster, 'n0', 'e1', value);
+    cluster.node('n0').expedite();
+    await cluster.clock.advance(45);
+    assert.deepEqual(cluster.view('n2', NET), ['e1=a@n0']);
+  }
+  await cluster.clock.advance(300);
+  assert.deepEqual(cluster.view('n2', NET), ['e1=b@n0']);
+  await cluster.stop();
+});
+
 test('an update replaces and a removal takes away, and neither comes back', async () => {
   const cluster = await onNetwork(2, 3);
   put(cluster, 'n0', 'e1', 'a');

@@ -163,6 +163,8 @@ class BusGossip implements GossipApi {
     this.#bus.write({ networkId, table, key, value, owner: this.#self() });
   }
 
+  expedite(): void {}
+
   remove(networkId: string, table: GossipTable, key: string): void {
     this.#bus.delete({ networkId, table, key, owner: this.#self() });
   }
