@@ -92,7 +92,9 @@ test("a failing mount's error has its cause, and no driver option", { skip }, as
     `/events?since=1&until=${Date.now() / 1000}`,
     ...containers.map(({ Id }) => `/containers/${Id}/json`),
   ];
-  assert.doesNotMatch((await Promise.all(paths.map(asViewer))).join('\n'), /canary/);
+  const text = (await Promise.all(paths.map(asViewer))).join('\n');
+  // The names and help texts of some metrics mention canary releases.
+  assert.doesNotMatch(text.replace(/^(# HELP .*|(# TYPE )?swarm_\w+)/gm, ''), /canary/);
 });
 
 test('the audit log has the changes of all nodes, without secrets', { skip }, async () => {
