@@ -109,6 +109,12 @@ testCases('backup runs', [
     stderr: /unreachable/,
     code: 1,
   },
+  ...['typo', '--stack typo'].map((subject) => ({
+    args: backup(`ls --target nas ${subject}`),
+    routes: { 'GET /backups': { json: [] } },
+    stderr: /no backup of (volume|stack) typo on nas/,
+    code: 1,
+  })),
   { args: backup('restore db -y --as='), asked: [], stderr: ['--as is empty'], code: 1 },
   {
     args: backup('restore db'),

@@ -40,7 +40,7 @@ export function register(backup: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List the backups that the targets hold, newest first')
-    .argument('[volume]')
+    .argument('[volume]', 'only this volume; exits with 1 if it has no backup')
     .addOption(new Option('--cluster', "only backups of the cluster's state").conflicts('stack'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
@@ -60,6 +60,14 @@ async function list(context: Context, volume: string | undefined, flags: ListFla
   });
   if (lists.length === 0) return;
   const backups = lists.flat().sort((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt));
+  if (backups.length === 0 && (volume || stack)) {
+    // A target that failed may have some.
+    if (lists.length < targets.length) return;
+    const subject = [volume && `volume ${volume}`, stack && `stack ${stack}`].filter(Boolean);
+    throw new CliError(
+      `no backup of ${subject.join(' in ')} on ${targets.join(', ')}: "swarmctl backup ls" lists all backups`,
+    );
+  }
   printList(context, backups, COLUMNS, flags, ({ ID }) => ID);
 }
 
