@@ -31,7 +31,7 @@ export function addSwarmImportOptions(command: Command): void {
     list('--volume <node/name>', 'copy this source volume, which no task uses'),
     list(
       '--use-existing <name>',
-      'use the secret, config, network or host path that the target has',
+      'use the secret, config, network, volume or host path that the target has',
     ),
     list('--skip-data <service:path>', 'start the service without the data of this mount'),
     new Option('--with-registry-auth', 'send your registry credentials to the nodes'),

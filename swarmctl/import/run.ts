@@ -7,6 +7,7 @@ import { confirm } from '../options/prompt.ts';
 import { applyBatch } from './apply/batch.ts';
 import { createNetworks, labelNodes } from './apply/objects.ts';
 import { validateServices } from './apply/services.ts';
+import { removeRehearsalCopies } from './apply/volumes.ts';
 import type { Batch, Writer } from './plan/batch.ts';
 import { planLines, wayBackLines } from './plan/lines.ts';
 import { hasWork, type Plan, planImport, selectServices } from './plan/plan.ts';
@@ -109,7 +110,7 @@ async function applyBatches(session: Session, plan: Plan, stopped: Set<Writer>):
       return `failed: ${errorMessage(error).trim().replace(/\s+/g, ' ')}`;
     }
     if (batch.isRehearsal)
-      return 'rehearsed, not started: the source still writes. For the final copy, repeat with --stop-source';
+      return 'rehearsed, not started: the source still writes, so no data was kept here. For the final copy, repeat with --stop-source';
     return flags.start || batch.services.length === 0
       ? undefined
       : 'not started: repeat without --no-start';
@@ -130,4 +131,5 @@ async function removeHelpers(session: Session): Promise<void> {
   const apis = [session.cluster, ...[...session.engines.values()].map(({ api }) => api)];
   await Promise.all(apis.map((api) => new NodeFiles(api).removeHelpers().catch(warn)));
   await removeHelperServices(session).catch(warn);
+  await removeRehearsalCopies(session).catch(warn);
 }

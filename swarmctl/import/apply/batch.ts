@@ -18,7 +18,7 @@ import { provideImage } from './images.ts';
 import { createObjects } from './objects.ts';
 import { startServices, validateServices } from './services.ts';
 import { requireServing } from './serving.ts';
-import { prepareData, requireServed } from './volumes.ts';
+import { prepareData, rehearsalOf, removeStaleCopies, requireServed } from './volumes.ts';
 
 /** Keeps in `stopped` the writers that are, or may be, stopped at the source, also when it throws. */
 export async function applyBatch(
@@ -29,7 +29,7 @@ export async function applyBatch(
   await createObjects(session, batch);
   const services: ServicePlan[] = [];
   for (const service of batch.services) services.push(await provideImage(session, service));
-  const copy = await prepareData(session, batch);
+  const copy = await prepareData(session, batch.isRehearsal ? rehearsalOf(batch) : batch);
   await validateServices(session, services);
   if (batch.isRehearsal) return copy();
   if (services.length + batch.copies.length > 0) await finalCopy(session, batch, stopped, copy);
@@ -56,6 +56,7 @@ async function finalCopy(
       ...wayBackLines(live),
     );
   }
+  let isSourceWriting = false;
   try {
     for (const writer of live) {
       stopped.add(writer);
@@ -71,7 +72,8 @@ async function finalCopy(
         );
     }
     const active = await activeWriters(session, batch);
-    if (active.length > 0)
+    isSourceWriting = active.length > 0;
+    if (isSourceWriting)
       throw new CliError(`${listed(active)} started at the source during the copy`);
   } catch (error) {
     for (const writer of live.filter((one) => stopped.has(one) && !one.wayBack.caveat)) {
@@ -79,11 +81,13 @@ async function finalCopy(
       try {
         await restartWriter(session, writer);
         stopped.delete(writer);
+        isSourceWriting = true;
         say(session, `Restarted ${name} at the source`);
       } catch (cause) {
         say(session, `Cannot restart ${name} at the source: ${errorMessage(cause)}`);
       }
     }
+    if (isSourceWriting) await removeStaleCopies(session, batch);
     throw error;
   }
 }

@@ -1,15 +1,16 @@
+import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
 import { humanSize } from '../../../common/docker/units.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
+import { ApiError, ignoreNotFound } from '../../client.ts';
 import { LABELS, type Volume } from '../model.ts';
 import type { DataPlan, Location, VolumeCopy } from '../plan/data-plan.ts';
 import { isUsed } from '../plan/volumes.ts';
 import { engineOf, type Session, say } from '../session.ts';
-import { NodeFiles } from '../source/files.ts';
+import { NodeFiles, TEMPORARY, TEMPORARY_FILTER } from '../source/files.ts';
 
 const PROGRESS_MS = 10_000;
 
@@ -41,6 +42,41 @@ export async function prepareData(session: Session, plan: DataPlan): Promise<() 
   };
 }
 
+/** Copies into temporary volumes: under its real name, a deploy would serve the stale copy. */
+export function rehearsalOf(plan: DataPlan): DataPlan {
+  const copies = plan.copies.map((copy) => ({
+    ...copy,
+    to: { ...copy.to, name: `swarmctl-import-rehearsal-${randomUUID()}` },
+    labels: TEMPORARY,
+  }));
+  return { ...plan, copies };
+}
+
+/** Also those of an interrupted run. */
+export async function removeRehearsalCopies({ cluster }: Session): Promise<void> {
+  const { Volumes } = await cluster.get<{ Volumes: Volume[] }>('/volumes', TEMPORARY_FILTER);
+  for (const volume of Volumes.filter((one) => !isUsed(one)))
+    await cluster.delete(`/volumes/${volume.Name}`).catch(ignoreNotFound);
+}
+
+/** Once the source writes again after a failed cutover, a deploy must not find its copies. */
+export async function removeStaleCopies(session: Session, { copies }: DataPlan): Promise<void> {
+  const { cluster } = session;
+  for (const { to, labels } of copies.filter(({ action }) => action === 'replace')) {
+    try {
+      const volume = await cluster.get<Volume>(pathOf(to)).catch(ignoreNotFound);
+      if (!volume || volume.Labels?.[LABELS.origin] !== labels[LABELS.origin]) continue;
+      if (isUsed(volume)) throw new CliError('a task has used it');
+      await cluster.delete(pathOf(to));
+    } catch (error) {
+      say(
+        session,
+        `WARNING: volume ${to.text} is stale, but was not removed (${errorMessage(error)}): do not deploy on it`,
+      );
+    }
+  }
+}
+
 /** Throws if a service runs, but not with the data that was copied for it. */
 export async function requireServed({ cluster }: Session, { copies }: DataPlan): Promise<void> {
   for (const { to } of copies.filter(({ isServed }) => isServed)) {
@@ -59,9 +95,12 @@ async function copyVolume(
 ): Promise<void> {
   const { cluster } = session;
   const force = action === 'replace';
-  const present = await cluster.get<Volume>(pathOf(to));
-  if (present.Labels?.[LABELS.origin] !== labels[LABELS.origin] || (force && isUsed(present)))
-    throw changed(to);
+  const requireReplaceable = async () => {
+    const present = await cluster.get<Volume>(pathOf(to));
+    if (present.Labels?.[LABELS.origin] !== labels[LABELS.origin] || (force && isUsed(present)))
+      throw changed(to);
+  };
+  await requireReplaceable();
   say(session, `Copying volume ${to.text}`);
   const began = performance.now();
   const tar = await open();
@@ -71,6 +110,8 @@ async function copyVolume(
       bytes += chunk.length;
       yield chunk;
     }
+    // A task may have come and gone during a long upload, whose end commits the copy.
+    await requireReplaceable();
   }
   const report = () =>
     say(session, `  ${humanSize(bytes)} in ${((performance.now() - began) / 1000).toFixed(1)} s`);

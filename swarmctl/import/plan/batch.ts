@@ -1,10 +1,10 @@
 // A batch is a stack or a lone service, together with those that share its data.
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { LABELS } from '../model.ts';
 import type { DataPlan } from './data-plan.ts';
 import { type DataUse, dataKey, isWriting } from './data-uses.ts';
 import {
   attachmentsOf,
+  isImported,
   isImportedStack,
   type ObjectPlan,
   planObjects,
@@ -14,7 +14,7 @@ import { listed, type Scope, unique } from './scope.ts';
 import { planService, type ServicePlan } from './services.ts';
 import { type WayBack, wayBack } from './stopping.ts';
 import { routeSuggestions } from './traefik.ts';
-import { planData } from './volumes.ts';
+import { planData, requireImportedData } from './volumes.ts';
 import { isLeftOut, shouldServe, type Workload } from './workloads.ts';
 
 /** A workload with its data, and the remarks from finding that. */
@@ -89,6 +89,7 @@ export function planBatch(
       `${workload.name} was imported, but also runs at the source, so their data diverges. Stop it there; or, to import it again, remove ${unitOf(workload)} and its volumes here.`,
     );
   }
+  for (const { uses } of present) requireImportedData(scope, uses);
   checkNeighbours(scope, pending, unselected);
   const writers = members
     .filter((member) => isLiveWriter(member) || member.workload.state === 'stopped')
@@ -118,12 +119,10 @@ function isLiveWriter({ workload, uses }: Member): boolean {
 }
 
 function isPresent(scope: Scope, workload: Workload): boolean {
-  const { source, target, blockers } = scope;
+  const { target, blockers } = scope;
   const { name, stack } = workload;
   const namesake = target.services.find(({ Spec }) => Spec.Name === name)?.Spec;
-  const isOurs = stack
-    ? isImportedStack(scope, stack) && namesake?.Labels?.[STACK_LABEL] === stack
-    : namesake?.Labels?.[LABELS.origin] === source.cluster.ID;
+  const isOurs = isImported(scope, workload);
   const isForeignStack =
     stack &&
     !isImportedStack(scope, stack) &&

@@ -60,7 +60,7 @@ function batchLines(batch: Batch, starts: boolean): string[] {
             `copy image ${spec.TaskTemplate.ContainerSpec?.Image.split('@')[0]} from the source, since the nodes cannot pull it`,
         ),
     ),
-    ...batch.obsolete.map(({ text }) => `remove the unused rehearsal copy ${text}`),
+    ...batch.obsolete.map(({ text }) => `remove the unused earlier copy ${text}`),
     ...unique(
       batch.definitions.map(
         ({ to }) => `create volume ${to.name} with the same driver options; its data is not copied`,
@@ -74,7 +74,7 @@ function batchLines(batch: Batch, starts: boolean): string[] {
     ...batch.copies.map(({ from, to, action }) =>
       action === 'keep'
         ? `keep volume ${to.text}, which has been used here`
-        : `copy volume ${from.text.replace(/(\/[0-9a-f]{12})[0-9a-f]{52}$/, '$1')} to ${to.text}${isRehearsal ? ' (rehearsal)' : ''}`,
+        : `copy volume ${from.text.replace(/(\/[0-9a-f]{12})[0-9a-f]{52}$/, '$1')} to ${to.text}${isRehearsal ? ' (rehearsal: the copy is discarded)' : ''}`,
     ),
     ...services.map(({ workload }) => {
       const runsTwice = workload.state === 'live' && !live.some((one) => one.workload === workload);

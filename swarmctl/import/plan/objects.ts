@@ -10,6 +10,7 @@ import { encryptionOf } from '../../../common/docker/network-options.ts';
 import { formatIp, overlaps, parseSubnet } from '../../../common/net/cidr.ts';
 import { type FileKind, type FileObject, LABELS, type Source } from '../model.ts';
 import type { Scope } from './scope.ts';
+import type { Workload } from './workloads.ts';
 
 type Pool = NonNullable<NonNullable<StackNetwork['IPAM']>['Config']>[number];
 
@@ -50,6 +51,13 @@ export function isImportedStack(
     ({ Spec: { Labels } }) =>
       Labels?.[LABELS.origin] === source.cluster.ID && Labels[STACK_LABEL] === stack,
   );
+}
+
+export function isImported(scope: Scope, { name, stack }: Workload): boolean {
+  const labels = scope.target.services.find(({ Spec }) => Spec.Name === name)?.Spec.Labels;
+  return stack
+    ? isImportedStack(scope, stack) && labels?.[STACK_LABEL] === stack
+    : labels?.[LABELS.origin] === scope.source.cluster.ID;
 }
 
 export function planObjects(scope: Scope, ids: readonly string[]): ObjectPlan {

@@ -14,6 +14,7 @@ import {
 import { type DataUse, dataUses, expandSource, isWriting } from './data-uses.ts';
 import { planDefinition, planHostData } from './external-data.ts';
 import { isSchedulable } from './nodes.ts';
+import { isImported } from './objects.ts';
 import { remarks, type Scope } from './scope.ts';
 import { isLeftOut, mountsOf, pathOf, shouldServe, type Workload } from './workloads.ts';
 
@@ -68,6 +69,21 @@ export function planUnusedVolume(
   plan.copies.push({ from, to, labels, action: 'fill', isServed: false });
 }
 
+/** A deploy of a partly imported stack creates its other services with empty volumes. */
+export function requireImportedData(scope: Scope, uses: readonly DataUse[]): void {
+  const { mapping, target, choices, blockers } = scope;
+  for (const use of uses.filter(({ kind }) => kind === 'local')) {
+    const node = mapping.get(use.nodeId);
+    const name = node && targetName(use, node);
+    if (!name || choices.useExisting.includes(name)) continue;
+    const copies = target.volumes.filter(({ Name }) => Name === name);
+    if (copies.length > 0 && !copies.some(({ Labels }) => Labels?.[LABELS.origin]))
+      blockers.add(
+        `${use.workload.name} exists here, but its volume ${name} was not imported. To keep it, add --use-existing ${name}. To import it, remove that service and volume here.`,
+      );
+  }
+}
+
 /** The mount that keeps an anonymous volume. Declared, it lets the scheduler find the copy. */
 export function keptMount({ workload: { name, spec, stack }, mount }: DataUse): Mount {
   const plain = mount.Source ? { Type: 'volume', Target: pathOf(mount) } : mount;
@@ -98,7 +114,7 @@ function planCopy(
   sharers: readonly DataUse[],
   ends: Pick<VolumeCopy, 'from' | 'to'>,
 ): VolumeCopy {
-  const { target, blockers } = scope;
+  const { target, blockers, choices } = scope;
   const origin = originOf(scope, ends.from);
   const { stack } = use.workload;
   const own = use.isAnonymous ? stack && { [STACK_LABEL]: stack } : use.volume?.Labels;
@@ -126,6 +142,14 @@ function planCopy(
     blockers.add(
       `volume ${to.text} has been used here, and the source may have newer data. To discard the copy here: swarmctl volume rm ${to.text}`,
     );
+  // Only an imported service proves a final copy: a deploy may have used that of an interrupted cutover.
+  else if (
+    !choices.useExisting.includes(to.name) &&
+    !sharers.some(({ workload }) => isImported(scope, workload))
+  )
+    blockers.add(
+      `volume ${to.text} has been used here, and may lack data of the source. To keep it, add --use-existing ${to.name}. To copy it again: swarmctl volume rm ${to.text}`,
+    );
   return { ...copy, to, action: 'keep', isServed: false };
 }
 
@@ -152,12 +176,12 @@ export function checkDestinations(
     const isRelocated = named.some(({ labels }) => labels[LABELS.origin] === origin);
     const isOfSharer =
       !planned && !isRelocated && uses.some((use) => originOf(scope, use) === origin);
-    const isRehearsal =
+    const isLeftover =
       origin.startsWith(`${source.cluster.ID}/`) &&
       !isUsed(volume) &&
       named.every(({ action }) => action === 'replace');
     if (isOfSharer) continue;
-    if (isRehearsal) obsolete.push(at);
+    if (isLeftover) obsolete.push(at);
     else
       blockers.add(
         `volume ${at.text} exists here with other data. Back it up if you need it, then: swarmctl volume rm ${at.text}`,
@@ -165,7 +189,7 @@ export function checkDestinations(
   }
 }
 
-/** A service that is to start without its data must not find a rehearsal copy of it. */
+/** A service that is to start without its data must not find an earlier copy of it. */
 function refuseSkippedCopies(scope: Scope, { copies }: DataPlan, workload: Workload): void {
   const { choices, mapping, target, blockers } = scope;
   if (choices.skipData.length === 0) return;
@@ -179,7 +203,7 @@ function refuseSkippedCopies(scope: Scope, { copies }: DataPlan, workload: Workl
     );
     if (copy)
       blockers.add(
-        `${workload.name} would start with a rehearsal copy: swarmctl volume rm ${locate(target, copy.nodeId, copy.Name).text}`,
+        `${workload.name} would start with an earlier copy: swarmctl volume rm ${locate(target, copy.nodeId, copy.Name).text}`,
       );
   }
 }

@@ -112,9 +112,10 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
     image: image('local:1'),
     command: ['sh', '-c', script],
     stop_grace_period: '5m',
+    volumes: ['extra:/extra'],
     deploy,
   };
-  project.compose({ version: '3.9', services: { app } });
+  project.compose({ version: '3.9', services: { app }, volumes: { extra: {} } });
   await old.docker('stack', 'deploy', '--resolve-image', 'never', '-c', project.file, 'notes');
   await old.runs('notes_app');
   await old.exec('notes_app', 'sh', '-c', FILL);
@@ -132,10 +133,11 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
       'worker-2',
       'volume',
       'rm',
-      await lab.swarmctl('worker-2', 'volume', 'ls', '-qf', 'name=notes'),
+      await lab.swarmctl('worker-2', 'volume', 'ls', '-qf', 'name=notes_app'),
     );
   const [failure] = await Promise.all([old.import(1, ...flags), duringStop(removeCopy)]);
   assert.match(failure, /Restarted notes_app at the source/);
+  assert.doesNotMatch(await swarmctl('--cluster', 'volume', 'ls', '-q'), /notes/);
   await old.runs('notes_app');
   assert.equal(await old.exec('notes_app', 'sh', '-c', LIST), files);
 

@@ -120,7 +120,8 @@ test('without --stop-source it only rehearses', { skip }, async () => {
   assert.match(output, /stack shop: rehearsed/);
   assert.ok(!output.includes(PASSWORD));
   assert.equal(await swarmctl('service', 'ls', '-q'), '');
-  await old.shell('swarmctl volume backup shop_data | tar -t | grep deleted-later');
+  assert.match(output, /Copying volume worker-1\/shop_data\n +[\d.]+MB/);
+  assert.equal(await swarmctl('--cluster', 'volume', 'ls', '-q'), '');
   await old.exec('shop_db', 'rm', `${DATA}/deleted-later`);
   await moreRows();
 });

@@ -84,9 +84,23 @@ test('a target volume is replaced or removed only if it is an unused copy', () =
   }
 });
 
-test('skipped data is not replaced by its rehearsal copy', () => {
+test('data that a manual deploy wrote is neither replaced nor taken for the final copy', () => {
+  const interrupted = { volumes: [copyOn('new-2', ['shop_db.1'])] };
+  const partlyImported = {
+    volumes: [copyOn('new-2', ['shop_db.1'], '')],
+    services: [DB],
+    config: [MARKER],
+  };
+  for (const target of [interrupted, partlyImported]) {
+    assert.match(plan(afterStop(SHOP), target).text, /BLOCKED: .*--use-existing data/);
+    const { text } = plan(afterStop(SHOP), target, { useExisting: ['data'] });
+    assert.doesNotMatch(text, /BLOCKED|copy volume/);
+  }
+});
+
+test('skipped data is not replaced by an earlier copy', () => {
   const { text } = plan(SHOP, { volumes: [copyOn('new-2', [])] }, { skipData: ['shop_db:/data'] });
-  assert.match(text, /BLOCKED: shop_db would start with a rehearsal copy/);
+  assert.match(text, /BLOCKED: shop_db would start with an earlier copy/);
 });
 
 test('a provided host path counts only once its writer has stopped', () => {
