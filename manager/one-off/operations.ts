@@ -33,7 +33,7 @@ import { newTask } from '../orchestrator/plan.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { oneOffContainer, oneOffJob } from './job.ts';
-import { chooseReplica } from './replica.ts';
+import { chooseReplica, requireDataAt } from './replica.ts';
 
 /** Stores the job with its only task. Unless it is detached, the task waits at READY for `startService`. */
 export async function createOneOff(
@@ -62,8 +62,10 @@ export async function createOneOff(
       listenWait: undefined,
     });
     refuseDuringTransfer(tx, task);
+    requireDataAt(tx, service, task, replica);
     const joinedContainerId = replica.joined?.status?.container?.containerId ?? '';
-    tx.create('task', { ...task, oneOff: { joinedContainerId, consoleSize: request.consoleSize } });
+    const { consoleSize, sidecar } = request;
+    tx.create('task', { ...task, oneOff: { joinedContainerId, consoleSize, sidecar } });
     return job;
   });
   return { service: created };

@@ -1,5 +1,6 @@
 import { failedPrecondition } from '../../common/errors.ts';
 import { sidecarsIn } from '../../common/task-containers.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { CreateOneOffRequest } from '../../proto/gen/swarm/control.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../proto/gen/swarm/specs.ts';
@@ -10,8 +11,11 @@ import { acceptsTasks, isInvalid, keepsTasks } from '../model/nodes.ts';
 import { slotKey } from '../model/slots.ts';
 import { containerOf, nameOf } from '../model/specs.ts';
 import { byAge, isRunnable, isRunning, occupies, stateOf } from '../model/tasks.ts';
-import { pinningClaims, taskVolumes } from '../model/volumes/claims.ts';
-import { firstTask } from '../model/volumes/local-volumes.ts';
+import { taskVolumes } from '../model/volumes/claims.ts';
+import { firstTask, type SlotTask } from '../model/volumes/local-volumes.ts';
+import { locateVolumes } from '../model/volumes/locate-volume.ts';
+import { describeData } from '../model/volumes/obstacles.ts';
+import { claimName } from '../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** The replica whose data a one-off job gets. */
@@ -46,6 +50,35 @@ export function chooseReplica(
   );
 }
 
+/** The scheduler reads the job's node constraint as a request for a separate, empty copy of data that is elsewhere. */
+export function requireDataAt(tx: ReadTx, service: Service, task: Task, { nodeId }: Replica): void {
+  if (!nodeId || !task.spec) return;
+  const spec = { ...task.spec, placement: service.spec?.task?.placement };
+  for (const { volume, location } of locateVolumes(tx, { ...task, spec })) {
+    const { kind, copies } = location;
+    if (kind === 'blocked' && copies.length > 1) throw failedPrecondition(location.reason);
+    const [copy] = copies;
+    if (!copy || kind === 'new' || copies.some((one) => one.nodeId === nodeId)) continue;
+    const node = nodeName(tx, nodeId);
+    throw failedPrecondition(
+      `${describeData(volume.name)} is on ${nodeName(tx, copy.nodeId)}, but this replica of ${nameOf(service.spec)} is on ${node}`,
+      isBindName(volume.name)
+        ? 'Mount it in a separate service.'
+        : `Run "swarmctl volume move ${claimName(tx, copy)} --to ${node}" first.`,
+    );
+  }
+}
+
+/** The node of the slot's pinned data, or else of the data that it is going to share. */
+function pinnedNode(tx: ReadTx, task: SlotTask): string | undefined {
+  const pinned = locateVolumes(tx, task).filter(({ volume }) => volume.policy === 'pin');
+  const owned = pinned.flatMap(({ volume }) => volume.claim ?? []);
+  const shared = pinned.flatMap(({ location: { kind, copies } }) =>
+    kind !== 'new' && copies.length === 1 ? copies : [],
+  );
+  return (owned[0] ?? shared[0])?.nodeId;
+}
+
 /** `index` is a slot, or counts the nodes of a global service from 1. With 0, it is the first. */
 function replicaAt(tx: ReadTx, service: Service, index: number): Replica {
   const tasks = tx
@@ -68,8 +101,8 @@ function replicaAt(tx: ReadTx, service: Service, index: number): Replica {
   if (index && !slots.includes(index)) throw missing(`replica ${index}`);
   const slot = index || slots.reduce((a, b) => Math.min(a, b));
   // The scheduler sees only the job's mounts, and would put new volumes apart from the sidecars' data.
-  const [pin] = sidecarsIn(first.spec).length > 0 ? pinningClaims(tx, { ...first, slot }) : [];
-  if (pin) return { slot, nodeId: pin.nodeId };
+  const nodeId = sidecarsIn(first.spec).length > 0 && pinnedNode(tx, { ...first, slot });
+  if (nodeId) return { slot, nodeId };
   const hasMounts = containerOf(service.spec)?.mounts.some(({ type }) => type !== MountType.TMPFS);
   if (
     !hasMounts ||

@@ -52,9 +52,9 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   return VolumePlacement.fromPartial({ required, warnings });
 }
 
-/** The service of a one-off job. Not for a sidecar's job: its node would name new volumes after the main container. */
+/** The service of a one-off job. */
 function parentOf(tx: ReadTx, { oneOff, stackStamp }: Service): Service | undefined {
-  if (!oneOff || oneOff.sidecar || !stackStamp) return undefined;
+  if (!oneOff || !stackStamp) return undefined;
   return tx.find('service', { name: stackStamp.preStartOf })[0];
 }
 

@@ -105,7 +105,8 @@ function isPlainWritable({ readonly, volumeOptions }: Mount): boolean {
 function namedAfter(task: Task, sidecar: string): VolumeOwner {
   const owner = ownerOf(task);
   const stack = task.serviceAnnotations?.labels[STACK_LABEL] ?? '';
-  return sidecar ? { ...owner, service: sidecarServiceName(stack, sidecar) } : owner;
+  const name = sidecar || task.oneOff?.sidecar;
+  return name ? { ...owner, service: sidecarServiceName(stack, name) } : owner;
 }
 
 function mountsOf({ spec }: Task, sidecar: string): readonly Mount[] {
