@@ -6,6 +6,7 @@ import { belongsTo } from '../../common/volume-origin.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import type { Empty, ReleaseStackVolumeRequest } from '../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import { VolumeStamp_State as State } from '../../proto/gen/swarm/volumes.ts';
 import { requireLevel } from '../admission/feature-gate.ts';
 import { type ControlContext, writeOnce } from '../admission/write.ts';
 import {
@@ -18,7 +19,8 @@ import {
   sharedWith,
   templatesOver,
 } from '../model/volumes/access.ts';
-import { disown, updateClaim } from '../model/volumes/claims.ts';
+import { disown, restamp, updateClaim } from '../model/volumes/claims.ts';
+import { copyState } from '../model/volumes/copy-state.ts';
 import { endPolicies } from '../model/volumes/protection.ts';
 import { standbyOf, updateStandby, withReleased } from '../model/volumes/standby.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -48,7 +50,7 @@ export function* volumesOfStack(tx: ReadTx, stack: string): Steps<OwnedVolume[]>
   const volumes: OwnedVolume[] = [];
   for (const name of [...new Set(Array.from(tx.all('claim'), ({ volume }) => volume))].sort()) {
     const volume = assess(tx, stack, name, index);
-    if (volume) volumes.push(volume);
+    if (volume?.copies.some((copy) => !isTombstone(tx, copy))) volumes.push(volume);
     if (volume && !volume.refusal && !volume.isExternal)
       for (const copy of volume.copies) requireNoTransferOrHold(tx, copy);
     yield;
@@ -68,7 +70,7 @@ export function removableVolume(tx: ReadTx, stack: string, name: string): OwnedV
   return volume;
 }
 
-/** Gives up the copies that no node could delete, so that the next deploy does not wait for them. */
+/** Makes the copies that no node could delete stale, so that no task waits for them or mounts them. */
 export async function releaseStackVolume(
   context: ControlContext,
   { name, volume }: ReleaseStackVolumeRequest,
@@ -79,8 +81,9 @@ export async function releaseStackVolume(
     for (const claim of found.copies) {
       disown(tx, claim, claim.owners);
       updateClaim(tx, claim.id, { isReleased: true, isRestored: false, isReplaced: false });
-      if (claim.isMissing || !claim.stamp || !tx.get('node', claim.nodeId))
-        tx.remove('claim', claim.id);
+      if (claim.isMissing || !claim.stamp) tx.remove('claim', claim.id);
+      else if (!claim.stamp.isRemote && copyState(claim) !== 'stale')
+        restamp(tx, claim.id, { state: State.SUPERSEDED, transfer: '' });
     }
     const standby = standbyOf(tx, volume);
     if (standby) updateStandby(tx, volume, withReleased(standby));
@@ -92,6 +95,11 @@ export async function releaseStackVolume(
 
 export function standbyNodeIds(tx: ReadTx, volume: string): string[] {
   return standbyOf(tx, volume)?.placements.map(({ nodeId }) => nodeId) ?? [];
+}
+
+/** The record remains only to make the copy stale if its machine joins again. */
+function isTombstone(tx: ReadTx, claim: VolumeClaim): boolean {
+  return claim.isReleased && copyState(claim) === 'stale' && !tx.get('node', claim.nodeId);
 }
 
 function assess(

@@ -110,7 +110,7 @@ async function removeCopy(
       return { outcome: { ...outcome, Error: message }, isRefused: true };
     }
   } catch (error) {
-    const remedy = `When it is back, run "swarmctl --cluster volume rm ${node.name}/${Name}".`;
+    const remedy = `No task will mount this copy. When the node is back, run "swarmctl --cluster volume rm ${node.name}/${Name}".`;
     return { outcome: { ...outcome, Error: `${failureReason(error)}. ${remedy}` } };
   }
 }

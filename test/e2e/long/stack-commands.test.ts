@@ -332,3 +332,14 @@ test('a lost node ends a run, fails down --volumes, and does not block a deploy'
   await deploy('-s db');
   assert.equal(await sh('stack exec db ls /data'), '');
 });
+
+test('a copy that down --volumes missed is never mounted again', { skip }, async () => {
+  await fails('stack down -v', 1, /volume rm worker-1\/shop_data/);
+  await lab.verb('restart', WORKER);
+  compose('worker');
+  await deploy('-d -s db');
+  await converges(async () => assert.match(await sh('stack ps --no-trunc'), /a stale copy/));
+  await sh('stack down -v');
+  await deploy('-s db');
+  assert.equal(await sh('stack exec db ls /data'), '');
+});

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { slotVolumeName } from '../../../common/data-names.ts';
 import { conditionsOf } from '../../../manager/alerts/conditions.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
 import { isRunnable } from '../../../manager/model/tasks.ts';
@@ -16,7 +17,10 @@ import {
   Mount,
   NodeSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { UpdateConfig_FailureAction as FailureAction } from '../../../proto/gen/swarm/types.ts';
+import {
+  UpdateConfig_FailureAction as FailureAction,
+  UpdateConfig_UpdateOrder as Order,
+} from '../../../proto/gen/swarm/types.ts';
 import { serviceSpec } from '../control-fixture.ts';
 import { DENIED, originOf } from '../policy/fixture.ts';
 import { StackBench } from './bench.ts';
@@ -204,6 +208,45 @@ test('a one-off job without its sidecars runs at their data', async (t) => {
   assert.deepEqual(nodeOf((await oneOff(bench, 'db')).id), nodeOf(idOf(bench, 'db')));
 });
 
+test('a one-off job of a sidecar that never ran leaves its image volume to the sidecar', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const [node = assert.fail()] = bench.plane.nodes;
+  node.engine.images['side'] = { volumes: ['/state'] };
+  const withSidecar = (memoryBytes: number) => {
+    const resources = { reservations: { memoryBytes } };
+    const items = [{ name: 'side', container: { image: 'side' }, resources }];
+    const spec = { update: { order: Order.START_FIRST } };
+    return [service('db', { spec, task: { sidecars: { items } } })];
+  };
+  await bench.deploy([service('db')]);
+  await bench.submit(withSidecar(1e12));
+  await bench.plane.run(2_000);
+  await oneOff(bench, 'db', { sidecar: 'side', isDetached: true });
+  await bench.deploy(withSidecar(0), { force: true });
+  const name = slotVolumeName({ service: 'app_side', slot: 1 }, '/state');
+  assert.match(`${node.volumes.contents.get(name)}`, /^app_db-run-.*,app_/);
+});
+
+test('a one-off job without its sidecars never gets an empty copy of a newly shared volume', async (t) => {
+  const bench = await StackBench.start(t);
+  const withSidecar = (key: string, volume: string) => {
+    const items = [{ name: `${key}-side`, container: { image: 'side', mounts: [mount(volume)] } }];
+    return service(key, { task: { sidecars: { items } } });
+  };
+  const services = [service('db', { volume: 'app_data' }), withSidecar('web', 'app_side')];
+  await bench.deploy(services);
+  const nodeOf = (id: string) => tasksOf(bench, id)[0]?.nodeId;
+  const home = nodeOf(idOf(bench, 'db'));
+  assert.notEqual(nodeOf(idOf(bench, 'web')), home);
+  await bench.deploy([...services, { ...withSidecar('tool', 'app_data'), isOnDemand: true }]);
+  await act(bench, 'stop', 'web');
+  await bench.update('web', (spec) =>
+    withContainer(spec, { mounts: [Mount.fromPartial(mount('app_data'))] }),
+  );
+  await assert.rejects(oneOff(bench, 'web'), /volume app_data is on .*, but this replica/);
+  assert.equal(nodeOf((await oneOff(bench, 'tool')).id), home);
+});
+
 test("a one-off job's index counts the paused nodes of a global service", async (t) => {
   const bench = await StackBench.start(t);
   await bench.deploy([service('agent', { spec: GLOBAL })]);
@@ -293,6 +336,31 @@ test("only a removed stack's own, unshared and unused volumes can be removed", a
   assert.throws(() => check('app_shared'), /shared with blog/);
   assert.throws(() => check('app_used'), /outside the stack mounts it/);
 });
+
+for (const [kind, init] of Object.entries({ named: { volume: 'app_data' }, image: {} })) {
+  test(`no task mounts the ${kind} volume that down --volumes could not reach`, async (t) => {
+    const bench = await StackBench.start(t, 1);
+    const { plane } = bench;
+    const [node = assert.fail()] = plane.nodes;
+    node.engine.images['db'] = { volumes: ['/data'] };
+    await bench.deploy([service('db', init)]);
+    const [[volume, data] = assert.fail()] = node.volumes.contents;
+    await node.powerOff();
+    await plane.control.removeStack({ name: 'app' });
+    await bench.until(() => !bench.stack);
+    await plane.control.releaseStackVolume({ name: 'app', volume });
+    await bench.submit([service('db', init)]);
+    node.mendLine();
+    await node.start();
+    await plane.run(5_000);
+    assert.deepEqual(node.volumes.contents.get(volume), data);
+    const errors = plane.store.view((tx) => Array.from(tx.all('task'), (one) => one.status?.err));
+    assert.match(`${errors}`, /stale/);
+    await node.volumes.disk.remove(volume, false);
+    await bench.until(() => plane.running(idOf(bench, 'db')) === 1);
+    assert.equal(node.volumes.contents.get(volume)?.length, 1);
+  });
+}
 
 test('an on-demand deploy starts nothing, and a rollback still undoes the last real deploy', async (t) => {
   const bench = await StackBench.start(t, 1);

@@ -27,7 +27,10 @@ export function hasPinnedUser({ users }: VolumeStamp): boolean {
 export function checkActive(name: string, stamp: VolumeStamp | undefined): void {
   if (!stamp || stamp.state === State.ACTIVE) return;
   const adopt = `make this copy current with "swarmctl volume adopt NODE/${name}"`;
-  const cause = stamp.state === State.MOVED ? 'it was moved' : 'another copy superseded it';
+  const cause =
+    stamp.state === State.MOVED
+      ? 'it was moved'
+      : 'another copy superseded it, or "stack down --volumes" could not reach it';
   const message = isMoving(stamp)
     ? `volume ${name} is being moved: wait for the move to end or, if none is running, ${adopt}`
     : `volume ${name} on this node is stale, because ${cause}: use the current copy (see "swarmctl volume ls --cluster"), remove this one, or ${adopt}`;
