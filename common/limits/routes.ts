@@ -81,6 +81,9 @@ export const ROUTE_LIMITS = {
   acmeResponse: { subject: 'response of an ACME server', max: 64 * 1024, unit: 'bytes' },
   acmeTimeout: { subject: 'duration of an ACME request', max: 30, unit: 'seconds' },
   connections: { subject: 'client connections of an entry node', max: 20_000 },
+  heldPerService: { subject: 'requests that an entry node holds for one service', max: 1_000 },
+  heldPerNode: { subject: 'requests that an entry node holds for all services', max: 5_000 },
+  holdTime: { subject: 'wait of a held request for a task', max: 120, unit: 'seconds' },
   oldWorkers: { subject: 'old HAProxy processes that finish their connections', max: 500 },
   accessLog: { subject: 'access log of an entry node', max: 8 * 1024 * 1024, unit: 'bytes' },
 } as const satisfies LimitTable;

@@ -58,6 +58,7 @@ export class IngressRoutedTasks implements RoutedTasks {
         address: record.endpointIp,
         ports: new Map(record.routedPorts?.map((port) => [port.targetPort, port.dialPort])),
         isReady: !record.serviceDisabled,
+        ...(record.serviceStarting && { isStarting: true }),
         ...(record.canary && { canaryId: record.canary.id }),
       }))
       .sort((a, b) => (a.taskId < b.taskId ? -1 : 1));

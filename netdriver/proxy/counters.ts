@@ -14,6 +14,8 @@ export interface BackendSample {
   readonly activeRequests: number;
   readonly serversUp: number;
   readonly latencyMs: number;
+  /** A lower bound: HAProxy counts the retry of a sent request twice, and that of a connection once. */
+  readonly retries: number;
 }
 
 /** The responses of the workers that have exited, by backend name. */
@@ -40,6 +42,7 @@ export function* parseSamples(csv: string): Steps<Map<string, BackendSample>> {
       activeRequests: value('scur'),
       serversUp: value('act'),
       latencyMs: value('rtime'),
+      retries: Math.ceil((value('wretr') + value('wredis')) / 2),
     });
     yield;
   }

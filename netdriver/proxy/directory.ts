@@ -24,15 +24,22 @@ const WORKER_FILES = ['pid', 'sock', 'json'] as const;
 /** In the chroot: a symlink to the current worker's relay socket. */
 export const CURRENT_RELAY = 'current';
 
+/** In the chroot: the socket through which a worker reaches itself. */
+export function fallbackSocket(id: string): string {
+  return `f${id}`;
+}
+
 /** The proxy's tmpfs, which only root can read, and the HAProxy processes that have a PID file in it. */
 export class ProxyDirectory {
-  /** Contains only the relay sockets. Its name is short, because socket paths are limited. */
+  /** Contains only sockets. Its name is short, because socket paths are limited. */
   readonly chroot: string;
+  readonly config: string;
   readonly #root: string;
 
   constructor(runDir: string) {
     this.#root = join(runDir, 'proxy');
     this.chroot = this.path('jail');
+    this.config = this.path('config');
   }
 
   path(name: string): string {
@@ -90,6 +97,7 @@ export class ProxyDirectory {
     // A timer of the injected clock would not keep `swarmd tear-down` running.
     while (pid && hasOpenFiles(pid)) await sleep(EXIT_POLL_MS);
     rmSync(this.relaySocket(id), { force: true });
+    rmSync(join(this.chroot, fallbackSocket(id)), { force: true });
     for (const kind of WORKER_FILES) rmSync(this.workerFile(id, kind), { force: true });
   }
 

@@ -15,7 +15,7 @@ import {
   parseVersion,
   renderConfig,
 } from './config/index.ts';
-import { CURRENT_RELAY, type ProxyDirectory } from './directory.ts';
+import { CURRENT_RELAY, fallbackSocket, type ProxyDirectory } from './directory.ts';
 import { fallbackCertificate } from './fallback-certificate.ts';
 import type { RoutedTasks, RouteTable } from './types.ts';
 
@@ -62,12 +62,14 @@ export class Haproxy {
     this.#program = program;
     this.environment = {
       version,
-      directory: directory.path('config'),
+      directory: directory.config,
       httpBind: `fd@${DESCRIPTORS.http}`,
       httpsBind: `fd@${DESCRIPTORS.https}`,
       // Only root and the workers can reach the chroot.
       relayBind: '"$RELAY_SOCKET" mode 666',
       relayTarget: `/${CURRENT_RELAY}`,
+      fallbackBind: `"${directory.chroot}/$FALLBACK_SOCKET" mode 666`,
+      fallbackTarget: '"/$FALLBACK_SOCKET"',
       globals: [
         // From the environment, so that the configuration does not depend on the worker.
         'stats socket "$RUNTIME_SOCKET" mode 600 level admin',
@@ -124,6 +126,7 @@ export class Haproxy {
       ...['prlimit', '--core=0'],
       ...['env', `RUNTIME_SOCKET=${this.#components.directory.workerFile(id, 'sock')}`],
       `RELAY_SOCKET=${this.#components.directory.relaySocket(id)}`,
+      `FALLBACK_SOCKET=${fallbackSocket(id)}`,
       ...[this.#program, '-f', join(this.environment.directory, CONFIG_FILE)],
     ];
   }

@@ -1,32 +1,40 @@
-import { type Backend, parseServerName } from './config/index.ts';
-import type { RoutedTask, RoutedTasks } from './types.ts';
+import { type Backend, type KnownTask, parseServerName } from './config/index.ts';
+import type { RoutedTasks } from './types.ts';
 
 /** The routed tasks. While gossip is incomplete, a task that it does not mention keeps its last state. */
 export class KnownTasks {
   readonly #gossip: RoutedTasks;
   /** By service ID, then task ID. */
-  readonly #last = new Map<string, Map<string, RoutedTask>>();
+  readonly #last = new Map<string, Map<string, KnownTask>>();
 
   constructor(gossip: RoutedTasks) {
     this.#gossip = gossip;
   }
 
-  of(serviceId: string): RoutedTask[] {
-    const tasks = new Map(this.#gossip.isComplete() ? [] : this.#last.get(serviceId));
-    for (const task of this.#gossip.of(serviceId)) tasks.set(task.taskId, task);
+  of(serviceId: string): KnownTask[] {
+    const last = this.#last.get(serviceId);
+    const tasks = new Map(this.#gossip.isComplete() ? [] : last);
+    for (const task of this.#gossip.of(serviceId)) {
+      const before = last?.get(task.taskId);
+      const formerCanaryId = before?.canaryId || before?.formerCanaryId;
+      tasks.set(task.taskId, formerCanaryId ? { ...task, formerCanaryId } : task);
+    }
     this.#last.set(serviceId, tasks);
     return [...tasks.values()];
   }
 
   /** Learns of a task from an enabled server of an adopted worker. */
-  adopt({ source: { serviceId, route } }: Backend, serverName: string): void {
+  adopt({ source: { serviceId, route } }: Backend, serverName: string, canaryId?: string): void {
     const server = parseServerName(serverName);
     if (!server || !route) return;
     const { taskId } = server;
     const [address = '', port] = server.address.split(':');
-    const tasks = this.#last.get(serviceId) ?? new Map<string, RoutedTask>();
+    const tasks = this.#last.get(serviceId) ?? new Map<string, KnownTask>();
     const ports = new Map(tasks.get(taskId)?.ports).set(route.port, Number(port));
-    this.#last.set(serviceId, tasks.set(taskId, { taskId, address, ports, isReady: true }));
+    this.#last.set(
+      serviceId,
+      tasks.set(taskId, { taskId, address, ports, isReady: true, canaryId }),
+    );
   }
 
   /** Forgets the services of all other backends. */

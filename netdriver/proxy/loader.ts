@@ -1,12 +1,19 @@
 import { statSync } from 'node:fs';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
-import type { CompiledHost, HaproxyVersion, ProxyConfig } from './config/index.ts';
+import {
+  type Backend,
+  type CompiledHost,
+  countingNames,
+  type HaproxyVersion,
+  type ProxyConfig,
+} from './config/index.ts';
 import { Haproxy } from './haproxy.ts';
 import type { HostListener, HostListeners } from './listeners.ts';
 import type { LogFile } from './log-file.ts';
 import { Quarantine } from './quarantine.ts';
 import { saveTable } from './saved-state.ts';
+import type { HeldSignal } from './traffic/held-signal.ts';
 import type { RouteTable } from './types.ts';
 import { certificateDigests, type WorkerComponents } from './worker.ts';
 import type { WorkerPool } from './worker-pool.ts';
@@ -20,6 +27,7 @@ interface Components extends WorkerComponents {
   readonly pool: WorkerPool;
   readonly listeners: HostListeners;
   readonly log: LogFile;
+  readonly held: HeldSignal;
   readonly searchPath?: string;
 }
 
@@ -27,6 +35,7 @@ interface Components extends WorkerComponents {
 interface Loaded {
   readonly table: RouteTable;
   readonly hosts: readonly CompiledHost[];
+  readonly backends: readonly Backend[];
   /** Why routes are not served, by route name. */
   readonly errors: ReadonlyMap<string, string>;
   /** By backend name. */
@@ -61,10 +70,8 @@ export class Loader {
     const haproxy = await this.#find();
     const { hosts } = await haproxy.render(table, tasks);
     const newest = pool.all.at(-1);
-    for (const backend of hosts.flatMap((host) => host.backends)) {
-      for (const server of newest?.servers.enabledServers(backend) ?? [])
-        tasks.adopt(backend, server);
-    }
+    for (const backend of hosts.flatMap((host) => host.backends))
+      newest?.servers.adoptTasks(backend);
     this.#follow(table, hosts, haproxy.environment.version);
   }
 
@@ -169,8 +176,12 @@ export class Loader {
     const backends = hosts.flatMap((host) => host.backends);
     this.#components.tasks.retain(backends);
     this.#components.pool.follow(backends, version);
-    const routeNames = new Map(backends.map(({ name, route }) => [name, route]));
-    this.loaded = { table, hosts, routeNames, errors: this.#errorsOf(table, hosts) };
+    if (backends.some(({ source }) => source.holdsRequests)) this.#components.held.start();
+    else this.#components.held.stop();
+    const routeNames = new Map(
+      backends.flatMap((backend) => countingNames(backend).map((name) => [name, backend.route])),
+    );
+    this.loaded = { table, hosts, backends, routeNames, errors: this.#errorsOf(table, hosts) };
   }
 
   #errorsOf(table: RouteTable, hosts: readonly CompiledHost[]): Map<string, string> {

@@ -87,7 +87,7 @@ export class OnDemandProxy implements EntryProxy {
   }
 
   async takeTraffic(): Promise<TrafficSample[] | undefined> {
-    return undefined;
+    return this.#supervisor?.takeTraffic();
   }
 
   onHeld(listener: () => void): () => void {
@@ -124,7 +124,7 @@ export class OnDemandProxy implements EntryProxy {
   async #attach(): Promise<Supervisor> {
     const { Supervisor } = await import('./supervisor.ts');
     this.#directory.mount();
-    const supervisor = new Supervisor(this.#components, this.#directory);
+    const supervisor = new Supervisor(this.#components, this.#directory, () => this.#held.emit());
     await supervisor.start();
     return supervisor;
   }

@@ -20,13 +20,24 @@ export class RuntimeApi {
     this.#path = path;
   }
 
-  query(command: string): Promise<string> {
+  async query(command: string): Promise<string> {
+    return (await this.#send(command)).trim();
+  }
+
+  /** Like `query`, but throws if the reply was cut short, as by the death of the process. */
+  async dump(command: string): Promise<string> {
+    const reply = await this.#send(command);
+    if (!reply.endsWith('\n\n')) throw new Error(`HAProxy truncated its reply to "${command}"`);
+    return reply;
+  }
+
+  #send(command: string): Promise<string> {
     const late = (): Error => new Error('HAProxy does not answer on its runtime socket');
     return this.#connections.run(() =>
       within(this.#clock, { ms: TIMEOUT_MS, late }, async (signal) => {
         const socket = connect({ path: this.#path, signal });
         socket.write(`${command}\n`);
-        return (await text(socket)).trim();
+        return text(socket);
       }),
     );
   }

@@ -1,23 +1,35 @@
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
+import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import {
   addServer,
   type Backend,
+  canaryIdIn,
+  countingNames,
   deleteServer,
   disableServer,
+  FILES,
   type HaproxyVersion,
   parseServerName,
+  type Server,
   serversOf,
+  setSplit,
+  splitEntry,
+  withCompanions,
 } from './config/index.ts';
+import type { ProxyDirectory } from './directory.ts';
 import type { KnownTasks } from './known-tasks.ts';
 import type { RuntimeApi } from './runtime-api.ts';
 
 const RETRY_MS = 500;
 /** Longer than a request retries its connection, during which it still refers to the server. */
 const DELETE_AFTER_MS = 10_000;
+/** For so long, an old worker may still have held requests that need a server. */
+const HOLDING_MS = 2 * ROUTE_LIMITS.holdTime.max * 1000;
 
 interface Components extends Pacing {
   readonly api: RuntimeApi;
+  readonly directory: ProxyDirectory;
   readonly tasks: KnownTasks;
   readonly onFailure: (error: unknown) => void;
 }
@@ -28,7 +40,7 @@ interface DisabledServer {
   readonly deleteAt: number;
 }
 
-/** Reconciles the servers of one worker with the ready tasks, through the runtime API. */
+/** Reconciles the servers and splits of one worker with the ready tasks, through the runtime API. */
 export class ServerSync {
   readonly #components: Components;
   readonly #backends = new Map<string, Backend>();
@@ -36,17 +48,22 @@ export class ServerSync {
   readonly #enabled = new Map<string, Set<string>>();
   /** By `backend/server`, in the order of `deleteAt`. */
   readonly #disabled = new Map<string, DisabledServer>();
+  /** The worker's map of splits, by main backend. */
+  readonly #splits = new Map<string, string>();
   readonly #dirty = new Set<string>();
   #loop: TriggerLoop | undefined;
-  #isAdding = true;
+  #retiredAt = Number.POSITIVE_INFINITY;
 
   constructor(components: Components) {
     this.#components = components;
   }
 
-  /** Reads which backends and servers the worker has. */
+  /** Reads which backends, servers and splits the worker has. */
   async read(): Promise<void> {
-    const { api } = this.#components;
+    const { api, directory } = this.#components;
+    const splits = await api.query(`show map ${directory.config}/${FILES.splits}`);
+    for (const [, name = '', entry = ''] of splits.matchAll(/^0x\w+ (\S+) (\S+)$/gm))
+      this.#splits.set(name, entry);
     for (const name of (await api.query('show backend')).split('\n').slice(1)) {
       this.#enabled.set(name, new Set());
     }
@@ -61,8 +78,13 @@ export class ServerSync {
     }
   }
 
-  enabledServers(backend: Backend): Iterable<string> {
-    return this.#enabled.get(backend.name) ?? [];
+  /** Learns a route's tasks from the servers of an adopted worker. */
+  adoptTasks(route: Backend): void {
+    const { tasks } = this.#components;
+    const [stable, canary] = countingNames(route).map((name) => this.#enabled.get(name));
+    for (const server of stable ?? []) tasks.adopt(route, server);
+    const canaryId = canaryIdIn(this.#splits.get(route.name));
+    if (canaryId) for (const server of canary ?? []) tasks.adopt(route, server, canaryId);
   }
 
   get isFollowing(): boolean {
@@ -71,7 +93,7 @@ export class ServerSync {
 
   /** For a worker that gets no new requests. Servers are still disabled, which ends their health checks. */
   stopAdding(): void {
-    this.#isAdding = false;
+    this.#retiredAt = this.#components.clock.monotonic();
   }
 
   /** Starts, or updates the backends. Those that are not listed keep following their services. */
@@ -101,6 +123,9 @@ export class ServerSync {
   #start(version: HaproxyVersion): void {
     // Includes the removed routes of an adopted worker, whose addresses other tasks may get.
     for (const name of this.#enabled.keys()) this.#dirty.add(name);
+    for (const { companions } of this.#backends.values()) {
+      for (const { name } of companions) this.#dirty.delete(name);
+    }
     this.#loop = new TriggerLoop(this.#components, {
       act: (signal) => this.#reconcile(version, signal),
       retryMs: RETRY_MS,
@@ -114,7 +139,7 @@ export class ServerSync {
     for (const name of this.#dirty) {
       signal.throwIfAborted();
       this.#dirty.delete(name);
-      await this.#reconcileBackend(name, version).catch((error: unknown) => {
+      await this.#reconcileRoute(name, version).catch((error: unknown) => {
         this.#dirty.add(name);
         throw error;
       });
@@ -124,22 +149,52 @@ export class ServerSync {
     if (this.#disabled.size > 0) this.#loop?.fireIn(DELETE_AFTER_MS);
   }
 
-  /** Adds before it disables, so that the backend is never empty in between. */
-  async #reconcileBackend(name: string, version: HaproxyVersion): Promise<void> {
-    const { api, tasks } = this.#components;
-    const backend = this.#backends.get(name);
-    const enabled = this.#enabled.get(name) ?? new Set<string>();
-    const unwanted = new Set(enabled);
-    if (backend) {
-      for (const server of serversOf(backend, tasks.of(backend.source.serviceId))) {
-        if (unwanted.delete(server.name) || !this.#isAdding) continue;
-        await api.run(addServer(backend, server, version));
-        this.#disabled.delete(`${name}/${server.name}`);
-        enabled.add(server.name);
-      }
+  /** Adds servers, moves the split, and only then disables, so that no request meets an empty backend. */
+  async #reconcileRoute(name: string, version: HaproxyVersion): Promise<void> {
+    const route = this.#backends.get(name);
+    if (!route) return this.#disableExcept(name, []);
+    const tasks = this.#components.tasks.of(route.source.serviceId);
+    const wanted = withCompanions(route).map((backend) => ({
+      backend,
+      servers: serversOf(backend, tasks),
+    }));
+    if (this.#isAdding(route)) {
+      // The fallback first: a server in another backend releases the held requests.
+      for (const { backend, servers } of [...wanted].reverse())
+        await this.#add(backend, servers, version);
+      await this.#setSplit(name, splitEntry(route, tasks));
     }
-    for (const server of unwanted) {
-      await api.run([disableServer(name, server)]);
+    for (const { backend, servers } of wanted) await this.#disableExcept(backend.name, servers);
+  }
+
+  #isAdding({ source }: Backend): boolean {
+    const graceMs = source.holdsRequests ? HOLDING_MS : 0;
+    return this.#components.clock.monotonic() < this.#retiredAt + graceMs;
+  }
+
+  async #add(backend: Backend, servers: readonly Server[], version: HaproxyVersion): Promise<void> {
+    const enabled = this.#enabled.get(backend.name);
+    for (const server of servers) {
+      if (!enabled || enabled.has(server.name)) continue;
+      await this.#components.api.run(addServer(backend, server, version));
+      this.#disabled.delete(`${backend.name}/${server.name}`);
+      enabled.add(server.name);
+    }
+  }
+
+  async #setSplit(name: string, entry: string | undefined): Promise<void> {
+    const { api, directory } = this.#components;
+    if (!entry || !this.#splits.has(name) || this.#splits.get(name) === entry) return;
+    await api.run([setSplit(name, entry, directory.config)]);
+    this.#splits.set(name, entry);
+  }
+
+  async #disableExcept(name: string, servers: readonly Server[]): Promise<void> {
+    const enabled = this.#enabled.get(name) ?? new Set<string>();
+    const wanted = new Set(servers.map((server) => server.name));
+    for (const server of enabled) {
+      if (wanted.has(server)) continue;
+      await this.#components.api.run([disableServer(name, server)]);
       enabled.delete(server);
       this.#deleteLater(name, server);
     }

@@ -7,13 +7,17 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { formatRoute } from '../../common/routes/format.ts';
 import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
-import { parseAccessLog } from './config/index.ts';
+import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
+import { FILES, parseAccessLog } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
 import { KnownTasks } from './known-tasks.ts';
 import { HostListeners } from './listeners.ts';
 import { Loader } from './loader.ts';
 import { LogFile } from './log-file.ts';
 import { loadTable } from './saved-state.ts';
+import { HeldSignal } from './traffic/held-signal.ts';
+import { TrafficSampler } from './traffic/sampler.ts';
+import { Tally } from './traffic/tally.ts';
 import type {
   AccessLogEntry,
   AccessLogQuery,
@@ -49,6 +53,8 @@ export class Supervisor {
   readonly #listeners: HostListeners;
   readonly #log: LogFile;
   readonly #loader: Loader;
+  readonly #sampler: TrafficSampler;
+  readonly #held: HeldSignal;
   readonly #reconciling: TriggerLoop;
   /** Separate, so that a hung worker does not delay a restart. */
   readonly #collecting: TriggerLoop;
@@ -57,20 +63,28 @@ export class Supervisor {
   #ingressSeenAt: number;
   #unsubscribe = (): void => {};
 
-  constructor(components: SupervisorComponents, directory: ProxyDirectory) {
+  constructor(components: SupervisorComponents, directory: ProxyDirectory, onHeld: () => void) {
     const { clock, logger, routedTasks } = components;
-    const shared = { ...components, directory, tasks: new KnownTasks(routedTasks) };
+    const shared = {
+      ...components,
+      directory,
+      tasks: new KnownTasks(routedTasks),
+      tally: new Tally(),
+    };
     this.#components = components;
     this.#directory = directory;
     this.#ingressSeenAt = clock.monotonic();
     this.#pool = new WorkerPool(shared);
     this.#listeners = new HostListeners(clock);
     this.#log = new LogFile(clock, directory.path('log/access'));
+    this.#sampler = new TrafficSampler({ ...shared, pool: this.#pool });
+    this.#held = new HeldSignal({ clock, logger, onHeld }, `${directory.config}/${FILES.held}`);
     this.#loader = new Loader({
       ...shared,
       pool: this.#pool,
       listeners: this.#listeners,
       log: this.#log,
+      held: this.#held,
     });
     this.#reconciling = new TriggerLoop(components, {
       act: () => this.#reconcile(),
@@ -117,6 +131,7 @@ export class Supervisor {
     this.#unsubscribe();
     await Promise.all(this.#pool.all.map((worker) => worker.servers.stop()));
     this.#log.close();
+    this.#held.stop();
   }
 
   setRoutes(table: RouteTable): void {
@@ -158,6 +173,11 @@ export class Supervisor {
       if (slices.isUsedUp) await slices.next();
     }
     return stats;
+  }
+
+  async takeTraffic(): Promise<TrafficSample[] | undefined> {
+    const { loaded } = this.#loader;
+    return loaded && this.#sampler.take(loaded.backends);
   }
 
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {

@@ -22,6 +22,8 @@ export interface RoutedTask {
   readonly ports: ReadonlyMap<number, number>;
   /** False while it starts or drains: it gets no new requests. */
   readonly isReady: boolean;
+  /** It does not listen yet, and is ready only because no other task is. */
+  readonly isStarting?: boolean | undefined;
   /** The canary that it belongs to, until that is promoted. */
   readonly canaryId?: string | undefined;
 }

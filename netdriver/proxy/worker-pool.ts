@@ -2,7 +2,7 @@ import { freemem } from 'node:os';
 import { sleep } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { StateFile } from '../base/state-file.ts';
-import type { Backend, HaproxyVersion } from './config/index.ts';
+import { type Backend, countingNames, type HaproxyVersion } from './config/index.ts';
 import { requestCount, sumResponses, TOTALS_FORMAT, type Totals } from './counters.ts';
 import { workersToEvict } from './eviction.ts';
 import { type WorkerRecord, workerFile } from './saved-state.ts';
@@ -48,7 +48,8 @@ export class WorkerPool {
     for (const id of directory.workerIds()) {
       this.#lastId = Number(id);
       const worker = directory.pidOf(id) && (await this.#connect(id).catch(warn));
-      if (!worker) this.#strays.add(id);
+      if (worker) await worker.traffic.skipPast().catch(warn);
+      else this.#strays.add(id);
     }
     await this.#removeStrays();
     const newest = this.#current;
@@ -88,7 +89,7 @@ export class WorkerPool {
       if (worker === this.#current || !worker.servers.isFollowing)
         worker.servers.follow(backends, version);
     }
-    const names = new Set(backends.map(({ name }) => name));
+    const names = new Set(backends.flatMap(countingNames));
     this.#totals = Object.fromEntries(
       Object.entries(this.#totals).filter(([name]) => names.has(name)),
     );
@@ -109,7 +110,7 @@ export class WorkerPool {
       const connections = await worker.connections();
       if (isRetired) worker.measureMemory();
       if (!isRetired || connections) continue;
-      if (connections === 0) await worker.sample();
+      if (connections === 0) await Promise.allSettled([worker.sample(), worker.traffic.read()]);
       // One timeout may be the daemon's own stall.
       if (connections === 0 || hadFailed) await this.remove(worker);
     }
@@ -148,13 +149,23 @@ export class WorkerPool {
   }
 
   /** As of the last `sample`. */
-  countersOf({
-    name,
-  }: Backend): Pick<RouteStats, 'backends' | 'requests' | 'responses' | 'latencyMs'> {
-    const running = this.all.map(({ samples }) => samples.get(name)?.responses);
-    const responses = sumResponses([this.#totals[name], ...running]);
-    const { serversUp = 0, latencyMs = 0 } = this.#current?.samples.get(name) ?? {};
-    return { backends: serversUp, requests: requestCount(responses), responses, latencyMs };
+  countersOf(
+    backend: Backend,
+  ): Pick<RouteStats, 'backends' | 'requests' | 'responses' | 'latencyMs'> {
+    const names = countingNames(backend);
+    const responses = sumResponses(
+      names.flatMap((name) => [
+        this.#totals[name],
+        ...this.all.map(({ samples }) => samples.get(name)?.responses),
+      ]),
+    );
+    const [stable, canary] = names.map((name) => this.#current?.samples.get(name));
+    return {
+      backends: (stable?.serversUp ?? 0) + (canary?.serversUp ?? 0),
+      requests: requestCount(responses),
+      responses,
+      latencyMs: stable?.latencyMs ?? 0,
+    };
   }
 
   #old(): Worker[] {

@@ -18,6 +18,8 @@ import type { KnownTasks } from './known-tasks.ts';
 import { RuntimeApi } from './runtime-api.ts';
 import { type WorkerRecord, workerFile } from './saved-state.ts';
 import { ServerSync } from './server-sync.ts';
+import type { Tally } from './traffic/tally.ts';
+import { WorkerTraffic } from './traffic/worker-traffic.ts';
 
 /** A command must fit HAProxy's buffer, which has at least 16 KiB. */
 const MAX_COMMAND_LENGTH = 15_000;
@@ -26,12 +28,14 @@ export interface WorkerComponents extends Pacing {
   readonly logger: Logger;
   readonly directory: ProxyDirectory;
   readonly tasks: KnownTasks;
+  readonly tally: Tally;
 }
 
 /** One HAProxy process, which runs one configuration. */
 export class Worker {
   readonly id: string;
   readonly servers: ServerSync;
+  readonly traffic: WorkerTraffic;
   record: WorkerRecord;
   /** By backend name, as of the last `sample`. */
   samples: ReadonlyMap<string, BackendSample> = new Map();
@@ -53,6 +57,7 @@ export class Worker {
     this.#api = new RuntimeApi(components.clock, components.directory.workerFile(id, 'sock'));
     const onFailure = (error: unknown): void => this.#fail(error);
     this.servers = new ServerSync({ ...components, api: this.#api, onFailure });
+    this.traffic = new WorkerTraffic({ ...components, api: this.#api });
   }
 
   /** Undefined once it has exited. */

@@ -52,6 +52,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'recovery-rehearsal': ['rclone'],
   'restic-faults': ['restic', 'rclone', 'sshd'],
   'restic-targets': ['restic', 'rclone', 'sshd'],
+  'proxy-traffic': ['haproxy'],
   'routes-clients': ['haproxy'],
   'stack-commands': ['sshd'],
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],

@@ -49,6 +49,8 @@ export class LoopbackHaproxy {
       httpsBind: `::ffff:${LOOPBACK}:${httpsPort}`,
       relayBind: '"$RELAY"',
       relayTarget: `${directory}/relay`,
+      fallbackBind: '"$RELAY.fallback"',
+      fallbackTarget: '"$RELAY.fallback"',
       // With more threads, HAProxy drops a log line while another is being written.
       globals: [
         'stats socket "$SOCKET" level admin expose-fd listeners',

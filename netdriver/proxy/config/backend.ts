@@ -1,9 +1,14 @@
 import type { Route } from '../../../common/routes/route.ts';
+import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { basicAuthRules } from './basic-auth.ts';
+import { companionName, hasFallback } from './companions.ts';
+import { fallbackRules, holdTimeoutRule } from './fallback.ts';
 import { prefixRules } from './matching.ts';
 import { maxBodyRules } from './max-body.ts';
+import { samplingRules } from './sampling.ts';
+import { cookieTagRule } from './split.ts';
 import { literal, rangeAcl, respond, section, when, word } from './syntax.ts';
-import type { HaproxyVersion } from './types.ts';
+import type { Backend, HaproxyVersion } from './types.ts';
 import { unansweredRules } from './unanswered.ts';
 
 /** Long, because it also bounds the pauses in a streamed response. */
@@ -12,27 +17,35 @@ const DEFAULT_IDLE_TIMEOUT_MS = 24 * 3_600_000;
 
 const IS_HTTPS = '{ var(txn.proto) -m str https }';
 
+/** `name` is that of the route's main backend. */
+type Identity = Pick<Backend, 'name' | 'role' | 'source'>;
+
 export function timeoutOf(route: Route): number {
   return route.timeoutMs || DEFAULT_TIMEOUT_MS;
 }
 
 /** The configuration of a valid route. Its rules are in its backend, so they cost other routes nothing. */
-export function backendSection(
-  name: string,
-  route: Route,
-  htpasswd: string,
-  version: HaproxyVersion,
-): string {
-  return section(`backend ${name}`, [
+export function backendSection(identity: Identity, route: Route, version: HaproxyVersion): string {
+  const { name, role, source } = identity;
+  return section(`backend ${role === 'main' ? name : companionName(name, role)}`, [
     ...when(
       route.allow.length > 0,
       ...rangeAcl('allowed', 'var(txn.client)', route.allow),
       `${respond(403)} unless allowed`,
     ),
     ...httpsRules(route),
-    ...(route.basicAuth ? basicAuthRules(htpasswd, route.host) : []),
+    ...(route.basicAuth ? basicAuthRules(source.htpasswd, route.host) : []),
     ...prefixRules(route),
-    ...(route.redirect ? redirectRules(route.redirect) : proxyRules(name, route, version)),
+    ...(route.redirect ? redirectRules(route.redirect) : proxyRules(identity, route, version)),
+  ]);
+}
+
+/** Its requests have passed the rules of the route's main or canary backend. */
+export function fallbackSection(name: string, route: Route, source: HostRoute): string {
+  return section(`backend ${companionName(name, 'fallback')}`, [
+    ...timeoutRules(route),
+    ...fallbackRules(name, source),
+    ...when(route.stickyCookie, ...stickyRules(name, route, false)),
   ]);
 }
 
@@ -64,23 +77,43 @@ function redirectRules(host: string): string[] {
   ];
 }
 
-function proxyRules(name: string, route: Route, version: HaproxyVersion): string[] {
+function timeoutRules(route: Route): string[] {
   const idleTimeoutMs = route.idleTimeoutMs || DEFAULT_IDLE_TIMEOUT_MS;
   return [
     `timeout server ${timeoutOf(route)}`,
     `timeout tunnel ${idleTimeoutMs}`,
     `http-request set-timeout server ${idleTimeoutMs} if { req.hdr(accept) -m beg text/event-stream }`,
+  ];
+}
+
+function proxyRules(
+  { name, role, source }: Identity,
+  route: Route,
+  version: HaproxyVersion,
+): string[] {
+  const longestMs = Math.max(timeoutOf(route), route.idleTimeoutMs || DEFAULT_IDLE_TIMEOUT_MS);
+  return [
+    ...timeoutRules(route),
+    ...when(source.holdsRequests && role === 'main', holdTimeoutRule(name, longestMs)),
     ...unansweredRules(route),
     // On a shared HTTP/2 connection, a client that stops reading would block the others.
     ...when(route.h2c, 'http-reuse safe'),
     ...maxBodyRules(route.maxBodyBytes, version),
-    ...when(route.stickyCookie, ...stickyRules(name, route)),
+    ...when(route.stickyCookie, ...stickyRules(name, route, hasFallback(source))),
+    ...when(route.stickyCookie && role === 'canary', cookieTagRule(route.stickyCookie)),
+    ...(source.isSampled ? samplingRules(source) : []),
   ];
 }
 
 /** A dynamic cookie is a hash of the key and the task's address, so all nodes agree on it. */
-function stickyRules(name: string, { stickyCookie, path, tls }: Route): string[] {
+function stickyRules(
+  name: string,
+  { stickyCookie, path, tls }: Route,
+  mayFallBack: boolean,
+): string[] {
   const attributes = [
+    // The fallback backend has set the cookie already.
+    ...when(mayFallBack, 'preserve'),
     'httponly',
     ...when(tls !== 'off', 'secure'),
     'attr SameSite=Lax',

@@ -19,7 +19,7 @@ export function addServer(
   version: HaproxyVersion,
 ): RuntimeCommand[] {
   const id = `${backend.name}/${server.name}`;
-  const isChecked = supports(version, 'stableDynamicServers');
+  const isChecked = supports(version, 'stableDynamicServers') && backend.role !== 'fallback';
   const add = `${experimental(version)}add server ${id} ${serverArguments(backend, server, isChecked)}`;
   const isSticky = Boolean(backend.source.route?.stickyCookie);
   return [
@@ -45,6 +45,10 @@ export function deleteServer(
     `${experimental(version)}del server ${backendName}/${serverName}`,
     /Server deleted|No such server|Only servers added at runtime/,
   );
+}
+
+export function setSplit(backendName: string, entry: string, directory: string): RuntimeCommand {
+  return command(`set map ${directory}/${FILES.splits} ${backendName} ${entry}`);
 }
 
 /** A certificate that exceeds HAProxy's buffer fails here, and requires a reload. */

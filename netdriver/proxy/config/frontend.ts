@@ -1,9 +1,16 @@
 import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
-import { EntryListeners, type EntrySettings } from '../../../proto/gen/swarm/routes.ts';
+import {
+  EntryListeners,
+  type EntrySettings,
+  type HostRoute,
+} from '../../../proto/gen/swarm/routes.ts';
 import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
+import { hasFallback } from './companions.ts';
+import { FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
 import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
 import { matchingRules } from './matching.ts';
 import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
+import { splitRules } from './split.ts';
 import { FILES, respond, section, when, word } from './syntax.ts';
 import type { ProxyEnvironment } from './types.ts';
 import { isPort } from './validate.ts';
@@ -12,11 +19,13 @@ import { supports } from './version.ts';
 /** `entry` serves clients, and `relayed` the requests that old workers pass on. */
 export function frontendSections(
   settings: EntrySettings,
+  routes: readonly HostRoute[],
   clientTimeoutMs: number,
   environment: ProxyEnvironment,
 ): string {
   const { directory, version, httpBind, httpsBind, relayBind } = environment;
   const listeners = settings.listeners ?? EntryListeners.create();
+  const usesFallback = routes.some(hasFallback);
   const shared = [
     'log global',
     `log-format '${LOG_FORMAT}'`,
@@ -34,6 +43,8 @@ export function frontendSections(
     ...challengeRules(settings.acmeThumbprint, directory),
     ...httpsPortRules(listeners),
     ...matchingRules(directory),
+    ...when(usesFallback, FALLBACK_ROUTE_RULE),
+    ...splitRules(routes, directory),
     'use_backend %[var(txn.backend)]',
     'default_backend not_found',
   ];
@@ -51,6 +62,7 @@ export function frontendSections(
       ...RELAYED_CONNECTION_RULES,
       ...shared,
     ]),
+    ...when(usesFallback, fallbackFrontend(environment, clientTimeoutMs)),
   ].join('');
 }
 

@@ -1,13 +1,14 @@
 import { errorMessage } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
 import type { HostRoute, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
-import { backendSection } from './backend.ts';
+import { backendSection, fallbackSection } from './backend.ts';
 import { userlistSection } from './basic-auth.ts';
 import { compileCertificate } from './certificates.ts';
+import { companionName, hasFallback } from './companions.ts';
 import { pathKey, pathsKey } from './matching.ts';
 import { digest, respond, section, when } from './syntax.ts';
-import type { Backend, CompiledHost, HaproxyVersion } from './types.ts';
-import { invalidOption, isHost } from './validate.ts';
+import type { Backend, BackendRole, CompiledHost, HaproxyVersion } from './types.ts';
+import { invalidOption, invalidPolicy, isHost } from './validate.ts';
 
 const cache = new WeakMap<VirtualHost, { version: HaproxyVersion; compiled: CompiledHost }>();
 
@@ -64,17 +65,28 @@ function compileRoute(host: string, source: HostRoute, version: HaproxyVersion):
   const path = route?.path ?? '/';
   const name = `route_${digest(JSON.stringify([host, path]))}`;
   const identity = { name, route: routeName({ host, path }), source };
-  const option = route ? invalidOption(route, host) : 'host';
+  const option = route ? (invalidOption(route, host) ?? invalidPolicy(source)) : 'host';
   if (!route || option)
     return refused(identity, `its option "${option}" is invalid; correct the route`);
   try {
     const userlist = route.basicAuth ? userlistSection(htpasswd) : '';
-    return {
+    const backend = (role: BackendRole): Backend => ({
       ...identity,
+      name: role === 'main' ? name : companionName(name, role),
+      role,
+      companions: [],
       error: '',
       userlist,
-      section: backendSection(name, route, htpasswd, version),
-    };
+      section:
+        role === 'fallback'
+          ? fallbackSection(name, route, source)
+          : backendSection({ name, role, source }, route, version),
+    });
+    const companions = [
+      ...(source.canaryHeader ? [backend('canary')] : []),
+      ...(hasFallback(source) ? [backend('fallback')] : []),
+    ];
+    return { ...backend('main'), companions };
   } catch (error) {
     return refused(identity, `its basic-auth secret is invalid: ${errorMessage(error)}`);
   }
@@ -83,6 +95,8 @@ function compileRoute(host: string, source: HostRoute, version: HaproxyVersion):
 function refused(backend: Pick<Backend, 'name' | 'route' | 'source'>, error: string): Backend {
   return {
     ...backend,
+    role: 'main',
+    companions: [],
     error,
     userlist: '',
     section: section(`backend ${backend.name}`, [respond(503)]),

@@ -5,11 +5,15 @@ export {
   deleteServer,
   disableServer,
   replaceCertificate,
+  setSplit,
 } from './commands.ts';
+export { countingNames, withCompanions } from './companions.ts';
 export { compileHost } from './host.ts';
 export { START_RELAYING } from './relay.ts';
-export { renderConfig } from './render.ts';
-export { parseServerName, serversOf } from './servers.ts';
-export { CONFIG_FILE } from './syntax.ts';
+export { RETRIES, renderConfig } from './render.ts';
+export { parseSampleKey, type SampleKey, TABLES } from './sampling.ts';
+export { activeSplit, parseServerName, serversOf } from './servers.ts';
+export { canaryIdIn, splitEntry } from './split.ts';
+export { CONFIG_FILE, FILES } from './syntax.ts';
 export type * from './types.ts';
 export { parseVersion } from './version.ts';

@@ -2,17 +2,22 @@ import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
 import { AUTH_TABLES } from './basic-auth.ts';
 import { certificateFiles, wildcardExclusions } from './certificates.ts';
+import { hasFallback, withCompanions } from './companions.ts';
+import { fallbackServer, holdGlobals, holdScript } from './fallback.ts';
 import { frontendSections } from './frontend.ts';
 import { compileHost } from './host.ts';
 import { MAX_BODY_SCRIPT } from './max-body.ts';
 import { relaySection } from './relay.ts';
+import { BUCKET_LINES, SAMPLING_TABLES } from './sampling.ts';
 import { serverArguments, serversOf } from './servers.ts';
+import { splitEntry } from './split.ts';
 import { CONFIG_FILE, digest, FILES, fileOf, indented, respond, section, when } from './syntax.ts';
 import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
 import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
 
 const CLIENT_TIMEOUT_MS = 300_000;
+export const RETRIES = 4;
 
 const DEFAULTS = section('defaults', [
   'mode http',
@@ -22,7 +27,7 @@ const DEFAULTS = section('defaults', [
   'option http-no-delay',
   // Otherwise a request to a silent task outlives its HTTP/1.1 client until the route's timeout.
   'option abortonclose',
-  'retries 4',
+  `retries ${RETRIES}`,
   'retry-on conn-failure empty-response',
   'option redispatch 1',
   'timeout connect 1s',
@@ -61,22 +66,34 @@ export function renderConfig(
     (kind) => [FILES[kind], fileOf(hosts.flatMap((host) => host.lines[kind]))] as const,
   );
   const servers = new Map<string, readonly Server[]>();
-  const sections = backends.map((backend) => {
+  const sections = backends.flatMap(withCompanions).map((backend) => {
     const ready = serversOf(backend, tasks.of(backend.source.serviceId));
     servers.set(backend.name, ready);
     const lines = ready.map(
-      (server) => `server ${server.name} ${serverArguments(backend, server, true)}`,
+      (server) =>
+        `server ${server.name} ${serverArguments(backend, server, backend.role !== 'fallback')}`,
     );
+    if (backend.role === 'canary' || backend.companions.length > 0)
+      lines.push(fallbackServer(backend.source, environment));
     return backend.section + indented(lines);
+  });
+  const splits = backends.flatMap((backend) => {
+    const entry = splitEntry(backend, tasks.of(backend.source.serviceId));
+    return when(entry, `${backend.name} ${entry}`);
   });
   const files = new Map([
     ...certificateFiles(hosts, environment),
     ...lookups,
     [FILES.maxBody, MAX_BODY_SCRIPT],
     [FILES.unanswered, UNANSWERED_SCRIPT],
+    [FILES.hold, holdScript(environment.directory)],
+    [FILES.held, ''],
+    [FILES.splits, fileOf(splits)],
+    [FILES.turns, ''],
+    [FILES.buckets, fileOf(BUCKET_LINES)],
     [CONFIG_FILE, shared + sections.join('')],
   ]);
-  const structure = backends.map((backend) => backend.section);
+  const structure = backends.flatMap(withCompanions).map((backend) => backend.section);
   return {
     files,
     hosts,
@@ -92,7 +109,9 @@ function sharedSections(
   backends: readonly Backend[],
   environment: ProxyEnvironment,
 ): string {
-  const routes = backends.flatMap(({ error, source }) => (error ? [] : (source.route ?? [])));
+  const sources = backends.flatMap(({ error, source }) => (error ? [] : source));
+  const routes = sources.flatMap(({ route }) => route ?? []);
+  const usesTables = sources.some((source) => source.isSampled || hasFallback(source));
   const usesLua =
     supports(environment.version, 'luaFilters') && routes.some((route) => route.maxBodyBytes > 0);
   // A gRPC stream keeps its request open, and the client timeout cannot be set per backend.
@@ -122,12 +141,18 @@ function sharedSections(
       'tune.pattern.cache-size 0',
       ...when(usesLua, `lua-load-per-thread ${environment.directory}/${FILES.maxBody}`),
       ...unansweredGlobals(environment.directory),
+      ...when(
+        sources.some(({ holdsRequests }) => holdsRequests),
+        ...holdGlobals(environment.directory),
+      ),
+      ...when(usesTables, `setenv BUCKETS ${environment.directory}/${FILES.buckets}`),
     ]),
     DEFAULTS,
-    frontendSections(settings, clientTimeoutMs, environment),
+    frontendSections(settings, sources, clientTimeoutMs, environment),
     relaySection(environment),
     section('backend not_found', [respond(404)]),
     ...AUTH_TABLES,
+    ...when(usesTables, ...SAMPLING_TABLES),
     ...new Set(backends.map((backend) => backend.userlist)),
   ].join('');
 }

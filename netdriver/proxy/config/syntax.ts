@@ -17,6 +17,11 @@ export const FILES = {
   fallbackCertificate: 'fallback.pem',
   maxBody: 'max-body.lua',
   unanswered: 'unanswered.lua',
+  hold: 'hold.lua',
+  held: 'held',
+  splits: 'splits.map',
+  turns: 'turns.map',
+  buckets: 'buckets.map',
 } as const;
 
 /** One word of the configuration, whatever `text` contains. */
@@ -46,6 +51,10 @@ export function indented(lines: readonly string[]): string {
 
 export function when(condition: unknown, ...lines: string[]): string[] {
   return condition ? lines : [];
+}
+
+export function withLua(...lines: string[]): string[] {
+  return ['.if feature(LUA)', ...lines, '.endif'];
 }
 
 const REASONS = {

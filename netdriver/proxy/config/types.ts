@@ -1,4 +1,5 @@
 import type { HostRoute, KeyPair } from '../../../proto/gen/swarm/routes.ts';
+import type { RoutedTask } from '../types.ts';
 
 export interface HaproxyVersion {
   readonly major: number;
@@ -17,6 +18,9 @@ export interface ProxyEnvironment {
   readonly relayBind: string;
   /** The address of the current worker's relay socket. */
   readonly relayTarget: string;
+  /** The arguments of `bind` for the socket through which the worker reaches itself, and its address. */
+  readonly fallbackBind: string;
+  readonly fallbackTarget: string;
   /** Lines of the `global` section: the runtime socket, the log target, threads. */
   readonly globals: readonly string[];
   /** Each connection takes two file descriptors. */
@@ -25,10 +29,16 @@ export interface ProxyEnvironment {
   readonly fallbackCertificate: KeyPair;
 }
 
+/** `main` has the stable tasks. `fallback` takes the requests of a backend that has no usable task. */
+export type BackendRole = 'main' | 'canary' | 'fallback';
+
 /** One route, as an HAProxy backend. */
 export interface Backend {
-  /** Depends on the route's name only. */
+  /** Depends on the route's name and the role only. */
   readonly name: string;
+  readonly role: BackendRole;
+  /** The route's other backends, if this is its main one. */
+  readonly companions: readonly Backend[];
   /** See `routeName`. */
   readonly route: string;
   readonly source: HostRoute;
@@ -38,6 +48,11 @@ export interface Backend {
   readonly section: string;
   /** Shared by the routes that have the same users, because HAProxy computes every hash at a reload. */
   readonly userlist: string;
+}
+
+export interface KnownTask extends RoutedTask {
+  /** The mark that a promotion has cleared, of which the route table may not know yet. */
+  readonly formerCanaryId?: string | undefined;
 }
 
 export interface Server {
@@ -70,7 +85,7 @@ export interface CompiledHost {
 export interface ProxyConfig {
   /** Content by name, relative to the directory. Includes private keys. */
   readonly files: ReadonlyMap<string, string>;
-  /** Changes when a reload is required. Servers and certificates do not count: they have commands. */
+  /** Changes when a reload is required. Servers, splits and certificates do not count: they have commands. */
   readonly reloadKey: string;
   readonly hosts: readonly CompiledHost[];
   /** The servers in `files`, by backend name. */

@@ -1,5 +1,5 @@
 import type { Route } from '../../../common/routes/route.ts';
-import { FILES } from './syntax.ts';
+import { FILES, withLua } from './syntax.ts';
 
 const REPEATABLE = '{ method GET HEAD OPTIONS }';
 /** HAProxy's timers and its wall clock differ by rounding. */
@@ -41,8 +41,4 @@ export function unansweredRules(route: Route): string[] {
 
 export function unansweredGlobals(directory: string): string[] {
   return withLua(`lua-load-per-thread ${directory}/${FILES.unanswered}`);
-}
-
-function withLua(...lines: string[]): string[] {
-  return ['.if feature(LUA)', ...lines, '.endif'];
 }

@@ -1,5 +1,6 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { type Route, TLS_MODES } from '../../../common/routes/route.ts';
+import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { parseRange } from './syntax.ts';
 
 // Admission has checked all of this. It is checked again because HAProxy refuses a whole
@@ -21,6 +22,18 @@ function isPath(path: string): boolean {
 
 function isUpTo(value: number, max: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= max;
+}
+
+export function isId(id: string): boolean {
+  return /^\w[\w.-]{0,63}$/.test(id);
+}
+
+/** The name of the service's policy that cannot be rendered. */
+export function invalidPolicy(source: HostRoute): string | undefined {
+  const { canaryHeader = '', split, isSampled, holdsRequests, serviceId } = source;
+  if (!/^[\w-]{0,256}$/.test(canaryHeader)) return 'canary';
+  if (split && !(isId(split.canaryId) && isUpTo(split.share, 100))) return 'canary';
+  return (isSampled || holdsRequests) && !isId(serviceId) ? 'autoscale' : undefined;
 }
 
 /** The key of the first invalid option of a route of `host`. */

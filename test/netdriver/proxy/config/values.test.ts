@@ -28,6 +28,8 @@ const ENVIRONMENT: ProxyEnvironment = {
   httpsBind: 'fd@4',
   relayBind: '/1',
   relayTarget: '/current',
+  fallbackBind: '/f1',
+  fallbackTarget: '/f1',
   globals: [],
   maxConnections: 100,
   fallbackCertificate: { chainPem: '', keyPem: '' },

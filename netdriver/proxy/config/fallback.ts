@@ -1,0 +1,115 @@
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
+import { companionName, countingNames, FALLBACK_SERVER } from './companions.ts';
+import { TABLES } from './sampling.ts';
+import { FILES, respond, section, when, withLua } from './syntax.ts';
+import type { ProxyEnvironment } from './types.ts';
+
+// HAProxy runs no rules when it redispatches, and an empty backend answers 503 at once. So a backend
+// has a backup server that leads back into the worker, where a request can wait or change its version.
+
+const HOLD_MS = ROUTE_LIMITS.holdTime.max * 1000;
+const RETRY_AFTER_SECONDS = 10;
+/** A second apart: enough for a slow task with a small listen backlog to accept all held requests. */
+const CONNECT_RETRIES = 120;
+
+/** Tells the fallback frontend the route, without a header that tasks would see. */
+export const FALLBACK_ROUTE_RULE = 'unique-id-format %[var(txn.backend)]';
+
+/** Unlike nbsrv, this ignores the backup server, which alone has a connection limit. */
+function hasTask(backendName: string): string {
+  return `{ be_conn_free(${backendName}) lt 0 }`;
+}
+
+/** Lua has no way to wait for a server, so a held request polls: the later in line, the less often. */
+export function holdScript(directory: string): string {
+  return `local signal = assert(io.open("${directory}/${FILES.held}", "r+"))
+local signalled = {}
+
+local function has_task(txn, backends)
+  for name in backends:gmatch("[^,]+") do
+    if txn.f:be_conn_free(name) < 0 then return true end
+  end
+end
+
+core.register_action("hold", { "http-req" }, function(txn, backends)
+  local started, position = txn.f:date(0, "ms"), math.max(0, txn:get_var("req.position") or 0)
+  if math.abs(started - (signalled[backends] or 0)) >= 1000 then
+    signalled[backends] = started
+    signal:seek("set")
+    signal:write("1")
+    signal:flush()
+  end
+  local waited = 0
+  repeat
+    local pause = 10 + position // 2 + waited // 100
+    core.msleep(pause)
+    waited = waited + pause
+    if has_task(txn, backends) then
+      -- A burst would overflow the task's listen backlog, and its retries would stay in step.
+      -- Never 0, at which HAProxy 3.0 spins until its watchdog kills it.
+      core.msleep(1 + position * 5 % 1000)
+      txn:set_var("req.released", true)
+      return
+    end
+  until waited >= ${HOLD_MS}
+end, 1)
+`;
+}
+
+export function holdGlobals(directory: string): string[] {
+  return withLua(`lua-load-per-thread ${directory}/${FILES.hold}`);
+}
+
+export function fallbackFrontend(
+  { fallbackBind }: ProxyEnvironment,
+  clientTimeoutMs: number,
+): string {
+  return section('frontend fallback', [
+    `bind ${fallbackBind} accept-proxy`,
+    `timeout client ${clientTimeoutMs}`,
+    `use_backend ${companionName('%[fc_pp_unique_id]', 'fallback')}`,
+  ]);
+}
+
+export function fallbackServer({ route }: HostRoute, { fallbackTarget }: ProxyEnvironment): string {
+  const protocol = route?.h2c ? ' proto h2' : '';
+  return `server ${FALLBACK_SERVER} ${fallbackTarget}${protocol} backup maxconn 1000000 max-reuse 0 send-proxy-v2 proxy-v2-options unique-id`;
+}
+
+/** The route's timeout starts after the wait, in the fallback backend. */
+export function holdTimeoutRule(backendName: string, timeoutMs: number): string {
+  return `http-request set-timeout server ${timeoutMs + 2 * HOLD_MS} unless ${hasTask(backendName)}`;
+}
+
+/** The rules of the fallback backend of the route whose main backend is `name`. */
+export function fallbackRules(name: string, source: HostRoute): string[] {
+  const versions = source.canaryHeader ? countingNames({ name }) : [name];
+  const refusal =
+    respond(503) + (source.holdsRequests ? ` hdr retry-after ${RETRY_AFTER_SECONDS}` : '');
+  const { heldPerService, heldPerNode } = ROUTE_LIMITS;
+  const [arrived, released] = [`str(${source.serviceId})`, `str(${source.serviceId}/released)`];
+  return [
+    // Its servers have no health checks, and round robin would try those of a dead version in a row.
+    'balance random(1)',
+    `retries ${CONNECT_RETRIES}`,
+    'retry-on conn-failure',
+    'http-reuse never',
+    `http-request set-var(req.released) bool(1) if ${versions.map(hasTask).join(' || ')}`,
+    'acl released var(req.released) -m found',
+    // A request counts until it ends, so the held ones are the arrived minus the released.
+    ...when(
+      source.holdsRequests,
+      `http-request track-sc0 ${arrived} table ${TABLES.holds}`,
+      `http-request set-var(req.gone) ${released},table_conn_cur(${TABLES.holds})`,
+      'http-request set-var(req.position) sc0_conn_cur,sub(req.gone),sub(1)',
+      `http-request set-var(req.gone) str(/released),table_conn_cur(${TABLES.holds})`,
+      ...withLua(
+        `http-request lua.hold ${versions.join(',')} if !released { var(req.position) -m int lt ${heldPerService.max} } { fe_conn(fallback),sub(req.gone) le ${heldPerNode.max} }`,
+      ),
+      `http-request track-sc1 ${released} table ${TABLES.holds}`,
+    ),
+    `http-request track-sc2 str(/released) table ${TABLES.holds}`,
+    `${refusal} unless released`,
+  ];
+}
