@@ -41,16 +41,20 @@ core.register_action("hold", { "http-req" }, function(txn, backends)
     signal:flush()
   end
   local waited = 0
+  -- Never 0, at which HAProxy 3.0 spins until its watchdog kills it.
+  local function sleep(ms)
+    core.msleep(ms)
+    waited = waited + ms
+  end
   repeat
-    local pause = 10 + position // 2 + waited // 100
-    core.msleep(pause)
-    waited = waited + pause
+    sleep(10 + position // 2 + waited // 100)
     if has_task(txn, backends) then
       -- A burst would overflow the task's listen backlog, and its retries would stay in step.
-      -- Never 0, at which HAProxy 3.0 spins until its watchdog kills it.
-      core.msleep(1 + position * 5 % 1000)
-      txn:set_var("req.released", true)
-      return
+      sleep(1 + position * 5 % 1000)
+      if has_task(txn, backends) then
+        txn:set_var("req.released", true)
+        return
+      end
     end
   until waited >= ${HOLD_MS}
 end, 1)
@@ -62,12 +66,16 @@ export function holdGlobals(directory: string): string[] {
 }
 
 export function fallbackFrontend(
-  { fallbackBind }: ProxyEnvironment,
+  { fallbackBind, maxConnections }: ProxyEnvironment,
   clientTimeoutMs: number,
 ): string {
+  // A held request takes two connections, and other routes must keep half of them.
+  const maxHeld = Math.min(ROUTE_LIMITS.heldPerNode.max, Math.floor(maxConnections / 4));
   return section('frontend fallback', [
     `bind ${fallbackBind} accept-proxy`,
     `timeout client ${clientTimeoutMs}`,
+    `http-request set-var(req.gone) str(/released),table_conn_cur(${TABLES.holds})`,
+    `http-request set-var(req.may_wait) bool(1) if { fe_conn,sub(req.gone) le ${maxHeld} }`,
     `use_backend ${companionName('%[fc_pp_unique_id]', 'fallback')}`,
   ]);
 }
@@ -87,7 +95,7 @@ export function fallbackRules(name: string, source: HostRoute): string[] {
   const versions = source.canaryHeader ? countingNames({ name }) : [name];
   const refusal =
     respond(503) + (source.holdsRequests ? ` hdr retry-after ${RETRY_AFTER_SECONDS}` : '');
-  const { heldPerService, heldPerNode } = ROUTE_LIMITS;
+  const { heldPerService } = ROUTE_LIMITS;
   const [arrived, released] = [`str(${source.serviceId})`, `str(${source.serviceId}/released)`];
   return [
     // Its servers have no health checks, and round robin would try those of a dead version in a row.
@@ -103,9 +111,8 @@ export function fallbackRules(name: string, source: HostRoute): string[] {
       `http-request track-sc0 ${arrived} table ${TABLES.holds}`,
       `http-request set-var(req.gone) ${released},table_conn_cur(${TABLES.holds})`,
       'http-request set-var(req.position) sc0_conn_cur,sub(req.gone),sub(1)',
-      `http-request set-var(req.gone) str(/released),table_conn_cur(${TABLES.holds})`,
       ...withLua(
-        `http-request lua.hold ${versions.join(',')} if !released { var(req.position) -m int lt ${heldPerService.max} } { fe_conn(fallback),sub(req.gone) le ${heldPerNode.max} }`,
+        `http-request lua.hold ${versions.join(',')} if !released { var(req.position) -m int lt ${heldPerService.max} } { var(req.may_wait) -m found }`,
       ),
       `http-request track-sc1 ${released} table ${TABLES.holds}`,
     ),
