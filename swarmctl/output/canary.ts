@@ -28,19 +28,19 @@ export function verdictText(
   index: number,
 ): string {
   // A canary can also fail after its last step, while it awaits promotion.
-  const step = index < Steps.length ? stepText(Steps, index) : `the wait at ${Share}%`;
+  const step = index < Steps.length ? stepText(Steps, index, Share) : `the wait at ${Share}%`;
   return `${step} ${VERDICTS[Verdict]}${Reason && `: ${Reason}`}`;
 }
 
 export function phaseText({ Phase, Share, Step, Steps }: CanaryStatus): string {
   if (Phase === 'awaiting_promotion') return `awaiting promotion at ${Share}%`;
-  return Phase === 'starting' || Phase === 'measuring'
-    ? `${Phase} ${stepText(Steps, Step)}`
-    : Phase;
+  // Without routes, the real share differs from that of the step.
+  if (Phase === 'measuring') return `measuring ${stepText(Steps, Step, Share)}`;
+  return Phase === 'starting' ? `starting ${stepText(Steps, Step)}` : Phase;
 }
 
-function stepText(steps: readonly number[], index: number): string {
-  return `step ${index + 1} of ${steps.length} (${steps[index]}%)`;
+function stepText(steps: readonly number[], index: number, share = steps[index]): string {
+  return `step ${index + 1} of ${steps.length} (${share}%)`;
 }
 
 function row(version: string, figures: VersionFigures): string[] {

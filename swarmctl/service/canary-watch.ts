@@ -58,8 +58,11 @@ export class CanaryWatch {
     this.#name = service.Spec.Name;
     this.#printVerdicts(status, known?.Results.length ?? 0);
     const heading = this.#line(phaseText(status));
-    if (status.Phase === 'measuring') return this.#liveLines(heading, service.ID, status);
-    if (status.Phase === 'starting') return [heading];
+    // A step that takes longer than its interval says why.
+    const cause = status.Message.startsWith('waiting') ? [`  ${status.Message}`] : [];
+    if (status.Phase === 'measuring' && cause.length === 0)
+      return this.#liveLines(heading, service.ID, status);
+    if (status.Phase === 'measuring' || status.Phase === 'starting') return [heading, ...cause];
     if (status.Phase === 'skipped') this.#warn(`${this.#name}: ${status.Message}`);
     else if (status.Phase !== known?.Phase) {
       const isAwaiting = status.Phase === 'awaiting_promotion';

@@ -3,6 +3,7 @@ import { hasSchedule } from '../../common/cron/labels.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { containerSpecsOf } from '../../common/docker/sidecars.ts';
 import { hasKeptTasks } from '../../common/docker/update-message.ts';
+import { CANARY_LABEL } from '../../common/service-policies/labels.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -175,7 +176,10 @@ function throwIfCanaryFailed({ Spec, UpdateStatus }: ServiceObject, canary: Cana
     UpdateStatus?.State === 'rollback_completed'
       ? 'service update rolled back'
       : `service update failed: see "swarmctl why ${Spec.Name}"`;
-  throw new CliError([outcome, ...canary.failureLines()].join('\n'));
+  const notes = Spec.Labels?.[CANARY_LABEL]
+    ? []
+    : ['The restored spec has no canary policy: give --canary again with the next update.'];
+  throw new CliError([outcome, ...canary.failureLines(), ...notes].join('\n'));
 }
 
 /** A command does not wait for the tasks that the autoscaler adds: they may never find a node. */

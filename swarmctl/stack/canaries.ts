@@ -40,8 +40,9 @@ export class StackCanaries {
         .get<ServiceObject>(`/services/${id}`)
         .catch(() => undefined);
       const live = service ? await watch.next(service) : [];
-      if (live) lines.push(...live);
-      else this.#ended.add(id);
+      if (!live) this.#ended.add(id);
+      // The service's own line has the phase already.
+      else if (this.#context.isTerminal && watch.phase === 'measuring') lines.push(...live);
     }
     const busy = Services.filter(({ State }) =>
       ['updating', 'pre-start', 'failed'].includes(State),

@@ -1,8 +1,10 @@
 // Whether a route serves, according to the store. Updates and rollouts never ask: replacing tasks
 // cures neither a certificate nor an entry node.
 import type { ApiCertificate, ApiRoute } from '../../../common/docker/api-routes.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isSleeping } from '../autoscale.ts';
+import { trafficSplitOf } from '../canary.ts';
 import { servingOf } from '../serving.ts';
 import { backendsOf } from './backends.ts';
 import { INTERNAL_SOURCE } from './certificate-schedule.ts';
@@ -28,11 +30,17 @@ export function routeStatus(
     backends.fault,
   ];
   const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean);
-  const note = isSleeping(service) && !route.redirect ? 'sleeping: a request starts a task' : '';
+  const note = route.redirect ? '' : trafficNote(service);
   if (!fault) return { State: 'serving', Message: note, ReadyTasks: backends.ready };
   const { isPending, problem, advice } = fault;
   const Message = advice ? `${problem.replace(/\.$/, '')}. ${advice}` : problem;
   return { State: isPending ? 'pending' : 'failing', Message, ReadyTasks: backends.ready };
+}
+
+function trafficNote(service: Service): string {
+  if (isSleeping(service)) return 'sleeping: a request starts a task';
+  const split = trafficSplitOf(service);
+  return split ? `canary: the new version gets ${split.share}% of the requests` : '';
 }
 
 /** Undefined while clients get a valid certificate, even if its renewal fails. */
