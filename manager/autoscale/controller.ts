@@ -32,6 +32,8 @@ export class Autoscaler implements Controller {
   /** By entry node: the services in its latest report. */
   readonly #reported = new Map<string, ReadonlySet<ServiceScaler>>();
   readonly #coverage = new TrafficCoverage();
+  /** A node or a stack has changed since the last evaluation. */
+  #isStale = false;
   #evaluatedAt = -Infinity;
 
   constructor(components: AutoscalerComponents) {
@@ -47,6 +49,8 @@ export class Autoscaler implements Controller {
 
   keysOf(change: StoreChange): Key[] {
     if (change.kind === 'node' && change.type === 'remove') this.#reported.delete(change.object.id);
+    if (change.kind === 'node' || change.kind === 'stack') this.#isStale = true;
+    if (change.kind === 'task') this.#scalers.get(change.object.serviceId)?.invalidate();
     if (change.kind !== 'service') return [];
     const { object: service } = change;
     if (change.type === 'remove' || !isAutoscaled(service)) {
@@ -54,6 +58,7 @@ export class Autoscaler implements Controller {
       return [];
     }
     const scaler = this.#scalers.get(service.id);
+    scaler?.invalidate();
     if (!scaler) this.#scalers.set(service.id, new ServiceScaler());
     else if (change.type === 'update' && startsOver(change.old, service)) scaler.reset();
     if (!isSleeping(service)) return [CLUSTER];
@@ -108,6 +113,8 @@ export class Autoscaler implements Controller {
     const tx = store.view((committed) => committed);
     const now = this.#evaluatedAt;
     const coversTraffic = this.#coverage.check(tx, now);
+    if (this.#isStale) for (const scaler of this.#scalers.values()) scaler.invalidate();
+    this.#isStale = false;
     const writes: ScaleWrite[] = [];
     for (const [id, scaler] of this.#scalers) {
       const service = tx.get('service', id);

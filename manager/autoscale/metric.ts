@@ -42,8 +42,11 @@ export interface ScaleUp {
 export class Metric {
   readonly name: MetricName;
   readonly #target: number;
+  /** The short window. */
   readonly #points: Point[] = [];
-  /** The reading at the last scale-up, until it leaves `#points`. */
+  /** The steady load of all blocks. */
+  readonly #history: number[] = [];
+  /** The reading at the last scale-up, until it leaves `#history`. */
   #overload: Point | undefined;
   #sinceScaled = 0;
 
@@ -57,13 +60,14 @@ export class Metric {
     const isSaturated = steady > ready && (isAtCap || this.#isPlateau(steady, ready));
     this.#sinceScaled++;
     this.#points.push({ ready, load: total / this.#target, steady, isSaturated });
-    if (this.#points.length <= SHORT_WINDOW * BLOCK) return;
-    if (this.#points.shift() === this.#overload) this.#overload = undefined;
+    if (this.#points.length > SHORT_WINDOW) this.#points.shift();
+    if (this.#history.push(steady) > SHORT_WINDOW * BLOCK) this.#history.shift();
+    if (this.#sinceScaled >= SHORT_WINDOW * BLOCK) this.#overload = undefined;
   }
 
   /** In replicas. */
   get load(): number {
-    return mean(this.#points.slice(-SHORT_WINDOW).map(({ load }) => load));
+    return this.#points.reduce((sum, { load }) => sum + load, 0) / (this.#points.length || 1);
   }
 
   get demand(): Demand {
@@ -73,12 +77,14 @@ export class Metric {
 
   /** Undefined unless the load has been beyond the tolerance of `replicas` for a whole window. */
   scaleUp(replicas: number): ScaleUp | undefined {
-    const recent = this.#points.slice(-SHORT_WINDOW);
+    const recent = this.#points;
     const last = recent[SHORT_WINDOW - 1];
-    if (!last || this.#isDraining(recent)) return undefined;
+    const mean = this.#meanLoad();
+    if (!last || (last.steady <= last.ready && mean <= replicas) || this.#isDraining(recent))
+      return undefined;
     const lowest = Math.min(...recent.map(({ steady }) => steady));
     const isRise = lowest > replicas && lowest > replicas * (1 + TOLERANCE + this.#noise());
-    const load = Math.max(isRise ? lowest : 0, this.#meanLoad());
+    const load = Math.max(isRise ? lowest : 0, mean);
     const ready = Math.min(...recent.map((point) => point.ready));
     const isFurther = this.#overload && ready > this.#overload.ready;
     const guess = ready * SATURATED_STEP[isFurther ? 'further' : 'first'];
@@ -115,7 +121,7 @@ export class Metric {
 
   /** The median relative change between readings, which a step in load does not move. */
   #noise(): number {
-    const loads = this.#points.map(({ steady }) => steady);
+    const loads = this.#history;
     const changes = loads.slice(1).map((load, index) => {
       const before = loads[index] ?? load;
       return (2 * Math.abs(load - before)) / (load + before || 1);
@@ -127,7 +133,7 @@ export class Metric {
   #meanLoad(): number {
     if (this.#sinceScaled < SHORT_WINDOW * BLOCK) return 0;
     let [lowest, sum, count] = [Infinity, 0, 0];
-    for (const { steady } of this.#points) {
+    for (const steady of this.#history) {
       sum += steady;
       if (++count % BLOCK > 0) continue;
       lowest = Math.min(lowest, sum / BLOCK);
@@ -140,8 +146,4 @@ export class Metric {
 /** A rounding error must not add a replica. */
 export function roundUp(load: number): number {
   return Math.max(0, Math.ceil(load - 1e-6));
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / (values.length || 1);
 }

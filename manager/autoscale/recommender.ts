@@ -76,7 +76,8 @@ export class Recommender {
 
   #read(name: MetricName, observation: Observation): Reading {
     const { ready, cpu, hasHeldRequests } = observation;
-    if (name === 'cpu') return { ...cpu, ready };
+    if (name === 'cpu')
+      return { ready, total: cpu.total, steady: cpu.steady, isSaturated: cpu.isSaturated };
     const total = observation[name];
     // These requests wait for the first task, not for more of them.
     if (ready === 0 || hasHeldRequests) return { ready, total, steady: 0, isSaturated: false };

@@ -1,20 +1,11 @@
 import { SAMPLE_PERIOD_MS } from '../../common/samples/period.ts';
-import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { TaskSample, TrafficSample } from '../../proto/gen/swarm/samples.ts';
-import { servingOf } from '../model/serving.ts';
-import { isRunnable, isUnplaced } from '../model/tasks.ts';
-import type { ReadTx } from '../store/types.ts';
 import { SAMPLE_TTL_MS } from './coverage.ts';
 import { type CpuLoad, cpuLoad, type TaskCpu } from './cpu.ts';
+import type { Replicas } from './replicas.ts';
 
 /** A service's load at one moment, over all its tasks and entry nodes. */
-export interface Observation {
-  /** Replicas that answer. A canary's tasks are not replicas. */
-  readonly ready: number;
-  /** Tasks that do not answer, other than the unschedulable ones. */
-  readonly starting: number;
-  /** The scheduler's reason, if a replica has no node. */
-  readonly unschedulable: string | undefined;
+export interface Observation extends Omit<Replicas, 'serving'> {
   readonly cpu: CpuLoad;
   readonly rps: number;
   readonly concurrency: number;
@@ -25,10 +16,10 @@ export interface Observation {
 }
 
 interface EntryLoad {
-  readonly at: number;
-  readonly rps: number;
-  readonly concurrency: number;
-  readonly held: number;
+  at: number;
+  rps: number;
+  concurrency: number;
+  held: number;
 }
 
 interface TaskLoad {
@@ -41,7 +32,7 @@ interface TaskLoad {
 /** The latest samples of one service. Times are monotonic. */
 export class ServiceLoad {
   readonly #entries = new Map<string, EntryLoad>();
-  #tasks = new Map<string, TaskLoad>();
+  readonly #tasks = new Map<string, TaskLoad>();
   #hasDirectTraffic = false;
   /** An entry node has reported a request or a connection since the last observation. */
   hasRequests = false;
@@ -52,9 +43,12 @@ export class ServiceLoad {
     if (requests + open + held + concurrency > 0) this.hasRequests = true;
     // An early report is too short for a rate, so the previous one stands for the rest of the period.
     const periodMs = Math.max(durationMs, SAMPLE_PERIOD_MS);
-    const earlier = (this.#entries.get(nodeId)?.rps ?? 0) * (1 - durationMs / periodMs);
-    const rps = earlier + (1_000 * requests) / periodMs;
-    this.#entries.set(nodeId, { at, rps, concurrency, held });
+    const entry = this.#entries.get(nodeId) ?? { at, rps: 0, concurrency, held };
+    entry.rps = entry.rps * (1 - durationMs / periodMs) + (1_000 * requests) / periodMs;
+    entry.at = at;
+    entry.concurrency = concurrency;
+    entry.held = held;
+    this.#entries.set(nodeId, entry);
   }
 
   clearTraffic(nodeId: string): void {
@@ -62,8 +56,7 @@ export class ServiceLoad {
   }
 
   addTask({ taskId, cpuCores, hasDirectTraffic }: TaskSample, at: number): void {
-    const load = this.#tasks.get(taskId) ?? unsampled();
-    this.#tasks.set(taskId, load);
+    const load = this.#taskLoad(taskId);
     if (hasDirectTraffic) this.#hasDirectTraffic = true;
     if (hasDirectTraffic !== undefined) load.directTrafficAt = at;
     if (cpuCores === undefined) return;
@@ -71,41 +64,48 @@ export class ServiceLoad {
     load.cpuAt = at;
   }
 
-  observe(tx: ReadTx, service: Service, coversTraffic: boolean, now: number): Observation {
-    const serving = servingOf(tx, service).tasks;
+  observe(replicas: Replicas, coversTraffic: boolean, now: number): Observation {
+    const { serving, ready, starting, unschedulable } = replicas;
     const { cpu, coversDirectTraffic } = this.#observeTasks(serving, now);
-    const tasks = tx.find('task', { serviceId: service.id });
-    const waiting = tasks.filter((task) => isRunnable(task) && !serving.has(task) && !task.canary);
-    const slots = new Set<number>();
-    for (const { slot, canary } of serving) if (!canary) slots.add(slot);
+    const { rps, concurrency, hasHeldRequests } = this.#observeTraffic(now);
     const isActive = this.hasRequests || this.#hasDirectTraffic;
+    const isIdle = !isActive && coversTraffic && coversDirectTraffic;
     this.hasRequests = false;
     this.#hasDirectTraffic = false;
     return {
-      ready: slots.size,
-      starting: waiting.filter((task) => !isUnplaced(task)).length,
-      unschedulable: waiting.find((task) => isUnplaced(task) && !slots.has(task.slot))?.status?.err,
+      ready,
+      starting,
+      unschedulable,
       cpu,
+      rps,
+      concurrency,
+      hasHeldRequests,
       coversTraffic,
-      isIdle: !isActive && coversTraffic && coversDirectTraffic,
-      ...this.#observeTraffic(now),
+      isIdle,
     };
   }
 
-  #observeTasks(serving: ReadonlySet<Task>, now: number) {
-    const known = this.#tasks;
+  #observeTasks(serving: Replicas['serving'], now: number) {
     const sampled: TaskCpu[] = [];
     let coversDirectTraffic = true;
-    this.#tasks = new Map();
-    for (const { id, spec } of serving) {
-      const load = known.get(id) ?? unsampled();
-      this.#tasks.set(id, load);
+    for (const { id, spec } of serving.values()) {
+      const load = this.#taskLoad(id);
       load.readySince ??= now;
       if (now - load.directTrafficAt > SAMPLE_TTL_MS) coversDirectTraffic = false;
       if (now - load.cpuAt <= SAMPLE_TTL_MS)
         sampled.push({ spec, cores: load.cores, ageMs: now - load.readySince });
     }
+    if (this.#tasks.size > serving.size)
+      for (const id of this.#tasks.keys()) if (!serving.has(id)) this.#tasks.delete(id);
     return { cpu: cpuLoad(sampled, serving.size), coversDirectTraffic };
+  }
+
+  #taskLoad(id: string): TaskLoad {
+    const known = this.#tasks.get(id);
+    if (known) return known;
+    const load = { readySince: undefined, cores: 0, cpuAt: -Infinity, directTrafficAt: -Infinity };
+    this.#tasks.set(id, load);
+    return load;
   }
 
   #observeTraffic(now: number) {
@@ -121,8 +121,4 @@ export class ServiceLoad {
     }
     return total;
   }
-}
-
-function unsampled(): TaskLoad {
-  return { readySince: undefined, cores: 0, cpuAt: -Infinity, directTrafficAt: -Infinity };
 }

@@ -5,6 +5,7 @@ import { replicasOf } from '../model/modes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type Ceiling, ceilingOf, mayScaleDown, type Obstacle } from './bounds.ts';
 import { Recommender } from './recommender.ts';
+import { type Replicas, surveyReplicas } from './replicas.ts';
 import { ServiceLoad } from './service-load.ts';
 import type { ScaleWrite } from './write.ts';
 
@@ -19,12 +20,18 @@ const CEILING_TTL_MS = 5 * SAMPLE_PERIOD_MS;
 export class ServiceScaler {
   readonly load = new ServiceLoad();
   #recommender: Recommender | undefined;
+  #survey: { readonly replicas: Replicas; readonly mayScaleDown: boolean } | undefined;
   #reached: { readonly ceiling: Ceiling; readonly at: number } | undefined;
   #limitedSince: number | undefined;
   #unlimitedSince: number | undefined;
 
   get demands(): readonly Demand[] {
     return this.#recommender?.demands ?? [];
+  }
+
+  /** The service, one of its tasks, a node or a stack has changed. */
+  invalidate(): void {
+    this.#survey = undefined;
   }
 
   /** After a new spec, a sleep or a wake-up: the past says nothing about what is needed now. */
@@ -41,9 +48,13 @@ export class ServiceScaler {
     now: number,
   ): ScaleWrite | undefined {
     const replicas = replicasOf(service.spec) ?? 0;
-    const observation = this.load.observe(tx, service, coversTraffic, now);
+    this.#survey ??= {
+      replicas: surveyReplicas(tx, service),
+      mayScaleDown: mayScaleDown(tx, service),
+    };
+    const observation = this.load.observe(this.#survey.replicas, coversTraffic, now);
     this.#recommender ??= new Recommender(service.spec?.autoscale as AutoscalePolicy);
-    const situation = { now, replicas, mayScaleDown: mayScaleDown(tx, service) };
+    const situation = { now, replicas, mayScaleDown: this.#survey.mayScaleDown };
     const wanted = this.#recommender.next(observation, situation);
     const { unschedulable: message } = observation;
     const grows = wanted !== undefined && wanted.replicas > replicas;
