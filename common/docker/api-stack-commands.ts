@@ -19,6 +19,8 @@ export interface StackMember extends StackServiceStatus {
   readonly Job: boolean;
   /** A task has no node. */
   readonly Unplaced: boolean;
+  /** A start wakes it. */
+  readonly Sleeping?: boolean;
   /** Deployed only for one-off jobs. */
   readonly OnDemand: boolean;
 }

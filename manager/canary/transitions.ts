@@ -10,7 +10,7 @@ import {
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
-import { rollbackSpec } from '../model/autoscale.ts';
+import { rollbackSpec, withCurrentScaleStatus } from '../model/autoscale.ts';
 import { activeCanary, stableVersionOf, stepShare } from '../model/canary.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
@@ -88,7 +88,7 @@ export function failed(
       logicalTime: logicalNow(tx, service, now),
     },
   };
-  return withRouteClaims(tx, restored, startedAt);
+  return withRouteClaims(tx, withCurrentScaleStatus(restored, service), startedAt);
 }
 
 /** Goes on to the next step, to the wait for a manual promotion, or to the promotion. */

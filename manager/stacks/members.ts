@@ -6,6 +6,7 @@ import {
   StackDependency_Condition as Condition,
   type StackService,
 } from '../../proto/gen/swarm/stacks.ts';
+import { isSleeping } from '../model/autoscale.ts';
 import { isJob } from '../model/modes.ts';
 import { servingOf } from '../model/serving.ts';
 import { nameOf } from '../model/specs.ts';
@@ -43,6 +44,7 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
       Serving: servingOf(tx, service).serves !== false || progress.desired === 0,
       Job: isJob(service),
       Unplaced: progress.isUnplaced ?? false,
+      ...(isSleeping(service) && { Sleeping: true }),
       OnDemand: service.stopped?.isOnDemand ?? false,
     });
     yield;

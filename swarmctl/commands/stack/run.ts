@@ -131,7 +131,9 @@ async function prepareService(
   }
   const key = serviceKey(stack ?? (await projectStack(context, flags)), word);
   const needed = planActions('start', members, [key], flags.deps);
-  const stopped = members.filter((one) => one.Key !== key && needed.has(one.Key) && isStopped(one));
+  const stopped = members.filter(
+    (one) => one.Key !== key && needed.has(one.Key) && (isStopped(one) || one.Sleeping),
+  );
   if (stopped.length > 0)
     await applyActions(context, name, new Map(stopped.map(({ Key }) => [Key, 'start'])), flags);
   const member = members.find(({ Key }) => Key === key);

@@ -143,7 +143,7 @@ export const WORKLOAD_FIELDS = {
   }),
   member: fieldsOf<StackMember>()({
     [STACK]: stackOfStored('service'),
-    $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Started Completed Serving Job Unplaced OnDemand Sidecars',
+    $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Started Completed Serving Job Unplaced Sleeping OnDemand Sidecars',
     DependsOn: 'Key Condition Optional Restart',
     Message: message,
     Warning: message,
