@@ -10,7 +10,8 @@ const USAGE = `usage: npm run sim -- --seed S [--quiet]     one run, a line per 
                       [--jobs J]              processes; by default one per CPU
                       [--minutes M]           starts no run after this time
   --faults drawn|all   each run draws which kinds of faults it has, or has all of them
-  --faults data        the model test of volumes, also as "npm run sim:data"`;
+  --faults data        the model test of volumes, also as "npm run sim:data"
+  --faults load        canaries and autoscaling under modelled load`;
 
 const { values } = parseArgs({
   options: {
@@ -28,7 +29,12 @@ const counts = [values.seed, values.runs, values.start, values.jobs];
 const areIntegers = counts.every((text) => text === undefined || /^\d{1,15}$/.test(text));
 const areInRange = Number(values.jobs) > 0 && Number(values.minutes) >= 0;
 const isTask = values.seed !== undefined || values.runs !== undefined;
-if (!areIntegers || !areInRange || !isTask || !['drawn', 'all', 'data'].includes(values.faults)) {
+if (
+  !areIntegers ||
+  !areInRange ||
+  !isTask ||
+  !['drawn', 'all', 'data', 'load'].includes(values.faults)
+) {
   console.error(USAGE);
   process.exitCode = 2;
 } else {

@@ -1,8 +1,8 @@
 import type { FaultChoice } from '../cluster/faults.ts';
 import type { RunResult } from '../run.ts';
 
-/** A simulation with a choice of faults, or the model test of volumes in `test/data-model`. */
-export type Suite = FaultChoice | 'data';
+/** A choice of faults, the model test of volumes in `test/data-model`, or `test/sim/load`. */
+export type Suite = FaultChoice | 'data' | 'load';
 
 /** What a process of a batch is told to do. */
 export interface Order {

@@ -27,11 +27,13 @@ export class SimEngine {
     this.volumes = new SimVolumes(this.#fake);
   }
 
+  runningContainers(): readonly Container[] {
+    return [...this.#fake.containers.values()].filter(({ state }) => state.status === 'running');
+  }
+
   /** Running containers by service. */
   running(): readonly string[] {
-    return [...this.#fake.containers.values()]
-      .filter(({ state }) => state.status === 'running')
-      .map(({ config }) => config.Labels?.[SERVICE_LABEL] ?? '');
+    return this.runningContainers().map(({ config }) => config.Labels?.[SERVICE_LABEL] ?? '');
   }
 
   /** Tasks that have a running container more than once: the agent must never do that. */
@@ -91,8 +93,6 @@ export class SimEngine {
   }
 
   #runningTasks(): string[] {
-    return [...this.#fake.containers.values()]
-      .filter(({ state }) => state.status === 'running')
-      .map(({ taskId }) => taskId ?? '');
+    return this.runningContainers().map(({ taskId }) => taskId ?? '');
   }
 }

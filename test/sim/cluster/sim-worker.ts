@@ -3,7 +3,7 @@ import { silentLogger } from '../../../common/logger.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import { claimsForwarding, setCaller } from '../../../manager/ca/caller.ts';
 import { NodeDescription, NodeRole, type Peer } from '../../../proto/gen/swarm/types.ts';
-import { Agent } from '../../../worker/agent/agent.ts';
+import { Agent, type AgentComponents } from '../../../worker/agent/agent.ts';
 import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
 import type { TaskDb } from '../../../worker/agent/task-db.ts';
 import { idleNetdriver } from '../../support/idle-netdriver.ts';
@@ -34,6 +34,8 @@ export class SimWorker {
   /** Its name, until it leaves and joins again. */
   nodeId: string;
   isMember = true;
+  /** For the agents that start from now on. */
+  dataPlane: Pick<AgentComponents, 'netdriver' | 'sampleSources'> = { netdriver: idleNetdriver };
   #db = new MemoryTaskDb();
   #peers: readonly Peer[];
   process: SimProcess | undefined;
@@ -134,7 +136,7 @@ export class SimWorker {
     return new Agent(
       {
         engine: this.engine.api(process),
-        netdriver: idleNetdriver,
+        ...this.dataPlane,
         dial: grpcDial(
           () => ChannelCredentials.createInsecure(),
           this.#components.grpc.clientOptions(end),

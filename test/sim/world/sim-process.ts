@@ -18,7 +18,7 @@ const MOMENT_MS = 2;
 const EARLY_MAX_MS = 0.5;
 /** So many timers of the shortest delay within one second are a busy loop. */
 const SHORT_TIMERS_MAX = 500;
-const EPOCH_MS = Date.UTC(2026, 0, 1);
+export const EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /**
  * One life of a process. All that reaches it goes through `deliver`: after its end nothing does, and
