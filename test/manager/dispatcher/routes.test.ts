@@ -4,6 +4,7 @@ import { parseRoutes } from '../../../common/routes/parse.ts';
 import { withRouteClaims } from '../../../manager/model/routes/claims.ts';
 import { ROUTE_CONFIG_ID } from '../../../manager/model/routes/config.ts';
 import type { RouteTable } from '../../../netdriver/index.ts';
+import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { HostCertificate, RouteConfig } from '../../../proto/gen/swarm/routes.ts';
 import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -159,4 +160,30 @@ test('refused routes are stored within their limits, until a heartbeat lacks the
   world.dispatcher.heartbeat(caller, sessionId);
   await settle();
   assert.equal(world.node('n1').refusedRoutes, undefined);
+});
+
+test("the table follows a canary's status, and a stopped service holds nothing", async () => {
+  const { deliver } = await connect();
+  await route('web', 'a.test:80');
+  const spec = {
+    annotations: { name: 'web' },
+    routing: { routes: parseRoutes('a.test:80') },
+    endpoint: { routed: { ports: [80] } },
+    canary: { header: 'X', steps: [10, 50] },
+    autoscale: { min: 0, max: 2 },
+  };
+  const assigned = async (phase: Phase, share: number, stopped?: object) => {
+    const changes = { spec, previousSpec: spec, canaryStatus: { id: 'c', phase, share }, stopped };
+    await world.store.update((tx) =>
+      tx.update('service', Service.fromPartial({ ...tx.get('service', 'web'), ...changes })),
+    );
+    await deliver();
+    return tables.at(-1)?.hosts.get('a.test')?.routes[0] ?? assert.fail('no route');
+  };
+  const { isSampled, holdsRequests, canaryHeader, split } = await assigned(Phase.MEASURING, 10);
+  assert.deepEqual([isSampled, holdsRequests, canaryHeader, split?.share], [true, true, 'X', 10]);
+  assert.equal((await assigned(Phase.MEASURING, 50)).split?.share, 50);
+  assert.equal((await assigned(Phase.PROMOTED, 50)).split?.isPromoted, true);
+  assert.equal((await assigned(Phase.FAILED, 50)).split, undefined);
+  assert.equal((await assigned(Phase.FAILED, 50, {})).holdsRequests, false);
 });

@@ -101,6 +101,18 @@ export function holdingCases(program: string): void {
     assert.equal((await reply).outcome, 'next');
   });
 
+  it('keeps holding if the task goes during the release', async (t) => {
+    const shop = await asleep(t);
+    const replies = Array.from({ length: 200 }, async () => (await shop.send({}, 'order')).outcome);
+    await shop.reaches('held', 200);
+    shop.node.setTasks(await shop.node.task('first'));
+    await Promise.race(replies);
+    shop.node.setTasks();
+    await shop.node.hasServers();
+    shop.node.setTasks(await shop.node.task('second'));
+    for (const outcome of await Promise.all(replies)) assert.match(outcome, /first|second/);
+  });
+
   it('releases 200 requests to a slow task with a small listen backlog', async (t) => {
     const shop = await asleep(t);
     const bodies = Array.from({ length: 200 }, (_, index) => 'x'.repeat((index % 2) * 100_000));
