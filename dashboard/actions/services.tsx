@@ -3,7 +3,7 @@
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { get, post } from '../api.ts';
-import { withRange } from '../state/autoscale-range.ts';
+import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';
 import { specDiff } from '../state/spec-diff.ts';
 import { ErrorMessage } from '../ui/basics.tsx';
@@ -64,6 +64,8 @@ function ScaleCount({ service }: Props) {
 export function Restart({ service }: Props) {
   if (!useAllowed('operate', service.stack) || service.mode.endsWith('job') || service.isStopped)
     return null;
+  // It would restart the canary, and none of the old tasks.
+  if (service.canary) return null;
   const run = () =>
     update(service.id, (spec) => {
       const ForceUpdate = (spec.TaskTemplate.ForceUpdate ?? 0) + 1;
@@ -114,9 +116,10 @@ export function RollBack({ service }: Props) {
   if (!useAllowed('operate', service.stack) || !isOffered) return null;
   const path = `/services/${service.id}`;
   const run = async (form: FormData) => {
-    const { Spec, PreviousSpec, Version } = await get<ServiceObject>(path);
+    const current = await get<ServiceObject>(path);
+    const { Spec, Version } = current;
     // A rollback after someone else's update would undo that update instead.
-    if (form.get('changes') !== JSON.stringify(specDiff(Spec, PreviousSpec ?? Spec))) {
+    if (form.get('changes') !== JSON.stringify(specDiff(Spec, previousSpecOf(current)))) {
       throw new Error('The service changed after the preview. Cancel, and review it again.');
     }
     await post(`${path}/update?version=${Version.Index}&rollback=previous`, Spec);
@@ -131,7 +134,7 @@ export function RollBack({ service }: Props) {
 function RollbackPreview({ path }: { path: string }) {
   const { value, error } = useResource<ServiceObject>(path);
   if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
-  const fields = specDiff(value.Spec, value.PreviousSpec ?? value.Spec);
+  const fields = specDiff(value.Spec, previousSpecOf(value));
   return (
     <>
       <p>The service returns to its previous spec.</p>

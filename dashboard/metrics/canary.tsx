@@ -25,11 +25,15 @@ const TONES: Readonly<Record<CanaryPhase | CanaryVerdict, Tone>> = {
   passed_by_health: 'warn',
 };
 
-const ROWS: Readonly<Record<string, (figures: VersionFigures) => string | number>> = {
+type Rows = Readonly<Record<string, (figures: VersionFigures) => string | number>>;
+
+const TRAFFIC_ROWS: Rows = {
   Requests: ({ Requests }) => Requests.toLocaleString('en'),
   Errors: (figures) => (figures.Requests ? formatErrors(figures) : '–'),
   'Median latency': ({ MedianMs }) => (MedianMs ? formatLatency(MedianMs) : '–'),
   'p95 latency': ({ P95Ms }) => (P95Ms ? formatLatency(P95Ms) : '–'),
+};
+const TASK_ROWS: Rows = {
   Tasks: ({ Tasks }) => Tasks,
   Restarts: ({ Restarts }) => Restarts,
 };
@@ -69,12 +73,13 @@ export function Canary({
 
 function Comparison({ comparison, isLive }: { comparison: CanaryComparison; isLive: boolean }) {
   const { Share, DurationMs, Stable, Canary, Verdict, Reason } = comparison;
+  const rows = { ...(Stable.Requests + Canary.Requests > 0 && TRAFFIC_ROWS), ...TASK_ROWS };
   return (
     <div class="comparison">
       <table>
         <caption>
           <strong>
-            {Share}% for {shortDuration(DurationMs)}
+            {Share}%{DurationMs >= 1000 && ` for ${shortDuration(DurationMs)}`}
           </strong>{' '}
           {isLive ? <Badge tone="busy" label="live" /> : <StateBadge state={Verdict} />}
         </caption>
@@ -92,7 +97,7 @@ function Comparison({ comparison, isLive }: { comparison: CanaryComparison; isLi
           </tr>
         </thead>
         <tbody>
-          {Object.entries(ROWS).map(([title, cell]) => (
+          {Object.entries(rows).map(([title, cell]) => (
             <tr key={title}>
               <th scope="row">{title}</th>
               <td>{cell(Stable)}</td>

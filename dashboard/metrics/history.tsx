@@ -29,9 +29,17 @@ const TASKS: readonly Metric[] = [
   { title: 'Replicas', valuesOf: (one) => one.Replicas, format: String, minimumTop: 2 },
 ];
 
+/** A young history would be a sliver of the hour. */
+function shortestRange({ StepMs, Stable: { Replicas } }: MetricSeries): number {
+  const first = Replicas.findIndex((value) => value !== null);
+  const ageMs = first < 0 ? 0 : (Replicas.length - first) * StepMs;
+  return RANGES_MINUTES.reduce((longer, range) => (range * 60_000 >= ageMs ? range : longer));
+}
+
 export function History({ series, isRouted }: { series: MetricSeries; isRouted: boolean }) {
   const { Start, StepMs, Stable, Canary, Releases } = series;
-  const [minutes, setMinutes] = useState(60);
+  const [chosen, setMinutes] = useState<number>();
+  const minutes = chosen ?? shortestRange(series);
   const [stepsAgo, setStepsAgo] = useState(0);
   const steps = Math.min(Stable.Replicas.length, Math.round((minutes * 60_000) / StepMs));
   const startMs = Date.parse(Start) + (Stable.Replicas.length - steps) * StepMs;

@@ -9,6 +9,7 @@ import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actio
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';
 import { hasMetrics, Metrics } from '../metrics/service-metrics.tsx';
+import { previousSpecOf } from '../state/autoscale.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
 import { commandLine, specDiff } from '../state/spec-diff.ts';
@@ -100,7 +101,7 @@ function Summary({ service }: Props) {
   const { id, stack, image, mode, update, ports, updatedAt } = service;
   const job = tables.jobs.get(id);
   const { value, error } = useResource<ServiceObject>(`/services/${id}`, updatedAt);
-  const changes = value?.PreviousSpec ? specDiff(value.PreviousSpec, value.Spec) : [];
+  const changes = value?.PreviousSpec ? specDiff(previousSpecOf(value), value.Spec) : [];
   // A finding reports the stop.
   const warnings = value?.Warnings?.filter((one) => !one.startsWith('the service is stopped')).join(
     '\n',

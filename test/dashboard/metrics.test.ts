@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AUTOSCALE_LABEL } from '../../common/service-policies/labels.ts';
 import { axisTop, errorRatios, gapPath, linePath } from '../../dashboard/metrics/geometry.ts';
-import { withRange } from '../../dashboard/state/autoscale-range.ts';
+import { previousSpecOf, withRange } from '../../dashboard/state/autoscale.ts';
 
 test('a line breaks at a gap, which is shaded unless the other version has a value', () => {
   const values = [null, null, 0, 2, null, 1, null];
@@ -20,6 +20,16 @@ test('without requests there is no error ratio', () => {
     null,
     0.2,
   ]);
+});
+
+test("the autoscaler's count is not shown as a change", () => {
+  const spec = (Replicas: number) => ({
+    Name: 'web',
+    TaskTemplate: {},
+    Labels: { [AUTOSCALE_LABEL]: 'max=9' },
+    Mode: { Replicated: { Replicas } },
+  });
+  assert.deepEqual(previousSpecOf({ Spec: spec(7), PreviousSpec: spec(2) }), spec(7));
 });
 
 test('a new range keeps the targets, and idle only with min=0', () => {

@@ -1,5 +1,14 @@
-import type { ServiceSpec } from '../../common/docker/api-types.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { AUTOSCALE_LABEL } from '../../common/service-policies/labels.ts';
+
+/** For diffs. The autoscaler's count is no part of a change, and a rollback keeps it. */
+export function previousSpecOf({
+  Spec,
+  PreviousSpec = Spec,
+}: Pick<ServiceObject, 'Spec' | 'PreviousSpec'>): ServiceSpec {
+  const isAutoscaled = [Spec, PreviousSpec].every(({ Labels }) => Labels?.[AUTOSCALE_LABEL]);
+  return isAutoscaled ? { ...PreviousSpec, Mode: Spec.Mode } : PreviousSpec;
+}
 
 /** Keeps the policy's other options, but for `idle`, which needs `min=0`. The manager validates it. */
 export function withRange(spec: ServiceSpec, min: number, max: number): ServiceSpec {
