@@ -87,7 +87,11 @@ function updateStatusToApi(status: UpdateStatus | undefined) {
       State: updateStates.toWord(status.state),
       ...optional('StartedAt', startedAt && rfc3339(startedAt)),
       ...optional('CompletedAt', completedAt && rfc3339(completedAt)),
-      Message: status.message,
+      // The Docker CLI uses a rollback's message as a format string.
+      Message:
+        status.state >= UpdateState.ROLLBACK_STARTED
+          ? status.message.replace(/(\d)%(?!\w)/g, '$1 percent')
+          : status.message,
     },
   };
 }
