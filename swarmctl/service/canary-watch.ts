@@ -103,7 +103,8 @@ export class CanaryWatch {
   ): Promise<string[]> {
     const live = this.#screen.isQuiet ? undefined : await this.#comparison(id);
     if (!live) return [heading];
-    const elapsed = formatDuration(Math.max(1, Math.round(live.DurationMs / 1_000)) * 1_000);
+    const seconds = Math.max(1, Math.round(live.DurationMs / 1_000));
+    const elapsed = formatDuration(Math.min(IntervalMs, seconds * 1_000));
     const lines = [
       `${heading}, ${elapsed} of ${formatDuration(IntervalMs)}`,
       ...comparisonTable(live),
@@ -111,7 +112,8 @@ export class CanaryWatch {
     if (this.#context.isTerminal) return lines;
     const periodMs = Math.max(LOG_PERIOD_MIN_MS, IntervalMs / LOGS_PER_STEP);
     const period = `${Step}/${Math.floor(live.DurationMs / periodMs)}`;
-    if (live.DurationMs >= periodMs && period !== this.#loggedPeriod) this.#screen.log(lines);
+    const isMidStep = live.DurationMs >= periodMs && live.DurationMs < IntervalMs;
+    if (isMidStep && period !== this.#loggedPeriod) this.#screen.log(lines);
     this.#loggedPeriod = period;
     return [heading];
   }

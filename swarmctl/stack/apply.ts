@@ -128,9 +128,7 @@ async function waitUntilDeployed(
     const reports = canaries.failures();
     for (const failure of await Promise.all(failures.values())) {
       const { Key, ID = Key } = failure.service;
-      // A task's failure needs its logs; a canary's figures speak for themselves.
-      if (reports.has(ID) && !failure.service.FailedTask) continue;
-      reports.set(ID, [...(await failureLines(context, failure)), ...(reports.get(ID) ?? [])]);
+      reports.set(ID, await failureLines(context, failure, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
     if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);

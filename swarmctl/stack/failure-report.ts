@@ -38,12 +38,16 @@ export async function examine(context: Context, service: StackServiceStatus): Pr
   return { service, explanation, spec: task?.Spec };
 }
 
-/** Why the service failed, and what serves in its place. */
-export async function failureLines(context: Context, failure: Failure): Promise<string[]> {
+/** Why the service failed, and what serves in its place. `cause` replaces its status message. */
+export async function failureLines(
+  context: Context,
+  failure: Failure,
+  cause?: readonly string[],
+): Promise<string[]> {
   const { Key, Message = 'no reason was reported' } = failure.service;
   const serving = await servingLine(context, failure).catch(() => undefined);
   return [
-    escapeLine(`Service ${Key} failed: ${Message}`),
+    ...(cause ?? [escapeLine(`Service ${Key} failed: ${Message}`)]),
     ...failure.explanation,
     ...(serving ? [escapeLine(serving)] : []),
   ];
