@@ -29,8 +29,6 @@ describe('service policies', { skip: noLab }, () => {
 
   async function docker(line: string) {
     const { code, stdout, stderr } = await lab.docker(lab.manager, line.split(' '));
-    console.log(
-      `$ docker ${line} [${code}]\n${[...new Set(stdout.split('\n'))].join('\n')}${stderr}`,
     return { code, output: stdout + stderr };
   }
 
