@@ -35,8 +35,11 @@ export async function buildServerPackages(
   const compression = options.quick ? ['-Zzstd', '-z1'] : ['-Zxz'];
   const common = join(out, 'common');
   rmSync(common, { recursive: true, force: true });
+  console.error('==> bundling swarmd and swarmctl');
   await writeCommon(root, common);
   return options.architectures.flatMap((architecture) => {
+    const duration = options.quick ? '' : ', which takes a few minutes';
+    console.error(`==> packaging for ${architecture}${duration}`);
     const tree = join(out, architecture);
     rmSync(tree, { recursive: true, force: true });
     cpSync(common, tree, { recursive: true, verbatimSymlinks: true });
