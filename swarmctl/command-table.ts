@@ -207,6 +207,17 @@ const PROGRAM: Table = {
   inspect: () => import('./commands/system/inspect.ts'),
 };
 
+/** What users of Compose try first. */
+const MISTAKEN_COMMANDS: Readonly<Record<string, string>> = {
+  'swarmctl compose': `Compose's commands are under "swarmctl stack", as in "swarmctl stack up".`,
+  'swarmctl deploy': 'Use "swarmctl stack deploy".',
+  'swarmctl up': 'Use "swarmctl stack up".',
+  'swarmctl down': 'Use "swarmctl stack down".',
+  'stack build': '"swarmctl stack deploy" builds the images whose sources changed.',
+  'stack scale': 'Use "swarmctl service scale STACK_SERVICE=N", or set deploy.replicas.',
+  'cluster ls': '"swarmctl context ls" lists clusters, and "swarmctl node ls" their nodes.',
+};
+
 /**
  * Adds the command that `words` call, as in `service ls -q`, with its neighbours of the same module. When
  * they call none, all commands are added, for a help or a suggestion. Most of the time that a short
@@ -222,6 +233,9 @@ export async function addCommands(
   const all = Object.entries(table);
   const called = all.filter(([names]) => names.split(' ').includes(name));
   const below = called.length > 0 ? rest : [];
+  const hint = MISTAKEN_COMMANDS[`${program.name()} ${name}`];
+  if (hint)
+    program.on('command:*', () => program.error(`error: unknown command '${name}'\n(${hint})`));
   for (const [names, entry] of called.length > 0 ? called : all) {
     if (typeof entry === 'function') (await entry()).register(program, context);
     else {

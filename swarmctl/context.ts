@@ -28,7 +28,7 @@ export interface Context {
   /** Emits the signals that this process gets, by name. */
   readonly signals: EventEmitter;
   /** How the process will exit unless something is thrown. */
-  readonly exit: { code: number };
+  readonly exit: { code: number; lastError?: unknown };
 }
 
 /** The part of a context that code needs to read the environment and warn. */
@@ -53,6 +53,7 @@ export async function forEachName(
       await action(name);
     } catch (error) {
       failed = true;
+      context.exit.lastError = error;
       context.err.write(`${describeError(error)}\n`);
     }
   }

@@ -23,6 +23,9 @@ const BAD_FLAG = new Set([
 /** These work with a broken current context, which they may be about to replace. */
 const NEEDS_NO_TARGET = /^(context|cluster|help|-h|--help)$/;
 
+const UNKNOWN_NAME =
+  /service (\S+) not found|no such (?:container|task or service|service, task or node): (\S+)/i;
+
 export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
   readonly out: Output;
   readonly err: Output;
@@ -54,15 +57,26 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
       const name = clusterName(target);
       if (name && isDestructive(command) && !isQuiet(options)) err.write(`Cluster: ${name}\n`);
     });
-    await program.parseAsync(rest, { from: 'user' });
+    await program.parseAsync(rest, { from: 'user' }).catch((error: unknown) => {
+      context.exit.code = reportFailure(err, error);
+      context.exit.lastError = error;
+    });
+    const [, service, other] = UNKNOWN_NAME.exec(String(context.exit.lastError)) ?? [];
+    const word = service ?? other;
+    if (word) await (await import('./stack/name-hints.ts')).suggestFullName(context, word);
     return context.exit.code;
   } catch (error) {
-    if (error instanceof CommanderError) {
-      return BAD_FLAG.has(error.code) ? EXIT_BAD_FLAG : error.exitCode;
-    }
-    err.write(`${describeError(error)}\n`);
-    return error instanceof CliError ? error.exitCode : 1;
+    return reportFailure(err, error);
   }
+}
+
+/** Returns the exit code. */
+function reportFailure(err: TextOutput, error: unknown): number {
+  if (error instanceof CommanderError) {
+    return BAD_FLAG.has(error.code) ? EXIT_BAD_FLAG : error.exitCode;
+  }
+  err.write(`${describeError(error)}\n`);
+  return error instanceof CliError ? error.exitCode : 1;
 }
 
 function isQuiet({ debug, logLevel }: GlobalOptions): boolean {

@@ -90,8 +90,9 @@ async function contextTarget(env: NodeJS.ProcessEnv, name: string): Promise<Targ
   const context = readContext(env, name);
   const host = context && contextHost(context);
   if (!host) {
+    const problem = existsSync(path) ? `has no host in ${path}` : 'does not exist';
     throw new CliError(
-      `Docker context "${name}" has no host: ${path} is missing or does not set one (choose another from "swarmctl context ls", or use -H)`,
+      `context "${name}" ${problem} (choose another from "swarmctl context ls", or use -H)`,
     );
   }
   if (context.Endpoints?.docker?.SkipTLSVerify) {

@@ -76,7 +76,7 @@ test('what the docker command is told counts here too', async (t) => {
     const meta = { Name: 'far', Endpoints: { docker } };
     await writeFile(join(dir, 'contexts/meta', id, 'meta.json'), JSON.stringify(meta));
   };
-  assert.match(await said({ DOCKER_CONTEXT: 'far' }), /Docker context "far" has no host/);
+  assert.match(await said({ DOCKER_CONTEXT: 'far' }), /context "far" does not exist/);
   await writeFile(join(dir, 'config.json'), '{"currentContext":"far"}');
   await context({ Host: 'tcp://127.0.0.1:2' });
   assert.match(await said({}), /tcp:\/\/127\.0\.0\.1:2: connection refused/);

@@ -9,6 +9,7 @@ import { requirePolicySupport } from '../../service/policy-flags.ts';
 import { hasRoutes, requireRouteSupport } from '../../service/routes.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import { checkNewStackName } from '../../stack/name-hints.ts';
 import { postDeploy } from '../../stack/post-deploy.ts';
 import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
 import { warnOfSeedConflicts } from '../../stack/seeding.ts';
@@ -90,6 +91,8 @@ async function deploy(
     findStack(context, name),
     stackServices(context, name),
   ]);
+  if (given && !stack)
+    await checkNewStackName(context, given, Object.keys(loaded.project.services), flags);
   const send = async (prepared: PreparedStack, options = applyOptions(flags)) => {
     if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
       await requireRouteSupport(context);

@@ -40,7 +40,7 @@ export async function removeStack(
       const removal = await context.api.delete<StackRemoval | undefined>(stackPath(name), query);
       for (const text of removal?.Warnings ?? [])
         context.err.write(`WARNING: ${escapeLine(text)}\n`);
-      if (!volumes) reportVolumes(context, removal?.KeptVolumes ?? []);
+      if (!volumes) reportVolumes(context, name, removal?.KeptVolumes ?? []);
       break;
     } catch (error) {
       // The managers finished the removal while this client was disconnected.
@@ -52,8 +52,10 @@ export async function removeStack(
 }
 
 /** On stderr, so that stdout has only the names of the stacks. */
-function reportVolumes({ err }: Context, volumes: readonly string[]): void {
+function reportVolumes({ err }: Context, stack: string, volumes: readonly string[]): void {
   if (volumes.length === 0) return;
-  err.write('These volumes are kept for the next deploy. Delete them with "swarmctl volume rm":\n');
+  err.write(
+    `These volumes are kept for the next deploy. Delete them with "swarmctl stack down -v -p ${stack}", or one with "swarmctl volume rm":\n`,
+  );
   for (const volume of volumes) err.write(`  ${escapeLine(volume)}\n`);
 }

@@ -55,7 +55,7 @@ describe('with a local and a remote daemon', async () => {
       '-- -H REMOTE volume rm dup': /unknown command '-H'/,
       '--host= volume rm dup': /Give an address/,
       '-H= volume rm dup': /invalid host/,
-      '-cfar volume rm dup': /context "far" has no host/,
+      '-cfar volume rm dup': /context "far" does not exist/,
       '--context= volume rm dup': /Give a name/,
       '-cfar -H REMOTE volume rm dup': /--host conflicts with --context/,
       'volume rm --context far dup': /put it directly after 'swarmctl'/,

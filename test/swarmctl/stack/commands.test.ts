@@ -103,6 +103,45 @@ test('a stack with the name of a service is removed by a script, but not on a te
   assert.deepEqual(removals(), ['/stacks/db']);
 });
 
+test('a service or file is not silently taken for the name of a new stack', async (t) => {
+  const other = new ProjectDirectory();
+  t.after(() => other.remove());
+  other.compose({ name: 'blog', services: { web: { image: 'web' }, blog: { image: 'blog' } } });
+  const missing = { status: 404, json: { message: 'no such stack' } };
+  engine.serve({
+    'GET /services': { json: [] },
+    ...Object.fromEntries(
+      ['web', 'blog', 'prod.yaml'].map((one) => [`GET /stacks/${one}`, missing]),
+    ),
+  });
+  const env = { COMPOSE_FILE: other.file };
+  const typed = await run(engine, ['stack', 'up', 'web'], { env, terminal: new FakeTerminal() });
+  assert.match(typed.stderr, /^"web" names a new stack.*--service web/m);
+  assert.match((await stack('up prod.yaml', env)).stderr, /WARNING: .*use -f prod.yaml/);
+  for (const line of ['up blog', 'up -p web', `up -c ${other.file} web`])
+    assert.doesNotMatch((await stack(line, env)).stderr, /new stack/);
+});
+
+test('the habits of Compose get a hint outside the stack commands', async () => {
+  engine.serve({
+    'GET /stacks/shop': { json: { Name: 'shop', Services: [WEB] } },
+    'GET /services/web': { status: 404, json: { message: 'service web not found' } },
+    'GET /findings': { status: 404, json: { message: 'no such service, task or node: web' } },
+  });
+  const hints = {
+    'why web': /Did you mean service shop_web/,
+    'service scale web=3': /Did you mean service shop_web/,
+    'compose up -d': /under "swarmctl stack"/,
+    'stack scale web=3': /swarmctl service scale/,
+  };
+  for (const [line, hint] of Object.entries(hints)) {
+    const env = { COMPOSE_FILE: project.file };
+    const { code, stderr } = await run(engine, line.split(' '), { env });
+    assert.match(stderr, hint);
+    assert.equal(code, 1);
+  }
+});
+
 test('external volumes are read without the variables of services', () => {
   assert.deepEqual(loadExternalVolumes({ stackName: 'shop' }, systemHost(project.path, {})), [
     'plain',
