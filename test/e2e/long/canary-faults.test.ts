@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { activeCanary } from '../../../manager/model/canary.ts';
+import { imageOf } from '../../../manager/model/specs.ts';
+import { isRunning } from '../../../manager/model/tasks.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
+import fc from '../../support/fast-check.ts';
 
 test('a crashing release fails with its exit', async (t) => {
   const bench = await CanaryBench.start(t, { route: '' });
@@ -102,3 +106,53 @@ test('a refused rollback leaves only the stable version running', async (t) => {
   await bench.release('v3', Phase.MEASURING);
   assert.equal(bench.running, 'v1 v1 v1 v3*');
 });
+
+for (let seed = 1; seed <= 12; seed++) {
+  test(`no sequence of events runs an unpromoted version unmarked (seed ${seed})`, async (t) => {
+    const bench = await CanaryBench.start(t, { policy: MANUAL, ...(seed % 2 && { route: '' }) });
+    const { plane } = bench;
+    const accepted = new Set(['v1']);
+    const leaked = new Set<string>();
+    plane.store.subscribe(() => {
+      const { spec, canaryStatus } = bench.service;
+      if (canaryStatus?.phase === Phase.PROMOTED || canaryStatus?.phase === Phase.SKIPPED)
+        accepted.add(imageOf(spec?.task));
+      for (const task of bench.tasks())
+        if (!task.canary && !accepted.has(imageOf(task.spec))) leaked.add(imageOf(task.spec));
+    });
+    const events: ((amount: number, index: number) => unknown)[] = [
+      (_, index) => bench.release(`r${index}`),
+      (_, index) => activeCanary(bench.service) ?? bench.release(`r${index}`),
+      (amount) => bench.scale(amount),
+      (amount) => bench.label('amount', `${amount}`),
+      (amount) => {
+        bench.errorRate = amount === 0 ? 0.5 : 0;
+      },
+      (amount) => {
+        const task = bench.tasks().filter(isRunning)[amount];
+        if (task) plane.nodes.find(({ id }) => id === task.nodeId)?.engine.exit(task.id, 1);
+      },
+      () => activeCanary(bench.service) && bench.act('promote'),
+      () => activeCanary(bench.service) && bench.rollBack(),
+      () => bench.act('stop').then(() => bench.act('start')),
+      () => plane.newLeader(),
+    ];
+    const draws = fc.tuple(
+      fc.constantFrom(...events),
+      fc.nat(4),
+      fc.constantFrom(0, 100, 3_000, 8_000),
+    );
+    for (const [index, [event, amount, ms]] of fc
+      .sample(draws, { seed, numRuns: 40, unbiased: true })
+      .entries()) {
+      await event(amount, index);
+      await plane.run(ms);
+    }
+    await bench.scale(3);
+    await bench.release('last');
+    if (activeCanary(bench.service)) await bench.act('promote');
+    await bench.untilRunning('last last last');
+    await bench.settle();
+    assert.deepEqual([...leaked], []);
+  });
+}
