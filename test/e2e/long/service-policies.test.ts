@@ -129,12 +129,22 @@ describe('service policies', { skip: noLab }, () => {
     );
     assert.equal((await update('--env-add VERSION=5')).code, 0);
     assert.equal((await inspect('shop_web')).CanaryStatus?.Phase, 'promoted');
-    assert.match((await update('--env-add STATUS=500')).output, /rollback.*canary failed.*\(100 percent\)/);
+    assert.match(
+      (await update('--env-add STATUS=500')).output,
+      /rollback.*canary failed.*\(100 percent\)/,
+    );
     assert.equal(await answer(), '5');
   });
 
   it('keeps waiting while its daemon, the leader, restarts', async () => {
-    const update = lab.talk(lab.manager, 'swarmctl', 'service', 'update', '--env-add=A=1', 'shop_web');
+    const update = lab.talk(
+      lab.manager,
+      'swarmctl',
+      'service',
+      'update',
+      '--env-add=A=1',
+      'shop_web',
+    );
     await update.says(/measuring/);
     await lab.verb('kill', lab.manager);
     await lab.verb('restart', lab.manager);
