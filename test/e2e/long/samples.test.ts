@@ -110,7 +110,7 @@ describe('samples and canary marks of real tasks', { skip: noLab }, () => {
     await swarmctl('service update -d --autoscale none dnsrr');
     await converges(async () => assert.doesNotMatch(await rules(), /direct_traffic/));
 
-    await inClient("kill $(ps | awk '/[/]node -e/ { print $1 }')");
+    await inClient('kill $(pidof node)');
     for (const name of names.filter((one) => one !== 'dnsrr')) await scalesTo(name, 0);
     await swarmctl('service rm peer quiet', ...names);
   });
@@ -139,7 +139,7 @@ describe('samples and canary marks of real tasks', { skip: noLab }, () => {
     const [stable = ''] = await containers('shop');
     const direct = async () => {
       const urls = `shop tasks.shop 1.shop ${inUrl(lab.address(MANAGER))}:8090`;
-      const script = `for url in ${urls}; do for i in 1 2 3 4 5 6; do wget -T5 -qO- http://$url/ || echo $url; done; done`;
+      const script = `for url in ${urls}; do for i in 1 2 3 4 5 6; do timeout 10 wget -qO- http://$url/ || echo $url; done; done`;
       return [...new Set(lines(await inClient(script)))];
     };
     const onBridge = (id: string) =>
