@@ -2,7 +2,12 @@ import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import type { ApiRoute, ApiRouteNode } from '../../../common/docker/api-routes.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { certificateStatus, entryListenersOf, type ReadTx } from '../../../manager/index.ts';
+import {
+  certificateStatus,
+  entryListenersOf,
+  isSleeping,
+  type ReadTx,
+} from '../../../manager/index.ts';
 import type { RouteStats } from '../../../netdriver/index.ts';
 import {
   type EntryNode,
@@ -59,6 +64,9 @@ export async function withNodes(
   const result: ApiRoute[] = [];
   for (const route of routes) {
     const serial = certificateStatus(tx, route.Host, now)?.Serial ?? '';
+    const service = tx.get('service', route.ServiceID);
+    // A redirect has no port.
+    const needsBackend = route.Port !== 0 && !(service && isSleeping(service));
     const rows = nodes.map((node): NodeRoute => {
       const report = reports.get(node);
       const stats = report?.stats.get(route.Name);
@@ -66,7 +74,7 @@ export async function withNodes(
       if (report.error) return { node, stats, state: 'failing', error: report.error };
       if (stats && !report.hasCurrentSettings)
         return { node, stats, state: 'pending', error: 'the changed settings are not loaded yet' };
-      return { node, stats, ...loadedState(route, serial, stats) };
+      return { node, stats, ...loadedState(route, serial, needsBackend, stats) };
     });
     const overall = recoveryState(tx, route, rows) ?? overallState(route, rows);
     result.push({ ...route, ...overall, Nodes: rows.map(nodeToApi) });
@@ -75,7 +83,12 @@ export async function withNodes(
   return result;
 }
 
-function loadedState(route: ApiRoute, serial: string, stats: RouteStats | undefined): NodeState {
+function loadedState(
+  route: ApiRoute,
+  serial: string,
+  needsBackend: boolean,
+  stats: RouteStats | undefined,
+): NodeState {
   const pending = (error: string): NodeState => ({ state: 'pending', error });
   if (stats?.serviceId !== route.ServiceID) return pending('the route is not loaded yet');
   if (stats.error) return { state: 'failing', error: stats.error };
@@ -86,10 +99,7 @@ function loadedState(route: ApiRoute, serial: string, stats: RouteStats | undefi
   const digits = (hex: string) => hex.toLowerCase().replace(/^0+/, '');
   if (route.TLS !== 'off' && (!serial || digits(serial) !== digits(stats.certificateSerial)))
     return pending('the current certificate is not loaded yet');
-  const isSleeping = route.State === 'serving' && route.ReadyTasks === 0;
-  // A redirect has no port, and needs no backend.
-  if (route.Port !== 0 && !isSleeping && stats.backends === 0)
-    return pending('the route has no backend yet');
+  if (needsBackend && stats.backends === 0) return pending('the route has no backend yet');
   return { state: 'serving', error: '' };
 }
 
