@@ -11,7 +11,7 @@ export function Autoscale({
   status: AutoscaleStatus;
   demands: readonly Demand[];
 }) {
-  const { Min, Max, Limit, Decisions } = status;
+  const { Min, Max, Decisions } = status;
   return (
     <>
       <Card title="Autoscaling">
@@ -19,7 +19,6 @@ export function Autoscale({
           facts={{
             Replicas: `${Min} to ${Max}`,
             Demand: demands.map(formatDemand).join('\n'),
-            Limit: Limit?.Message,
           }}
         />
       </Card>

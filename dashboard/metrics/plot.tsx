@@ -61,8 +61,8 @@ export function Plot({ metric, series, steps, marks, cursor, onCursor, axis }: P
         {marks.map(({ x, Kind }) => (
           <path key={`${x} ${Kind}`} class={`plot-mark release-${Kind}`} d={`M${x},0V${HEIGHT}`} />
         ))}
-        <path class="plot-line version-stable" d={linePath(stable, top)} />
         <path class="plot-line version-canary" d={linePath(canary, top)} />
+        <path class="plot-line version-stable" d={linePath(stable, top)} />
         {cursor < steps - 1 && <path d={`M${cursor + 0.5},0V${HEIGHT}`} />}
       </svg>
       <p class="toolbar muted small" aria-hidden="true">
