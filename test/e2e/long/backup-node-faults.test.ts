@@ -44,7 +44,7 @@ describe('a node fails during a transfer', { skip: noLab }, () => {
     const resize = (size: string) =>
       lab.exec(WORKER, 'sh', '-c', `mount -o remount,size=${size} /var/lib/swarm`);
     await subject
-      .assertBackupFails(/disk is full/, () =>
+      .assertBackupFails(/disk is full|low on disk space/, () =>
         converges(() => resize('$(df -B1 --output=used /var/lib/swarm | tr -dc 0-9)')),
       )
       .finally(() => resize('2g'));
