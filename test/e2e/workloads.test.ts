@@ -3,6 +3,7 @@ import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
 import { Conversation } from './conversation.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
+import { LoadedService } from './load/loaded-service.ts';
 
 /** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
 const skip = noLab;
@@ -150,6 +151,19 @@ test('routes serve HTTPS on every node, and roll back with their service', { ski
   await converges(() => assertResponse('https://shop.test/', /^HTTP\S+ 404/));
   await swarmctl('service rollback shop');
   await assertResponse('https://shop.test/', /Welcome/);
+});
+
+test('a sleeping service wakes, and its failing canary is rolled back', { skip }, async (t) => {
+  const service = new LoadedService(t, lab, 'preview');
+  await service.create('--autoscale min=0,max=1,idle=5s --canary steps=50');
+  await service.runs(0);
+  await service.setRate(40);
+  assert.deepEqual(await service.versions(20), ['1']);
+  const { code, stderr } = await service.tryRun('service update --env-add FAIL_EVERY=1');
+  assert.equal(code, 1);
+  assert.match(stderr, /canary/);
+  await service.runs(1);
+  assert.deepEqual(await service.versions(20), ['1']);
 });
 
 test('a drain empties a node, and a rebalance uses it again', { skip }, async (t) => {
