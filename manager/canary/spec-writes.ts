@@ -62,7 +62,11 @@ function duringCanary(change: SpecWrite, written: Service): Service {
     ...ended(service, Phase.CANCELLED, `canary cancelled by ${cause}`, now),
     endpoint: stable.endpoint,
   });
-  if (write.source === 'rollback') return cancelled(written, 'a rollback');
+  if (write.source === 'rollback') {
+    // A second rollback must not roll the rejected version out.
+    const restored = { ...written, previousSpec: undefined, previousSpecVersion: undefined };
+    return cancelled(restored, 'a rollback');
+  }
 
   const isSameVersion = !changesTasks(stored.spec, written.spec);
   const isScale = isSameVersion && replicasOf(stored.spec) !== replicasOf(written.spec);

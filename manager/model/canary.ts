@@ -2,11 +2,13 @@
 
 import { isRouted } from '../../common/net/routed-ports.ts';
 import {
+  type CanaryPolicy,
   type CanaryStatus,
   CanaryStatus_Phase as Phase,
   type TrafficSplit,
 } from '../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { replicasOf } from './modes.ts';
 
@@ -65,7 +67,10 @@ export function versionOf(service: Service, task: Pick<Task, 'canary'>): Service
 }
 
 /** Both versions serve routes. Otherwise the share follows from the number of tasks. */
-export function splitsRequests({ spec, previousSpec }: Service): boolean {
+export function splitsRequests({
+  spec,
+  previousSpec,
+}: Pick<Service, 'spec' | 'previousSpec'>): boolean {
   return isRouted(spec?.endpoint) && isRouted(previousSpec?.endpoint);
 }
 
@@ -92,13 +97,27 @@ export function stepShare({ policy, step }: CanaryStatus): number {
 export function canaryReplicas(service: Service): number {
   const canary = activeCanary(service);
   if (!canary || service.stopped) return 0;
-  const replicas = replicasOf(service.spec) ?? 0;
+  return tasksFor(canary.policy, canary.step, service.spec, stableVersionOf(service).spec);
+}
+
+/** The new tasks in the last step of a canary of `spec`; 0 without a policy. */
+export function peakCanaryReplicas(spec: ServiceSpec | undefined, stable = spec): number {
+  return spec?.canary ? tasksFor(spec.canary, -1, spec, stable) : 0;
+}
+
+function tasksFor(
+  policy: CanaryPolicy | undefined,
+  step: number,
+  spec: ServiceSpec | undefined,
+  previousSpec: ServiceSpec | undefined,
+): number {
+  const replicas = replicasOf(spec) ?? 0;
   // Blue/green: promotion moves all traffic at once.
-  if (canary.policy?.steps.at(-1) === 0) return replicas;
-  const share = stepShare(canary);
-  const wanted = splitsRequests(service)
+  if (policy?.steps.at(-1) === 0) return replicas;
+  const share = policy?.steps.at(step) ?? 0;
+  const wanted = splitsRequests({ spec, previousSpec })
     ? Math.ceil((replicas * share) / 100)
-    : Math.round((stableReplicas(service) * share) / Math.max(1, 100 - share));
+    : Math.round(((replicasOf(previousSpec) ?? 0) * share) / Math.max(1, 100 - share));
   return Math.min(replicas, Math.max(1, wanted));
 }
 

@@ -6,7 +6,7 @@ import { rollbackSpec } from '../../model/autoscale.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
-import { useRefusal } from '../../model/stack-limits/headroom.ts';
+import { canaryUseRefusal, useRefusal } from '../../model/stack-limits/headroom.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { takenHosts } from '../policy/routes.ts';
 import { routeConflict } from '../routes/conflicts.ts';
@@ -25,7 +25,8 @@ export function limitRefusal(
   const stack = owningStack('service', service);
   return (
     portRefusal(tx, service, held, callerStacks) ??
-    (stack ? useRefusal(tx, stack, new Map([[nameOf(spec), spec]]), ceiling) : undefined)
+    (stack ? useRefusal(tx, stack, new Map([[nameOf(spec), spec]]), ceiling) : undefined) ??
+    (stack ? canaryUseRefusal(tx, stack, service) : undefined)
   );
 }
 

@@ -1,4 +1,5 @@
 // Whether a stack's limits on replicas, CPU and memory allow a change.
+
 import { binarySize } from '../../../common/docker/units.ts';
 import { forbidden, type SwarmError } from '../../../common/errors.ts';
 import { plural, truncatedList } from '../../../common/text.ts';
@@ -6,9 +7,11 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { activeCanary, stableVersionOf } from '../canary.ts';
 import { owningStack } from '../owners.ts';
 import { nameOf } from '../specs.ts';
 import {
+  canaryUse,
   DIMENSIONS,
   type Dimension,
   exceeds,
@@ -92,8 +95,10 @@ export function useRefusal(
   const state = (key: Dimension) =>
     `stack ${stack} is limited to ${formatAmount(key, allowed)} and uses ${formatAmount(key, before)}`;
   if (over !== 'withoutCpuLimit' && over !== 'withoutMemoryLimit') {
+    const hasPolicy = [...changes.values()].some((spec) => spec?.canary);
+    const note = hasPolicy ? ', with the extra tasks that a canary policy reserves' : '';
     return forbidden(
-      `${state(over)}: this change needs ${formatAmount(over, after)} in total`,
+      `${state(over)}: this change needs ${formatAmount(over, after)} in total${note}`,
       `Scale down or remove a service or job, or have an admin raise the limit with "swarmctl stack limits set ${stack}".`,
     );
   }
@@ -104,6 +109,35 @@ export function useRefusal(
   return forbidden(
     `${state(of)}: a ${noun} limit is required for ${truncatedList(names, NAMED_SERVICES_MAX)}`,
     `Set ${flag}, or deploy.resources.limits.${key} in a Compose file.`,
+  );
+}
+
+/** The error if a canary does not fit beside a stable version that is larger than the new spec. */
+export function canaryUseRefusal(
+  tx: ReadTx,
+  stack: string,
+  service: Service,
+): SwarmError | undefined {
+  const allowed = activeCanary(service) && allowedUse(tx, stack);
+  if (!allowed) return undefined;
+  const services = ownedServices(tx, stack);
+  const before = currentUse(tx, services);
+  const own = canaryUse(service.spec, stableVersionOf(service).spec);
+  const counted = specUse(tx, service.spec);
+  const after = sumUse([
+    own,
+    currentUse(
+      tx,
+      services.filter(({ id }) => id !== service.id),
+    ),
+  ]);
+  const over = DIMENSIONS.find(
+    (key) => own[key] > counted[key] && after[key] > Math.max(allowed[key], before[key]),
+  );
+  if (!over) return undefined;
+  return forbidden(
+    `stack ${stack} is limited to ${formatAmount(over, allowed)}: the canary of ${nameOf(service.spec)} needs ${formatAmount(over, after)} in total`,
+    `Use smaller steps or no canary, or have an admin raise the limit with "swarmctl stack limits set ${stack}".`,
   );
 }
 

@@ -7,7 +7,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { hasStableVersion, stableVersionOf } from '../canary.ts';
+import { hasStableVersion, peakCanaryReplicas, stableVersionOf } from '../canary.ts';
 import { changesTasks } from '../dirty.ts';
 import { replicasOf } from '../modes.ts';
 import { owningStack } from '../owners.ts';
@@ -64,7 +64,19 @@ export function specUse(tx: ReadTx, spec: ServiceSpec | undefined): StackUse {
   const overlaps = spec.annotations?.labels[CRON_LABELS.overlap] === 'allow';
   const tasks = concurrentTasks(tx, spec) * (overlaps ? CLUSTER_LIMITS.cronActiveRuns.max : 1);
   const each = taskUse(spec.task);
-  return useFrom((key) => tasks * each[key]);
+  // A canary may last indefinitely, so its tasks are reserved, and a release always fits.
+  const extra = peakCanaryReplicas(spec);
+  return useFrom((key) => (tasks + extra) * each[key]);
+}
+
+/** Both versions in the last step of a canary of `spec`. */
+export function canaryUse(
+  spec: ServiceSpec | undefined,
+  stable: ServiceSpec | undefined,
+): StackUse {
+  const [old, next] = [taskUse(stable?.task), taskUse(spec?.task)];
+  const extra = peakCanaryReplicas(spec, stable);
+  return useFrom((key) => (replicasOf(stable) ?? 0) * old[key] + extra * next[key]);
 }
 
 /** A reservation above the limit counts, since it keeps other stacks off the node. */
@@ -96,14 +108,15 @@ export function outdatedUse(tx: ReadTx, service: Service, wanted = service.spec)
   return sumUse(held.map((use) => useFrom((key) => Math.max(0, use[key] - counted[key]))));
 }
 
-/** During a canary the larger version counts, which keeps the headroom for a rollback. */
+/** What a larger stable version holds during a canary, or needs for a rollback. */
 function stableExcess(tx: ReadTx, service: Service, wanted: ServiceSpec | undefined): StackUse {
   const { spec } = stableVersionOf(service);
   const isScale =
     replicasOf(wanted) !== replicasOf(service.spec) && !changesTasks(service.spec, wanted);
-  const stable = specUse(tx, spec && isScale ? { ...spec, mode: wanted?.mode } : spec);
+  const stable = spec && isScale ? { ...spec, mode: wanted?.mode } : spec;
+  const held = maxUse(specUse(tx, stable), canaryUse(wanted, stable));
   const counted = specUse(tx, wanted);
-  return useFrom((key) => Math.max(0, stable[key] - counted[key]));
+  return useFrom((key) => Math.max(0, held[key] - counted[key]));
 }
 
 function concurrentTasks(tx: ReadTx, { mode, task, autoscale }: ServiceSpec): number {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { filesIn } from '../../../manager/model/specs.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -124,14 +125,33 @@ test('a rename has no canary', async (t) => {
 test('stack limits count the larger version', async (t) => {
   const bench = await CanaryBench.start(t, { task: { resources: { limits: { nanoCpus: 1e9 } } } });
   await bench.plane.control.setStackLimits(
-    SetStackLimitsRequest.fromPartial({ stack: 'app', spec: { nanoCpus: 3e9 } }),
+    SetStackLimitsRequest.fromPartial({ stack: 'app', spec: { nanoCpus: 5e9 } }),
   );
   await bench.stack.submit([
     web({ policy: MANUAL, task: { resources: { limits: { nanoCpus: 1e8 } } } }),
   ]);
   await bench.reach(Phase.MEASURING);
   await bench.scale(3);
-  await assert.rejects(bench.scale(4), /needs 4 CPUs/);
+  await assert.rejects(bench.scale(4), /needs 6 CPUs/);
   await bench.fail();
   assert.equal(isUpdatePaused(bench.service), false);
+});
+
+test("stack limits reserve a canary's extra tasks", async (t) => {
+  const cpus = (count: number) => ({ resources: { limits: { nanoCpus: count * 1e9 } } });
+  const bench = await CanaryBench.start(t, { policy: '', task: cpus(1) });
+  await bench.plane.control.setStackLimits(
+    SetStackLimitsRequest.fromPartial({ stack: 'app', spec: { nanoCpus: 3e9 } }),
+  );
+  const submit = (count: number) =>
+    bench.stack.submit([web({ image: 'v2', policy: 'steps=0,manual', task: cpus(count) })]);
+  await assert.rejects(submit(1), /needs 4 CPUs/);
+  await assert.rejects(submit(0.75), /canary of app_web needs 3.5 CPUs/);
+  await submit(0.5);
+  await bench.reach(Phase.MEASURING);
+  const { spec } = service('api', {
+    task: cpus(0.5),
+    spec: { annotations: { name: 'app_api', labels: { [STACK_LABEL]: 'app' } } },
+  });
+  await assert.rejects(bench.plane.control.createService({ spec }), /needs 3.5 CPUs/);
 });

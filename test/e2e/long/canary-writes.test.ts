@@ -61,6 +61,7 @@ test('a second update is compared with the stable version, and rolls back to it'
   await bench.release('v3', Phase.MEASURING);
   assert.equal(bench.running, 'v1 v1 v3*');
   await bench.rollBack();
+  await assert.rejects(bench.rollBack(), /does not have a previous spec/);
   await bench.settle();
   assert.equal(bench.status.phase, Phase.CANCELLED);
   await bench.release('v4', Phase.MEASURING);
