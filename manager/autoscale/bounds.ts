@@ -3,7 +3,7 @@ import { plural } from '../../common/text.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { totalsOverLimits } from '../admission/service/limits.ts';
 import { pinnedDataProblem, type ScaleLimitCause, withReplicas } from '../model/autoscale.ts';
-import { hasStableVersion } from '../model/canary.ts';
+import { hasStableVersion, peakCanaryReplicas } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
 import { owningStack } from '../model/owners.ts';
@@ -87,11 +87,21 @@ function stackCeiling(tx: ReadTx, service: Service, replicas: number): Ceiling |
     .sort((a, b) => a.free - b.free);
   return (
     tightest && {
-      replicas: replicas + Math.max(0, tightest.free),
+      replicas: replicasWithin(service, replicas, Math.max(0, tightest.free)),
       cause: 'stack-limit',
       message: `stack ${stack} is limited to ${formatAmount(tightest.key, allowed)}. An admin can raise the limit with "swarmctl stack limits set ${stack}".`,
     }
   );
+}
+
+/** The count that `free` more tasks allow. A canary policy reserves some of them. */
+function replicasWithin({ spec }: Service, replicas: number, free: number): number {
+  if (!spec?.canary) return replicas + free;
+  const tasks = (count: number) => count + peakCanaryReplicas(withReplicas(spec, count));
+  const budget = tasks(replicas) + free;
+  let count = Math.min(replicas + free, Math.max(replicas, spec.autoscale?.max ?? 0));
+  while (tasks(count) > budget) count--;
+  return count;
 }
 
 /** Halves the step until it fits the limits on all tasks together. */

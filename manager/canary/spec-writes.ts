@@ -1,5 +1,6 @@
 // A write of a service's spec starts, keeps or cancels its canary in the same transaction.
 
+import { groupBy } from '../../common/group-by.ts';
 import { newId } from '../../common/ids.ts';
 import type { Random } from '../../common/random.ts';
 import {
@@ -16,8 +17,9 @@ import { changesTasks, isDirty, isNewRelease } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
 import { removedReferences } from '../model/references.ts';
+import { isExhausted } from '../model/restart-policy.ts';
 import { isSameMessage } from '../model/same-message.ts';
-import { endedByItself, isRunnable, isRunning, isUnplaced } from '../model/tasks.ts';
+import { byAge, endedByItself, isRunnable, isRunning, isUnplaced } from '../model/tasks.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx } from '../store/types.ts';
 import { atStep, ended, logicalNow, withProgress } from './transitions.ts';
@@ -39,7 +41,8 @@ export function withCanary(change: SpecWrite, service: Service): Service {
   if (!service.spec?.canary) return plain;
 
   const old = viableTasks(tx, stored);
-  const canServe = (old.length > 0 || isSleeping(stored)) && !stored.stopped;
+  const canServe =
+    (old.length > 0 || isSleeping(stored) || isAboutToStart(tx, stored)) && !stored.stopped;
   if (!canServe || replicasOf(service.spec) === 0) {
     const canaryStatus = newStatus(change, service);
     const message = 'canary skipped: no task of the old version could serve beside it';
@@ -122,6 +125,13 @@ function viableTasks(tx: ReadTx, { id }: Service): Task[] {
         ? !isDown(tx.get('node', task.nodeId))
         : !isUnplaced(task) && !failedSlots.has(task.slot),
     );
+}
+
+/** It was just woken, started or scaled up from 0, and the orchestrator has yet to create its tasks. */
+function isAboutToStart(tx: ReadTx, { id, spec }: Service): boolean {
+  const tasks = tx.find('task', { serviceId: id }).filter(({ canary }) => !canary);
+  if (!replicasOf(spec) || tasks.some(isRunnable)) return false;
+  return ![...groupBy(tasks.sort(byAge), ({ slot }) => slot).values()].some(isExhausted);
 }
 
 /** The stored spec, unless its update has paused or has no running task yet, and the one before serves. */

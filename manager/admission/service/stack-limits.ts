@@ -37,7 +37,7 @@ export function automaticRollbackRefusal(
   spec: ServiceSpec,
 ): SwarmError | undefined {
   const stack = owningStack('service', service);
-  const restored = { ...service, spec: rollbackSpec(service, spec) };
+  const restored = { ...service, spec: rollbackSpec(service, spec), canaryStatus: undefined };
   return (
     limitRefusal(tx, restored, stack ? [stack] : []) ??
     routeConflict(tx, restored) ??

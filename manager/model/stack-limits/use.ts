@@ -7,6 +7,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { withReplicas } from '../autoscale.ts';
 import { hasStableVersion, peakCanaryReplicas, stableVersionOf } from '../canary.ts';
 import { changesTasks } from '../dirty.ts';
 import { replicasOf } from '../modes.ts';
@@ -65,7 +66,7 @@ export function specUse(tx: ReadTx, spec: ServiceSpec | undefined): StackUse {
   const tasks = concurrentTasks(tx, spec) * (overlaps ? CLUSTER_LIMITS.cronActiveRuns.max : 1);
   const each = taskUse(spec.task);
   // A canary may last indefinitely, so its tasks are reserved, and a release always fits.
-  const extra = peakCanaryReplicas(spec);
+  const extra = peakCanaryReplicas(withReplicas(spec, tasks));
   return useFrom((key) => (tasks + extra) * each[key]);
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
 import { filesIn } from '../../../manager/model/specs.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -154,4 +155,14 @@ test("stack limits reserve a canary's extra tasks", async (t) => {
     spec: { annotations: { name: 'app_api', labels: { [STACK_LABEL]: 'app' } } },
   });
   await assert.rejects(bench.plane.control.createService({ spec }), /needs 3.5 CPUs/);
+});
+
+test('the autoscaler leaves a canary its part of the limits', async (t) => {
+  const bench = await CanaryBench.start(t, { labels: { [AUTOSCALE_LABEL]: 'min=2,max=20,rps=5' } });
+  await bench.plane.control.setStackLimits(
+    SetStackLimitsRequest.fromPartial({ stack: 'app', spec: { replicas: 6 } }),
+  );
+  await bench.stack.until(() => bench.service.autoscaleStatus?.limit?.cause === 'stack-limit');
+  await bench.release('v2');
+  await bench.untilRunning('v1 v1 v1 v1 v2* v2*');
 });

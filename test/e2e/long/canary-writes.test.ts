@@ -125,11 +125,22 @@ test('a sleeping service wakes in both versions', async (t) => {
     replicas: 1,
     labels: { [AUTOSCALE_LABEL]: 'min=0,max=1' },
   });
+  for (const { id } of bench.plane.nodes) bench.silentNodes.add(id);
+  await bench.plane.run(10_000);
   const { spec } = bench.service;
   await bench.plane.store.update((tx) =>
     tx.update('service', { ...bench.service, spec: spec && withReplicas(spec, 0) }),
   );
-  await bench.untilRunning('');
+  await bench.plane.run(5_000);
+  assert.equal(bench.running, '');
   await bench.release('v2', Phase.MEASURING);
   assert.equal(bench.running, 'v1 v2*');
+});
+
+test('a release does not skip its canary because the old tasks are yet to be created', async (t) => {
+  const bench = await CanaryBench.start(t);
+  await bench.act('stop');
+  await bench.untilRunning('');
+  await Promise.all([bench.act('start'), bench.release('v2')]);
+  await bench.untilRunning('v1 v1 v2*');
 });
