@@ -8,6 +8,7 @@ import {
   type Key,
   keysFor,
 } from '../controller/controller.ts';
+import { stableVersionOf } from '../model/canary.ts';
 import { isJob } from '../model/modes.ts';
 import { isDraining } from '../model/nodes.ts';
 import { isRunnable, isRunning, isUnplaced, stateSince } from '../model/tasks.ts';
@@ -113,7 +114,7 @@ function isMovingVolume(tx: ReadTx, nodeId: string): boolean {
 /** How long until the service's budget allows one more stopped task. Infinity if time will not tell. */
 function budgetWaitMs(tx: ReadTx, { service, task }: RemainingVolume, now: number): number {
   if (!task || isJob(service)) return 0;
-  if (isUpdating(service)) return Infinity;
+  if (isUpdating(stableVersionOf(service))) return Infinity;
   const waits = otherSlotWaits(tx, service, task.slot, now);
   return budgetLeft(service, waits.length) > 0 ? 0 : waits.reduce((a, b) => Math.min(a, b));
 }

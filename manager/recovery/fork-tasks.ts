@@ -11,7 +11,8 @@ import { byAge, hasEnded, isRunnable, isRunning } from '../model/tasks.ts';
 export function forkTasks(service: Service, tasks: readonly Task[], now: Date): Task[] {
   if (modeOf(service) === 'global') return [];
   if (isJob(service)) return tasks.map((task) => orphaned(task, now));
-  return [...groupBy(tasks.toSorted(byAge), ({ slot }) => slot).values()].flatMap((slot) => {
+  const slots = groupBy(tasks.toSorted(byAge), ({ slot, canary }) => `${slot}/${canary?.id}`);
+  return [...slots.values()].flatMap((slot) => {
     const live = slot.filter((task) => isRunnable(task) && !hasEnded(task));
     const current = live.find(isRunning) ?? live[0];
     return current ? [unplaced(current, now)] : slot.map((task) => orphaned(task, now));
@@ -21,7 +22,7 @@ export function forkTasks(service: Service, tasks: readonly Task[], now: Date): 
 /** No restart, so the restart policy does not apply. */
 function unplaced(task: Task, now: Date): Task {
   const { id, meta, serviceId, slot, logicalTime, specVersion } = task;
-  const { spec, serviceAnnotations, endpoint, logDriver } = task;
+  const { spec, serviceAnnotations, endpoint, logDriver, canary } = task;
   return {
     ...Task.fromPartial({ id, serviceId, slot, logicalTime, specVersion }),
     meta: meta && { ...meta, createdAt: now, updatedAt: now },
@@ -29,6 +30,7 @@ function unplaced(task: Task, now: Date): Task {
     serviceAnnotations,
     endpoint,
     logDriver,
+    canary,
     desiredState: TaskState.RUNNING,
     status: statusOf(TaskState.NEW, 'created', now),
   };

@@ -14,6 +14,7 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
 import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
+import { stableVersionOf } from '../../model/canary.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
@@ -313,10 +314,12 @@ function* planOthers(
 
 function keptEntry(
   { tx }: PlanContext,
-  { spec, stackStamp, stopped }: Service,
+  stored: Service,
   key: string,
   earlier: StackService | undefined,
 ): StackEntry {
+  // A rollback to this revision has no canary, so it must not get an unjudged version.
+  const { spec, stackStamp, stopped } = stableVersionOf(stored);
   const { keepsReplicas = true, preStart = [] } = earlier ?? {};
   // Without its dependencies, which could form a cycle with those of the new file.
   const service = { key, spec: spec && byName(tx, spec), keepsReplicas, dependsOn: [], preStart };

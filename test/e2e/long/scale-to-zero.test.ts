@@ -33,7 +33,8 @@ describe('scale to zero', { skip: noLab }, () => {
   test('a service wakes with its data', async (t) => {
     const service = new LoadedService(t, lab, 'wiki');
     await service.create('--mount src=wiki,dst=/data');
-    const exec = (...command: string[]) => lab.swarmctl(lab.manager, 'exec', 'wiki', ...command);
+    const exec = (...command: string[]) =>
+      lab.swarmctl(lab.manager, '--cluster', 'exec', 'wiki.1', ...command);
     await exec('touch', '/data/page');
     assert.match((await service.tryRun('service update --autoscale min=0,max=2')).stderr, /volume/);
     await service.run(`service update ${POLICY}`);
