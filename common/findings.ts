@@ -69,6 +69,7 @@ export type FindingKind =
   // Autoscaling.
   | 'autoscale-at-max'
   | 'autoscale-blocked'
+  | 'autoscale-frozen'
   | 'sleeping'
   // Nodes.
   | 'node-down'

@@ -16,3 +16,6 @@ export function isNoPolicy(text: string): boolean {
 export function isDefaultPolicy(text: string): boolean {
   return /^(true|on|yes)$/i.test(text.trim());
 }
+
+/** Begins the warning of a service whose data keeps it from scaling. */
+export const AUTOSCALE_FROZEN = 'The replicas do not follow the load';

@@ -77,7 +77,7 @@ export function specWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[
   return [
     ...warnings,
     ...scheduleWarnings(service),
-    ...autoscaleWarnings(service),
+    ...autoscaleWarnings(tx, service),
     ...reservedPortWarnings(tx, service).slice(0, WARNINGS_MAX),
   ];
 }

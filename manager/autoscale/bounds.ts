@@ -2,7 +2,12 @@
 import { plural } from '../../common/text.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { totalsOverLimits } from '../admission/service/limits.ts';
-import { pinnedDataProblem, type ScaleLimitCause, withReplicas } from '../model/autoscale.ts';
+import {
+  ephemeralDataProblem,
+  pinnedDataProblem,
+  type ScaleLimitCause,
+  withReplicas,
+} from '../model/autoscale.ts';
 import { hasStableVersion, peakCanaryReplicas } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
@@ -31,6 +36,7 @@ export function mayScaleDown(tx: ReadTx, service: Service): boolean {
   const stack = stackOf('service', service);
   if (isUpdating(service) || hasStableVersion(service)) return false;
   if (stack && isUnderWay(findStack(tx, stack))) return false;
+  if (ephemeralDataProblem(tx, service)) return false;
   // Several slots have pinned data if an image's volume was found only when they started.
   if ((replicasOf(service.spec) ?? 0) > 1 && pinnedDataProblem(service)) return false;
   return !tx
@@ -58,9 +64,9 @@ export function ceilingOf(tx: ReadTx, service: Service, wanted: number): Ceiling
   return lowest;
 }
 
-function policyCeiling(_: ReadTx, service: Service, replicas: number, wanted: number): Ceiling {
-  const pinned = pinnedDataProblem(service);
-  if (pinned) return { replicas, cause: 'max', message: `${pinned.message}. ${pinned.hint}` };
+function policyCeiling(tx: ReadTx, service: Service, replicas: number, wanted: number): Ceiling {
+  const data = pinnedDataProblem(service) ?? ephemeralDataProblem(tx, service);
+  if (data) return { replicas, cause: 'max', message: `${data.message}. ${data.hint}` };
   const max = service.spec?.autoscale?.max ?? replicas;
   const message = `the load needs ${plural(wanted, 'replica')}, and max is ${max}. Raise max in the autoscale policy.`;
   return { replicas: Math.max(replicas, max), cause: 'max', message };

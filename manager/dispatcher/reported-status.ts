@@ -42,6 +42,7 @@ export function reportedStatus(
     (container?.containerId.length ?? 0) <= 100 &&
     !portStatus &&
     !container?.listening &&
+    !container?.ephemeralVolume &&
     !container?.sidecars;
   if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);

@@ -11,7 +11,7 @@ import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
 
 /** Older managers would drop `ContainerStatus.ready`. */
 const READY_FEATURE_LEVEL = 2;
-/** The same for `ContainerStatus.listening`, from which `Task.listenWait` is derived. */
+/** The same for `ContainerStatus.listening`, from which `Task.listenWait` is derived, and `ephemeralVolume`. */
 const LISTENING_FEATURE_LEVEL = 3;
 
 export interface StatusQueueComponents {
@@ -90,9 +90,10 @@ export class StatusQueue {
           storesReady ??= supportsLevel(tx, READY_FEATURE_LEVEL);
           if (!storesReady) container = { ...container, ready: undefined };
         }
-        if (container?.listening) {
+        if (container?.listening || container?.ephemeralVolume) {
           storesListening ??= supportsLevel(tx, LISTENING_FEATURE_LEVEL);
-          if (!storesListening) container = { ...container, listening: undefined };
+          if (!storesListening)
+            container = { ...container, listening: undefined, ephemeralVolume: undefined };
         }
         const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });

@@ -1,7 +1,8 @@
 import type { Finding } from '../../common/findings.ts';
 import type { ScaleLimit } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { isSleeping } from '../model/autoscale.ts';
+import { frozenByData, isSleeping } from '../model/autoscale.ts';
+import type { ReadTx } from '../store/types.ts';
 import { serviceRef, timestamp } from './describe.ts';
 
 /** The limit to report. The only replica of a 0..1 service is meant to take all of its load. */
@@ -9,6 +10,20 @@ export function scaleLimitOf({ spec, stopped, autoscaleStatus }: Service): Scale
   if (!spec?.autoscale || stopped) return undefined;
   const limit = autoscaleStatus?.limit;
   return limit?.cause === 'max' && spec.autoscale.max === 1 ? undefined : limit;
+}
+
+export function frozenFinding(tx: ReadTx, service: Service): Finding | undefined {
+  const problem = frozenByData(tx, service);
+  return (
+    problem && {
+      object: serviceRef(service),
+      kind: 'autoscale-frozen',
+      severity: 'warning',
+      summary: `the replicas do not follow the load: ${problem.message}`,
+      details: [],
+      advice: problem.hint,
+    }
+  );
 }
 
 export function autoscaleFinding(service: Service): Finding | undefined {

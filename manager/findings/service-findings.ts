@@ -10,7 +10,7 @@ import { exposureOf, type Serving, servingOf, startAdvice } from '../model/servi
 import { isRunnable, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
-import { autoscaleFinding } from './autoscale-findings.ts';
+import { autoscaleFinding, frozenFinding } from './autoscale-findings.ts';
 import { serviceBackupFindings } from './backup-findings.ts';
 import { canaryFinding } from './canary-findings.ts';
 import type { Context } from './context.ts';
@@ -72,7 +72,7 @@ export function diagnoseTasks(
   const findings = [
     canaryFinding(context, service) ?? [],
     updateFinding(context, service) ?? [],
-    autoscaleFinding(service) ?? [],
+    autoscaleFinding(service) ?? frozenFinding(context.tx, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     noReplicasFinding(service) ?? [],
     taskFindings(context, object, problems),

@@ -5,8 +5,10 @@ import { isBindName } from '../../common/volume-stamp.ts';
 import type { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import type { ReadTx } from '../store/types.ts';
 import { replicasOf } from './modes.ts';
-import { pinsVolumes, serviceVolumes } from './volumes/local-volumes.ts';
+import { isRunnable } from './tasks.ts';
+import { pinsVolumes, servicePolicy, serviceVolumes } from './volumes/local-volumes.ts';
 import { describeData } from './volumes/obstacles.ts';
 
 export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
@@ -50,8 +52,35 @@ export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSp
   return withReplicas(previous, Math.max(replicasOf(previous) ?? 0, replicasOf(service.spec) || 1));
 }
 
+export interface DataProblem {
+  readonly message: string;
+  readonly hint: string;
+}
+
+/** Why the count stays as it is. An image's volumes are known only once a task runs, too late for a refusal. */
+export function frozenByData(tx: ReadTx, service: Service): DataProblem | undefined {
+  const policy = service.spec?.autoscale;
+  if (!policy || policy.min === policy.max) return undefined;
+  return (
+    ephemeralDataProblem(tx, service) ?? (policy.max > 1 ? pinnedDataProblem(service) : undefined)
+  );
+}
+
+export function ephemeralDataProblem(tx: ReadTx, service: Service): DataProblem | undefined {
+  if (servicePolicy(service) === 'any') return undefined;
+  const target = tx
+    .find('task', { serviceId: service.id })
+    .map((task) => isRunnable(task) && task.status?.container?.ephemeralVolume)
+    .find(Boolean);
+  if (!target) return undefined;
+  return {
+    message: `the volume at ${target} is removed with its task, so sleeping or scaling down would lose its data`,
+    hint: `Copy the data to a named volume, and mount that there. If it is disposable, label the service ${VOLUME_POLICY_LABEL}=any.`,
+  };
+}
+
 /** Why the service cannot have a second replica, if it has pinned data. */
-export function pinnedDataProblem(service: Service): { message: string; hint: string } | undefined {
+export function pinnedDataProblem(service: Service): DataProblem | undefined {
   const pinned = serviceVolumes(service).find(({ policy }) => policy === 'pin');
   if (!pinned) return undefined;
   const { name, target } = pinned;

@@ -3,7 +3,7 @@ import { hasSchedule } from '../../common/cron/labels.ts';
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import { containerSpecsOf } from '../../common/docker/sidecars.ts';
 import { hasKeptTasks } from '../../common/docker/update-message.ts';
-import { CANARY_LABEL } from '../../common/service-policies/labels.ts';
+import { AUTOSCALE_FROZEN, CANARY_LABEL } from '../../common/service-policies/labels.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
@@ -23,6 +23,7 @@ import {
 import { StartWatch } from './start-watch.ts';
 import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
+import { printWarnings } from './warnings.ts';
 
 const POLL_MS = 200;
 const POLL_MAX_MS = 10_000;
@@ -193,9 +194,15 @@ function hasEnoughTasks(
   return done >= Math.max(1, AutoscaleStatus.Min);
 }
 
-function printNotes(context: Context, { Spec }: ServiceObject, tasks: readonly TaskObject[]): void {
+function printNotes(
+  context: Context,
+  { Spec, Warnings = [] }: ServiceObject,
+  tasks: readonly TaskObject[],
+): void {
   const named = tasks.map((task) => ({ task, name: `${Spec.Name}.${task.Slot}` }));
   printVolumeNotes(context, named);
+  // An image's volumes are known only now.
+  printWarnings(context, { Warnings: Warnings.filter((one) => one.startsWith(AUTOSCALE_FROZEN)) });
 }
 
 function upToDateTasks(context: Context, serviceId: string): Promise<TaskObject[]> {

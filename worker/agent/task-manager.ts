@@ -127,6 +127,7 @@ export class TaskManager {
 
   #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
     const { controller } = this.#components;
+    if (operation === 'wait') this.#addEphemeralVolume();
     if (operation === 'start' || operation === 'wait') {
       return (signal) => controller[operation](signal, (message) => this.#refresh(message));
     }
@@ -141,6 +142,15 @@ export class TaskManager {
     if (signal.aborted || now - this.#toldAt < PROGRESS_MS) return;
     this.#toldAt = now;
     this.#refresh(preparingMessage(progress));
+  }
+
+  /** The status of a task that an earlier release started lacks it. */
+  #addEphemeralVolume(): void {
+    const { container } = this.#status;
+    const ephemeralVolume = this.#components.controller.status()?.container.ephemeralVolume;
+    if (!container || container.ephemeralVolume || !ephemeralVolume) return;
+    this.#status = { ...this.#status, container: { ...container, ephemeralVolume } };
+    this.#components.report(this.#task.id, this.#status);
   }
 
   #refresh(message: string = this.#status.message): void {

@@ -2,12 +2,13 @@
 import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { invalid } from '../../../common/errors.ts';
 import { formatAutoscale } from '../../../common/service-policies/autoscale.ts';
-import { AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
+import { AUTOSCALE_FROZEN, AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
 import type { AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   awake,
+  frozenByData,
   pinnedDataProblem,
   rollbackSpec,
   withKeptCount,
@@ -16,7 +17,7 @@ import {
 import { replicasOf } from '../../model/modes.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { mountsIn, nameOf } from '../../model/specs.ts';
-import { isKeptAnonymous } from '../../model/volumes/local-volumes.ts';
+import { isKeptAnonymous, servicePolicy } from '../../model/volumes/local-volumes.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { type Violations, violation } from '../violations.ts';
@@ -70,7 +71,7 @@ export function* autoscaleViolations(tx: ReadTx, service: Service): Violations {
   if (pinned) yield violation(invalid(pinned.message, pinned.hint), max);
   // A stack keeps such a volume for the slot.
   const lost = !stackOf('service', service) && mountsIn(spec.task).find(isKeptAnonymous);
-  if (min === 0 && lost) {
+  if (min === 0 && lost && servicePolicy(service) !== 'any') {
     yield violation(
       invalid(
         `with autoscale min=0, the anonymous volume at ${lost.target} would be lost whenever the service sleeps`,
@@ -81,10 +82,9 @@ export function* autoscaleViolations(tx: ReadTx, service: Service): Violations {
   yield* footprintOverLimits(tx, withReplicas(spec, max));
 }
 
-/** An image's volumes are known only once a task has run, which is too late for a refusal. */
-export function autoscaleWarnings(service: Service | undefined): string[] {
-  const pinned = service && (service.spec?.autoscale?.max ?? 0) > 1 && pinnedDataProblem(service);
-  return pinned ? [`The replicas do not follow the load: ${pinned.message}. ${pinned.hint}`] : [];
+export function autoscaleWarnings(tx: ReadTx, service: Service | undefined): string[] {
+  const problem = service && frozenByData(tx, service);
+  return problem ? [`${AUTOSCALE_FROZEN}: ${problem.message}. ${problem.hint}`] : [];
 }
 
 /** The counts that a client may have read at `version`: the autoscaler's writes are no conflict. */

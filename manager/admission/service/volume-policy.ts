@@ -32,7 +32,7 @@ export function* volumePolicyViolations(spec: ServiceSpec): Violations {
 export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   const labels = spec.annotations?.labels;
   const hasBinds = dataMounts(spec.task).some(({ source }) => isBindName(source));
-  const applies = hasBinds || labels?.[STACK_LABEL];
+  const applies = hasBinds || spec.autoscale || labels?.[STACK_LABEL];
   const label = labels?.[VOLUME_POLICY_LABEL];
   if (applies && label !== undefined && !servicePolicy({ spec })) {
     yield `The label ${VOLUME_POLICY_LABEL}=${abbreviate(label, SHOWN_LENGTH)} is ignored: it must be pin, prefer or any`;

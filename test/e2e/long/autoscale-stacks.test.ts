@@ -88,3 +88,22 @@ test('volumes of every kind survive a prune and a drain while their service slee
     /^data$/m,
   );
 });
+
+test("outside a stack, an image's volume keeps its service awake unless it is disposable", {
+  skip,
+}, async () => {
+  project.files.write('notes/Dockerfile', `FROM ${image('busybox')}\nVOLUME /state\n`);
+  await swarmctl(`build -t notes ${project.files.path}/notes`);
+  const create = (name: string, label: string) => {
+    const flags = `--autoscale min=0,max=1,idle=5s --route ${name}.test:80,tls=off --label ${label}`;
+    const line = `service create --name ${name} --init --update-monitor 1s ${flags} notes httpd -f`;
+    return lab.trySwarmctl(lab.manager, ...line.split(' '));
+  };
+  assert.match((await create('kept', 'a=b')).stderr, /\/state is removed with its task/);
+  assert.doesNotMatch((await create('disposable', 'swarm.volume.policy=any')).stderr, /volume/);
+  await converges(async () => assert((await inspect('disposable')).Sleeping));
+  assert(!(await inspect('kept')).Sleeping);
+  assert.match((await lab.trySwarmctl(lab.manager, 'why', 'kept')).stdout, /\/state/);
+  await swarmctl('service update -d --label-add swarm.volume.policy=any kept');
+  await converges(async () => assert((await inspect('kept')).Sleeping));
+});

@@ -12,6 +12,7 @@ import { type Controller, type Report, type StartOutcome, TemporaryError } from 
 import { portStatus } from './port-status.ts';
 import { PortWatch, type PortWatchComponents } from './port-watch.ts';
 import { Sidecars } from './sidecars.ts';
+import { ephemeralVolumeOf } from './slot-volumes.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';
 
 export interface ContainerControllerComponents
@@ -119,6 +120,9 @@ export class ContainerController implements Controller {
       (health === 'healthy' || this.#isListening) &&
       this.#sidecars.containers.every(({ hasHealthCheck }) => hasHealthCheck);
     const items = this.#sidecars.status();
+    const ephemeralVolume = [container, ...this.#sidecars.containers.map((one) => one.find())]
+      .map((one) => one && ephemeralVolumeOf(this.#task, one))
+      .find(Boolean);
     return {
       container: {
         containerId: container.id,
@@ -128,6 +132,7 @@ export class ContainerController implements Controller {
         ...(this.#ports.status && { listening: this.#ports.status }),
         ...(isReady ? { ready: true } : {}),
         ...(items.length > 0 && { sidecars: { items } }),
+        ...(ephemeralVolume && { ephemeralVolume }),
       },
       ports: portStatus(this.#task, container),
     };

@@ -84,6 +84,19 @@ export function usesOf(task: Task, container: Container): StampUse[] {
   return [...uses.values()];
 }
 
+/** The target of an anonymous or image volume that may hold data, and that no stack keeps. */
+export function ephemeralVolumeOf(task: Task, container: Container): string | undefined {
+  if (task.serviceAnnotations?.labels[STACK_LABEL]) return undefined;
+  const mayHoldData = ({ anonymous, destination }: MountPoint) => {
+    if (!anonymous) return false;
+    const mount = mountsOf(task, sidecarOf(container)).find(
+      ({ target }) => cleanPath(target) === destination,
+    );
+    return mount ? isPlainWritable(mount) : !SCRATCH_PATH.test(destination);
+  };
+  return container.mounts.find(mayHoldData)?.destination;
+}
+
 export function writtenBy({ mounts }: Container): string[] {
   return mounts.flatMap((mount) => (mount.readWrite ? (dataName(mount) ?? []) : []));
 }
