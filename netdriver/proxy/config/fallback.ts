@@ -16,6 +16,11 @@ const CONNECT_RETRIES = 120;
 /** Tells the fallback frontend the route, without a header that tasks would see. */
 export const FALLBACK_ROUTE_RULE = 'unique-id-format %[var(txn.backend)]';
 
+/** For a Unix socket: without IP addresses the PROXY header is LOCAL, whose unique ID HAProxy 2.6 ignores. */
+export const FALLBACK_ADDRESS_RULES = ['src', 'dst'].map(
+  (end) => `tcp-request connection set-${end} ipv4(0.0.0.0)`,
+);
+
 /** Unlike nbsrv, this ignores the backup server, which alone has a connection limit. */
 function hasTask(backendName: string): string {
   return `{ be_conn_free(${backendName}) lt 0 }`;

@@ -6,7 +6,7 @@ import {
 } from '../../../proto/gen/swarm/routes.ts';
 import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
 import { hasFallback } from './companions.ts';
-import { FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
+import { FALLBACK_ADDRESS_RULES, FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
 import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
 import { matchingRules } from './matching.ts';
 import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
@@ -58,6 +58,7 @@ export function frontendSections(
     ]),
     section('frontend relayed', [
       `bind ${relayBind}`,
+      ...when(usesFallback, ...FALLBACK_ADDRESS_RULES),
       ...trustedProxyAcl(listeners, 'var(sess.peer)'),
       ...RELAYED_CONNECTION_RULES,
       ...shared,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once, setMaxListeners } from 'node:events';
+import { Agent } from 'node:http';
 import http2 from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { it, type TestContext } from 'node:test';
@@ -63,6 +64,19 @@ export function holdingCases(program: string): void {
       assert.deepEqual(JSON.parse(outcome), JSON.parse(direct.outcome));
     });
   }
+
+  it('holds a request that an old worker relays', async (t) => {
+    const shop = await asleep(t);
+    const agent = new Agent({ keepAlive: true });
+    await shop.send({ agent, headers: { host: 'unknown.test' } });
+    await shop.reload();
+    const task = await shop.task('echo', echoServer('echo'));
+    shop.node.proxy.onHeld(() => shop.node.setTasks(task));
+    const { outcome } = await shop.send({ agent }, 'order');
+    assert.equal(JSON.parse(outcome).bytes, 5, outcome);
+    const direct = await shop.send({ agent }, 'order');
+    assert.deepEqual(JSON.parse(outcome), JSON.parse(direct.outcome));
+  });
 
   it('holds for an h2c task, and releases to a canary', async (t) => {
     const shop = await asleep(t, ',protocol=h2c');
