@@ -122,6 +122,16 @@ test('an unreadable proxy is not reported as one without traffic', async () => {
   );
 });
 
+test('the counts after a failed read of the proxy cover its period too', async () => {
+  const world = new World();
+  await world.next(100);
+  world.sources.traffic = async () => undefined;
+  await world.next(4_000);
+  world.sources.traffic = async () => traffic;
+  const [report] = await world.next(2_000);
+  assert.deepEqual([report?.coversTraffic, report?.durationMs], [true, 6_000]);
+});
+
 test('CPU includes sidecars, and is unknown without two ascending readings', async () => {
   const world = new World({ isSampled: false });
   const readings: Record<string, number[]> = { main: [10, 11, 0], sidecar: [1, 1.5, 2] };

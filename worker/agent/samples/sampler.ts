@@ -120,6 +120,8 @@ export class Sampler {
           signal,
         )
       : undefined;
+    // The proxy keeps these counts for the next report, whose rates would be too high.
+    if (this.#samplesTraffic && !traffic) this.#readAt = since;
     const tasks = await this.#tasks.read();
     if (durationMs <= SAMPLE_REPORT_LIMITS.duration.max * 1000) {
       return { durationMs, coversTraffic: traffic !== undefined, traffic: traffic ?? [], tasks };
