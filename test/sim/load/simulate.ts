@@ -28,6 +28,8 @@ const PHASE_MS = 25_000;
 const CONVERGENCE_MS = 400_000;
 const SETTLING_MS = 12_000;
 const QUIET_MS = 20_000;
+/** Longer than the autoscaler's windows. */
+const BLACKOUT_MS = 50_000;
 const WAKE_MS = 2_000;
 
 /** Canaries, autoscaling, drains and rollbacks together, under modelled load and faults. */
@@ -77,6 +79,7 @@ class LoadRun {
     await this.#converge();
     await this.#stayQuiet();
     await this.#wake();
+    if (this.#random.float() < 0.3) await this.#loseAllSamples();
   }
 
   async #deploy(): Promise<void> {
@@ -150,6 +153,12 @@ class LoadRun {
     await this.#world.run(QUIET_MS);
     const writes = consensus!.stats().lastIndex - before;
     if (writes > 0) throw new Violation(`steady load caused ${writes} Raft writes`);
+  }
+
+  /** Earlier blackouts mostly meet a release, which prevents a scale-down by itself. */
+  async #loseAllSamples(): Promise<void> {
+    for (const worker of this.cluster.workers) this.#traffic.blackOut(worker, BLACKOUT_MS);
+    await this.#world.run(BLACKOUT_MS);
   }
 
   async #wake(): Promise<void> {
