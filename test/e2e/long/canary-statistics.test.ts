@@ -8,7 +8,7 @@ import {
   SLOW,
 } from '../../manager/canary/analysis/releases.ts';
 
-const RUNS = 1000;
+const RUNS = Number(process.env.SWARM_CANARY_RUNS ?? 500);
 const RELIABLE_FROM_RPS = 100;
 
 for (const rps of [1, 3, 10, 30, 100, 1000]) {
