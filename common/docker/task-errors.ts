@@ -10,6 +10,7 @@ const UNHEALTHY = 'unhealthy container';
 const LISTEN_WAIT = 'waiting for a listener on';
 const LISTEN_TIMEOUT = 'not listening on';
 const SEED_CONFLICT = 'seed conflict';
+const CANARY_VOLUME = 'a canary cannot keep the volume at';
 const SEED_PATHS_MAX = 500;
 const CHECK_OUTPUT_MAX = 500;
 const HOOK_FAILURE =
@@ -23,6 +24,14 @@ const CHECK_OUTPUT = new RegExp(
 export function oomKillText(memoryLimit: number): string {
   const limit = memoryLimit > 0 ? `limit ${binarySize(memoryLimit)}` : 'no limit';
   return `${OOM_KILL} (out of memory, ${limit})`;
+}
+
+export function canaryVolumeText(target: string): string {
+  return `${CANARY_VOLUME} ${target}, which its image declares: set the volume policy "any" if the data is disposable, or remove the canary policy`;
+}
+
+export function isCanaryVolume(text: string): boolean {
+  return text.includes(CANARY_VOLUME);
 }
 
 export function isOomKill(text: string): boolean {

@@ -2,7 +2,7 @@ import { SERVICE_POLICY_LIMITS as LIMITS } from '../../common/limits/service-pol
 import { elide } from '../../common/text.ts';
 import type { ScaleDecision, ScaleLimit } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { withReplicas } from '../model/autoscale.ts';
+import { scaledTo } from '../model/autoscale.ts';
 import { replicasOf } from '../model/modes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { ceilingOf, hasOneOffJob, mayScaleDown } from './bounds.ts';
@@ -30,12 +30,12 @@ export function applyScale(tx: WriteTx, write: ScaleWrite, wallTime: number): vo
     message: elide(write.limit.message, LIMITS.scaleLimitText.max),
     since: stored?.since ?? new Date(wallTime),
   };
-  const spec = decision ? withReplicas(service.spec, decision.to) : service.spec;
+  const scaled = decision ? scaledTo(service, decision.to) : service;
   const autoscaleStatus = {
     decisions: decisions.concat(decision ?? []).slice(-LIMITS.scaleDecisions.max),
     limit,
   };
-  tx.update('service', { ...service, spec, autoscaleStatus }, { keepsSpecVersion: true });
+  tx.update('service', { ...scaled, autoscaleStatus }, { keepsSpecVersion: true });
 }
 
 /** Checks the bounds again, since the services of a stack compete for its limits. */

@@ -128,7 +128,7 @@ export class CanaryMonitor {
       return `a new task could not be scheduled beside the old ones: ${tasks.unplaced[0]?.status?.err}`;
     if (now - (this.#unreadySince ?? now) >= PROGRESS_DEADLINE_MS + tasks.listenTimeoutMs)
       return this.#withLastExit(`the new version did not become ready: ${tasks.delay}`);
-    // Only a node can tell that the new image declares a volume.
+    // The volumes of the old image may become known only after the canary has started.
     return canaryObstacle(service)?.reason;
   }
 

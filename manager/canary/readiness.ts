@@ -1,4 +1,4 @@
-import { isListenTimeout } from '../../common/docker/task-errors.ts';
+import { isCanaryVolume, isListenTimeout } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { isListening } from '../../common/net/listening.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
@@ -53,7 +53,7 @@ export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Rea
     hasLostNode: others.some((task) => hasLostNode(tx, task)),
     dead:
       exhausted.flatMap((slot) => slot.slice(-1)).find(endedByItself) ??
-      others.find(({ status }) => isListenTimeout(status?.err ?? '')),
+      others.find((task) => isListenTimeout(exitOf(task)) || isCanaryVolume(exitOf(task))),
     delay: delayOf(waiting[0]),
     listenTimeoutMs: waiting[0]?.listenWait?.timeoutMs ?? 0,
   };

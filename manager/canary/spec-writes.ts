@@ -74,13 +74,20 @@ function duringCanary(change: SpecWrite, written: Service): Service {
   const isSameVersion = !changesTasks(stored.spec, written.spec);
   const isScale = isSameVersion && replicasOf(stored.spec) !== replicasOf(written.spec);
   const replicas = (!isScale && replicasOf(stable.spec)) || (replicasOf(written.spec) ?? 0);
-  const service = withPrevious(written, stable, replicas);
+  const service = withPrevious(withSupersededStamp(stored, written), stable, replicas);
   if (isSameVersion && written.spec?.canary)
     return withCurrentPolicy({ ...service, updateStatus: stored.updateStatus }, now);
   if (isExempt(write)) return cancelled(service, 'a rollback of the stack');
   if (!service.spec?.canary || !isNewRelease(stable.spec, service.spec))
     return cancelled(service, 'another update');
   return started(change, service, stable);
+}
+
+/** Fails the deploy that waits for the canary. A deploy's own write replaces the stamp. */
+function withSupersededStamp(stored: Service, service: Service): Service {
+  const { stackStamp, spec } = service;
+  if (!stackStamp || !isNewRelease(stored.spec, spec)) return service;
+  return { ...service, stackStamp: { ...stackStamp, isSuperseded: true } };
 }
 
 /** Passed steps mean nothing under another policy. The tasks stay. */

@@ -1,4 +1,5 @@
 // The replica count of an autoscaled service belongs to the autoscaler: other writes carry it over.
+
 import { isDeepStrictEqual } from 'node:util';
 import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { isBindName } from '../../common/volume-stamp.ts';
@@ -6,6 +7,7 @@ import type { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
+import { hasStableVersion } from './canary.ts';
 import { replicasOf } from './modes.ts';
 import { isRunnable } from './tasks.ts';
 import { pinsVolumes, servicePolicy, serviceVolumes } from './volumes/local-volumes.ts';
@@ -33,6 +35,15 @@ export function withReplicas(spec: ServiceSpec, replicas: number): ServiceSpec {
   return { ...spec, mode: { $case: 'replicated', replicated: { replicas } } };
 }
 
+/** A canary's stable version has a count of its own, which changes by as much. */
+export function scaledTo(service: Service, replicas: number): Service {
+  const { spec, previousSpec } = service;
+  const scaled = { ...service, spec: spec && withReplicas(spec, replicas) };
+  if (!previousSpec || !hasStableVersion(service)) return scaled;
+  const stable = (replicasOf(previousSpec) ?? 0) + replicas - (replicasOf(spec) ?? 0);
+  return { ...scaled, previousSpec: withReplicas(previousSpec, Math.max(1, stable)) };
+}
+
 /** An autoscaled `spec` with the count of `current`, or its own for a new service, within min and max. */
 export function withKeptCount(spec: ServiceSpec, current: ServiceSpec | undefined): ServiceSpec {
   if (!spec.autoscale) return spec;
@@ -47,6 +58,7 @@ export function awake(spec: ServiceSpec): ServiceSpec {
 
 /** The spec that a rollback to `previous` stores. The count in `previous` was for an earlier load. */
 export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSpec {
+  if (hasStableVersion(service)) return awake(withKeptCount(previous, service.previousSpec));
   if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
   if (!service.spec?.autoscale || pinsVolumes({ ...service, spec: previous })) return previous;
   return withReplicas(previous, Math.max(replicasOf(previous) ?? 0, replicasOf(service.spec) || 1));

@@ -48,12 +48,11 @@ export function hasStableVersion(service: Service): boolean {
 
 /** The service as its unmarked tasks see it. Without a canary, that is the service itself. */
 export function stableVersionOf(service: Service): Service {
-  const { spec, previousSpec, previousSpecVersion, stableEndpoint } = service;
+  const { previousSpec, previousSpecVersion, stableEndpoint } = service;
   if (!stableEndpoint || !previousSpec) return service;
   return {
     ...service,
-    // The autoscaler writes only the current spec.
-    spec: spec?.autoscale ? { ...previousSpec, mode: spec.mode } : previousSpec,
+    spec: previousSpec,
     specVersion: previousSpecVersion,
     endpoint: stableEndpoint,
     stableEndpoint: undefined,

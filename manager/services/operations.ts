@@ -15,6 +15,7 @@ import { restrictedCaller } from '../admission/origin.ts';
 import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
+import { refuseUnservedRoutes } from '../admission/service/canary.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
 import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
 import {
@@ -138,6 +139,7 @@ export function putService(
     service = withDayRule(tx, stored, service);
   service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
   service = withRouteClaims(tx, service, new Date(now));
+  refuseUnservedRoutes(service);
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;

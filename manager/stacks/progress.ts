@@ -65,6 +65,8 @@ export function assess(context: ProgressContext, entry: StackEntry): Progress {
   }
   if (!service) return { ...NONE, state: 'failed', message: 'the service was removed' };
   const serviceId = service.id;
+  if (writes && service.stackStamp?.isSuperseded)
+    return { ...NONE, serviceId, state: 'failed', message: 'another update replaced its canary' };
   const sinceIndex = rolloutIndex(stack);
   const health = healthOf(tx, service, { now, sinceIndex, wasWritten: writes });
   const wasCreated = writes && !service.previousSpec;

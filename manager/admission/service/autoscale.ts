@@ -1,4 +1,5 @@
 // What an autoscale policy requires of its service, and who decides the replica count.
+
 import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { invalid } from '../../../common/errors.ts';
 import { formatAutoscale } from '../../../common/service-policies/autoscale.ts';
@@ -14,6 +15,8 @@ import {
   withKeptCount,
   withReplicas,
 } from '../../model/autoscale.ts';
+import { stableVersionOf } from '../../model/canary.ts';
+import { changesTasks } from '../../model/dirty.ts';
 import { replicasOf } from '../../model/modes.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { mountsIn, nameOf } from '../../model/specs.ts';
@@ -45,7 +48,9 @@ export function withAdmittedCount(
     if (!spec.autoscale && stored.spec?.autoscale && !isChosen)
       return withReplicas(spec, replicasOf(stored.spec) || 1);
   }
-  return awake(withKeptCount(spec, stored?.spec));
+  // The count of a canary that this write ends may come from its own range.
+  const base = stored && changesTasks(stored.spec, spec) ? stableVersionOf(stored) : stored;
+  return awake(withKeptCount(spec, base?.spec));
 }
 
 /** `service` has its volume defaults. */

@@ -42,7 +42,7 @@ export class StepAnalysis {
   readonly #init: StepInit;
   readonly #totals: Versions<Counts> = { stable: noCounts(), canary: noCounts() };
   readonly #traffic: TrafficComparison;
-  readonly #baseline: BaselineCheck;
+  #baseline: BaselineCheck;
   readonly #unanswered: Unanswered;
 
   constructor(init: StepInit) {
@@ -58,10 +58,12 @@ export class StepAnalysis {
     const canary = sample.canaryId === canaryId ? sample.canary : undefined;
     addCounts(this.#totals.stable, stable);
     addCounts(this.#totals.canary, canary);
+    // At any share, the control group is missing for as long as the old version has no requests.
+    if (share < 100 && stable?.requests) this.#baseline = new BaselineCheck(this.#init.previous);
+    else this.#baseline.add(canary, elapsedMs);
     if (share === 0) return;
     this.#traffic.add(nodeId, { stable, canary }, elapsedMs);
     this.#unanswered.add(nodeId, { stable, canary }, elapsedMs);
-    if (share === 100) this.#baseline.add(canary, elapsedMs);
   }
 
   compare(progress: StepProgress): CanaryComparison {

@@ -8,6 +8,7 @@ import {
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { activeCanary, rejectedCanary } from '../../model/canary.ts';
+import { isNewRelease } from '../../model/dirty.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
@@ -166,6 +167,8 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
 function isOfCanary(tx: WriteTx, { name }: StackFailure, revisionId: string): boolean {
   const [service] = tx.find('service', { name });
   if (service?.stackStamp?.revisionId !== revisionId) return false;
+  // A rollback would undo a third version, which may be a hotfix.
+  if (service.stackStamp.isSuperseded) return !isNewRelease(service.previousSpec, service.spec);
   return Boolean(activeCanary(service) ?? rejectedCanary(service));
 }
 

@@ -83,13 +83,16 @@ test('a new leader measures the step anew', async (t) => {
   assert.ok((await bench.reach(Phase.PROMOTED)) >= 30_000);
 });
 
-test('a volume of the new image stops the canary, and refuses the next', async (t) => {
+test('a volume of the new image stops the canary, and pins nothing', async (t) => {
   const bench = await CanaryBench.start(t);
   for (const { engine } of bench.plane.nodes) engine.images.v2 = { volumes: ['/data'] };
   await bench.release('v2', Phase.FAILED);
-  assert.match(bench.status.message, /pinned volume at \/data/);
-  await bench.scale(3);
-  await assert.rejects(bench.release('v3'), /pinned volume at \/data/);
+  assert.match(bench.status.message, /ended: .*volume at \/data/);
+  assert.equal(
+    bench.plane.store.view((tx) => tx.count('claim')),
+    0,
+  );
+  await bench.release('v3', Phase.PROMOTED);
 });
 
 test('a refused rollback leaves only the stable version running', async (t) => {

@@ -166,3 +166,38 @@ test('the autoscaler leaves a canary its part of the limits', async (t) => {
   await bench.release('v2');
   await bench.untilRunning('v1 v1 v1 v1 v2* v2*');
 });
+
+for (const [image, state] of [
+  ['v1', 'rolled-back'],
+  ['v3', 'failed'],
+] as const) {
+  test(`a deploy whose canary is replaced by an update to ${image} ends as ${state}`, async (t) => {
+    const bench = await CanaryBench.start(t);
+    await bench.stack.submit([web({ image: 'v2' })]);
+    await bench.reach(Phase.MEASURING);
+    await bench.release(image);
+    await bench.stack.settle();
+    assert.match(await bench.stack.state(), new RegExp(`^${state} .*replaced its canary`));
+    await bench.untilRunning(`${image} ${image}`);
+  });
+}
+
+test('an unjudged autoscale range does not resize the stable version', async (t) => {
+  const range = (text: string) => ({ policy: MANUAL, labels: { [AUTOSCALE_LABEL]: text } });
+  const bench = await CanaryBench.start(t, { ...range('min=1,max=9,rps=40'), replicas: 4 });
+  const old = bench.ids();
+  for (const [text, reject] of [
+    ['min=1,max=2', () => bench.fail()],
+    ['min=8,max=9', () => bench.rollBack()],
+    ['min=1,max=2', () => bench.stack.rollback()],
+  ] as const) {
+    await bench.stack.submit([web({ image: 'v2', ...range(text) })]);
+    await bench.reach(Phase.MEASURING);
+    assert.deepEqual(bench.ids('v1'), old);
+    await reject();
+    await bench.stack.settle();
+    assert.deepEqual(bench.ids(), old);
+  }
+  await bench.stack.submit([web({ image: 'v2', ...range('min=1,max=6,rps=5') })]);
+  await bench.untilRunning('v1 v1 v1 v1 v1 v1 v2*');
+});

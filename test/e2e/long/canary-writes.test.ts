@@ -144,3 +144,24 @@ test('a release does not skip its canary because the old tasks are yet to be cre
   await Promise.all([bench.act('start'), bench.release('v2')]);
   await bench.untilRunning('v1 v1 v2*');
 });
+
+test('a changed route that the stable version could not serve is refused', async (t) => {
+  const bench = await CanaryBench.start(t, { route: 'web.test:80,tls=off,allow=10.0.0.0/8' });
+  for (const route of ['new.test:81,tls=off', 'web.test:81,tls=off'])
+    await assert.rejects(bench.label('swarm.routes', route), /old version could not serve/);
+  await bench.label('swarm.routes', 'web.test:81,tls=off,allow=10.0.0.0/8');
+  await assert.rejects(bench.label('swarm.routes', 'new.test:81,tls=off'), /could not serve/);
+});
+
+test('a forced update does not drop the policy in mid-canary', async (t) => {
+  const bench = await CanaryBench.start(t);
+  const annotations = bench.service.spec?.annotations ?? assert.fail();
+  const labels = { ...annotations.labels, [CANARY_LABEL]: 'none' };
+  await bench.release('v2');
+  await assert.rejects(
+    bench.stack.update('web', (spec) =>
+      withForcedUpdate({ ...spec, annotations: { ...annotations, labels } }),
+    ),
+    /canary is in progress/,
+  );
+});

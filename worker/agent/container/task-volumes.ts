@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
+import { canaryVolumeText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isBindName, isSameSlot } from '../../../common/volume-stamp.ts';
@@ -75,6 +76,9 @@ export class TaskVolumes {
       labels: stackLabels(task),
       namesFor: (targets) => {
         const names = slotVolumesFor(task, targets, sidecar);
+        // Once it existed, the volume would also pin the slot of the stable version.
+        const [target] = task.canary ? names.keys() : [];
+        if (target) throw new SwarmError('SWM_FAILED_PRECONDITION', canaryVolumeText(target));
         if (!predatesSlotVolumes(task)) return names;
         // Older managers do not know these volumes, and may overlap a task with its predecessor.
         return new Map([...names].filter(([, name]) => this.#isVacant(name)));

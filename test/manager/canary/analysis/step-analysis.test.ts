@@ -212,3 +212,23 @@ function finish(analysis: StepAnalysis, elapsedMs = STEP.intervalMs): CanaryComp
   const healthy = { tasks: 1, restarts: 0 };
   return analysis.compare({ elapsedMs, isComplete: true, stable: healthy, canary: healthy });
 }
+
+test('errors fail a step in which the old version has no requests', () => {
+  const tasks = { tasks: 1, restarts: 0 };
+  for (const share of [0, 10]) {
+    const analysis = new StepAnalysis({
+      canaryId: 'c',
+      share,
+      intervalMs: 10_000,
+      hasRoutes: true,
+      isSticky: false,
+    });
+    const sample = TrafficSample.fromPartial({
+      canaryId: 'c',
+      canary: { requests: 50, errors: 50 },
+    });
+    for (let ms = 2000; ms <= 10_000; ms += 2000) analysis.add('n1', sample, ms);
+    const progress = { elapsedMs: 10_000, isComplete: true, stable: tasks, canary: tasks };
+    assert.match(analysis.compare(progress).reason, /failed 250 of 250/);
+  }
+});
