@@ -134,7 +134,7 @@ export class Users {
       this.#perform('stack rollback', (control) =>
         control.rollbackStack({ name: 'app', options: STACK_OPTIONS }),
       );
-    } else if (behaviorOf(imageOf(service.previousSpec?.task)) === 'good') {
+    } else {
       this.#perform(`rollback ${app.name}`, (control) =>
         update(control, service, service.spec, Rollback.PREVIOUS),
       );
