@@ -10,6 +10,8 @@ const TIMEOUT_WITHOUT_CONTROL_MS = 45_000;
 /** As a multiple of the old version's 95th percentile, for services that are slow by design. */
 const TIMEOUT_LATENCIES = 4;
 
+/** Earlier samples may count requests from before the entry node had the step's share. */
+const SPLIT_APPLIED_MS = 1.5 * SAMPLE_PERIOD_MS;
 const MIN_STABLE_REQUESTS = 50;
 /** Small, because every response starts another test. */
 const SILENCE_ALPHA = 1e-9;
@@ -43,7 +45,7 @@ export class Unanswered {
   add(nodeId: string, { stable, canary }: Versions<RequestCounts | undefined>, atMs: number): void {
     this.#gauges.set(nodeId, { stable: stable?.waiting ?? 0, canary: canary?.waiting ?? 0, atMs });
     if (canary?.requests) this.#silence = { sinceMs: atMs, stableRequests: 0 };
-    else this.#silence.stableRequests += stable?.requests ?? 0;
+    else if (atMs >= SPLIT_APPLIED_MS) this.#silence.stableRequests += stable?.requests ?? 0;
   }
 
   advanceTo(elapsedMs: number): void {

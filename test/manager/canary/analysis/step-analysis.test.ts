@@ -182,6 +182,12 @@ test('requests that hang fail a step or keep it open, unless both versions have 
   );
 });
 
+test('requests from before the split are not missing from the new version', () => {
+  const analysis = new StepAnalysis(STEP);
+  analysis.add('n1', TrafficSample.fromPartial({ stable: { requests: 500 } }), 1900);
+  assertVerdict(finish(analysis), Verdict.PASSED_BY_HEALTH, /too little traffic/);
+});
+
 test('restarts are compared per task', () => {
   const withRestarts = (stable: number, canary: number, isComplete: boolean) =>
     new StepAnalysis(STEP).compare({
