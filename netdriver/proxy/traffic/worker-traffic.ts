@@ -7,10 +7,13 @@ import {
   parseSampleKey,
   TABLES,
 } from '../config/index.ts';
-import { parseSamples } from '../counters.ts';
+import { type BackendSample, parseSamples } from '../counters.ts';
 import type { RuntimeApi } from '../runtime-api.ts';
 import { increaseOf, parseStickTable, type StickTable } from './stick-table.ts';
 import { Tally } from './tally.ts';
+
+/** Their commands must fit HAProxy's buffer. */
+const ROUTES_PER_QUERY = 50;
 
 interface Components extends Pacing {
   readonly api: Pick<RuntimeApi, 'query' | 'dump'>;
@@ -64,23 +67,32 @@ export class WorkerTraffic {
 
   /** Rules cannot see retries before HAProxy 2.8, so they come from the counters of split routes. */
   async readRetries(backends: readonly Backend[]): Promise<void> {
-    const { api, tally } = this.#components;
     const slices = new TimeSlices(this.#components, "read HAProxy's retries");
+    const split: Backend[] = [];
     for (const backend of backends) {
-      const canaryId = activeSplit(backend.source)?.canaryId;
-      for (const name of countingNames(backend)) {
-        if (!canaryId) {
-          this.#retries.delete(name);
-          continue;
-        }
-        const samples = await slices.run(parseSamples(await api.query(`show stat ${name} 2 -1`)));
-        const total = samples.get(name)?.retries ?? 0;
-        const retries = total - (this.#retries.get(name) ?? total);
-        this.#retries.set(name, total);
-        const { serviceId } = backend.source;
-        const version = name === backend.name ? 'stable' : 'canary';
-        if (retries > 0) tally.of({ serviceId, canaryId, version }).retries += retries;
-      }
+      if (activeSplit(backend.source)) split.push(backend);
+      else for (const name of countingNames(backend)) this.#retries.delete(name);
+    }
+    while (split.length > 0) {
+      const batch = split.splice(0, ROUTES_PER_QUERY);
+      const commands = batch.flatMap(countingNames).map((name) => `show stat ${name} 2 -1`);
+      const reply = await this.#components.api.query(commands.join(';'));
+      const samples = await slices.run(parseSamples(reply));
+      for (const backend of batch) this.#countRetries(backend, samples);
+    }
+  }
+
+  #countRetries(backend: Backend, samples: ReadonlyMap<string, BackendSample>): void {
+    const { serviceId, split } = backend.source;
+    const canaryId = split?.canaryId ?? '';
+    for (const name of countingNames(backend)) {
+      const total = samples.get(name)?.retries;
+      if (total === undefined) continue;
+      const retries = total - (this.#retries.get(name) ?? total);
+      this.#retries.set(name, total);
+      const version = name === backend.name ? 'stable' : 'canary';
+      if (retries > 0)
+        this.#components.tally.of({ serviceId, canaryId, version }).retries += retries;
     }
   }
 

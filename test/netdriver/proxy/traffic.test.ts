@@ -134,3 +134,13 @@ test('each route obeys its own canary header', { skip: noHaproxy }, async (t) =>
   assert.equal(await site.outcome('y.test', '/', NEVER), 'b /');
   assert.equal(await site.outcome('z.test'), 404);
 });
+
+test('the retries of 1,000 split routes take few queries, which fit the buffer of HAProxy', async () => {
+  const commands: string[] = [];
+  const query = async (command: string) => `${commands.push(command)}`;
+  const api = { dump: query, query };
+  const traffic = new WorkerTraffic({ clock: systemClock, tally: new Tally(), api });
+  await traffic.readRetries(Array(1_000).fill(backendWith(splitAt(10))));
+  assert.equal(commands.length, 20);
+  assert.ok(commands.every(({ length }) => length < 15_000));
+});
