@@ -5,13 +5,14 @@ import {
 } from '../../../proto/gen/swarm/dispatcher.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { TaskSampling } from '../../../proto/gen/swarm/samples.ts';
+import { scalesToZero } from '../../model/autoscale.ts';
 import { hasEnded } from '../../model/tasks.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
 
 /** Undefined for a service that is not sampled. */
 export function samplingOf(service: Service | undefined): TaskSampling | undefined {
   if (!service?.spec?.canary && !service?.spec?.autoscale) return undefined;
-  return { serviceId: service.id, watchesDirectTraffic: service.spec.autoscale?.min === 0 };
+  return { serviceId: service.id, watchesDirectTraffic: scalesToZero(service.spec) };
 }
 
 /** The nodes that must hear of a changed policy, which changes none of their tasks. */
