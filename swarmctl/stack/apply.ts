@@ -122,8 +122,9 @@ async function waitUntilDeployed(
     const live = (await canaries.next(stack)).slice(0, rows && Math.floor(rows / 2));
     if (hasProgress)
       screen.show([...heading, ...progressLines(stack, rows && rows - live.length), ...live]);
-    if (canaries.awaitsPromotion && followed === revision) return stack;
-    if (isUnderWay(stack)) continue;
+    const isHeld = canaries.awaitsPromotion && followed === revision;
+    if (isUnderWay(stack) && !isHeld) continue;
+    if (hasProgress) await canaries.warnOfSkipped(name, revision);
     if (stack.State !== 'failed' && followed === revision) return stack;
     const reports = canaries.failures();
     for (const failure of await Promise.all(failures.values())) {

@@ -1,8 +1,11 @@
-import type { StackObject } from '../../common/docker/api-stack.ts';
+import { STACK_LABEL, type StackObject } from '../../common/docker/api-stack.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
+import { CANARY_LABEL } from '../../common/service-policies/labels.ts';
+import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import type { Lines } from '../output/lines.ts';
 import { CanaryWatch } from '../service/canary-watch.ts';
+import { revisionsOf } from './api.ts';
 
 /** Follows the canaries of a stack's rollout. */
 export class StackCanaries {
@@ -52,6 +55,21 @@ export class StackCanaries {
       busy.every(({ ID = '' }) => this.#watches.get(ID)?.phase === 'awaiting_promotion');
     this.#heldPolls = isHeld ? this.#heldPolls + 1 : 0;
     return lines;
+  }
+
+  /** A skipped canary is never active, so the stack's status does not name it. */
+  async warnOfSkipped(stack: string, revision: number): Promise<void> {
+    const context = this.#context;
+    const query = filtersQuery([`label=${STACK_LABEL}=${stack}`, `label=${CANARY_LABEL}`]);
+    const services = await context.api.get<ServiceObject[]>('/services', query).catch(() => []);
+    const skipped = services.filter(({ CanaryStatus }) => CanaryStatus?.Phase === 'skipped');
+    if (skipped.length === 0) return;
+    const revisions = await revisionsOf(context, stack).catch(() => []);
+    const own = revisions.find(({ Revision }) => Revision === revision);
+    if (!own) return;
+    const isOwn = ({ StartedAt = '' }) => Date.parse(StartedAt) >= Date.parse(own.CreatedAt);
+    for (const service of skipped)
+      await new CanaryWatch(context, this.#screen, isOwn).next(service);
   }
 
   /** By service ID. */

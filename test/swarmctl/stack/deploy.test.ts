@@ -333,3 +333,16 @@ test('--no-build needs no sources, and deploys the named or the current image', 
   serve(registry, { b });
   assert.deepEqual(await deployedImages('--no-build'), [`registry.test/a:2@${digest('2')}`, b]);
 });
+
+test('a deploy warns of the canaries that it skipped, and not of earlier ones', async () => {
+  const skipped = (Name: string, StartedAt: string) => ({
+    Spec: { Name, TaskTemplate: {} },
+    CanaryStatus: { Phase: 'skipped', StartedAt, Results: [], Message: 'canary skipped' },
+  });
+  serveWatches([jsonLines(status('deploying'), status('deployed'))], {
+    'GET /services': { json: [skipped('app_a', '2026-01-01'), skipped('app_b', '2026-01-03')] },
+    'GET /stacks/app/revisions': { json: [{ Revision: 1, CreatedAt: '2026-01-02' }] },
+  });
+  const { code, stderr } = await deploy('--quiet', '--resolve-image', 'never');
+  assert.deepEqual([code, stderr], [0, 'WARNING: app_b: canary skipped\n']);
+});
