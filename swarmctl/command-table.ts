@@ -207,7 +207,7 @@ const PROGRAM: Table = {
   inspect: () => import('./commands/system/inspect.ts'),
 };
 
-/** What users of Compose try first. */
+/** What users of Compose and Kubernetes try first. */
 const MISTAKEN_COMMANDS: Readonly<Record<string, string>> = {
   'swarmctl compose': `Compose's commands are under "swarmctl stack", as in "swarmctl stack up".`,
   'swarmctl deploy': 'Use "swarmctl stack deploy".',
@@ -215,6 +215,11 @@ const MISTAKEN_COMMANDS: Readonly<Record<string, string>> = {
   'swarmctl down': 'Use "swarmctl stack down".',
   'stack build': '"swarmctl stack deploy" builds the images whose sources changed.',
   'stack scale': 'Use "swarmctl service scale STACK_SERVICE=N", or set deploy.replicas.',
+  'swarmctl promote': 'Use "swarmctl service promote", "node promote" or "volume promote".',
+  'stack promote': 'Use "swarmctl service promote STACK_SERVICE".',
+  'service abort': '"swarmctl service rollback SERVICE" rejects a canary.',
+  'service autoscale': 'Use "swarmctl service update --autoscale min=2,max=20,cpu=70 SERVICE".',
+  'service canary': 'Use "swarmctl service update --canary steps=10/50,interval=1m SERVICE".',
   'cluster ls': '"swarmctl context ls" lists clusters, and "swarmctl node ls" their nodes.',
 };
 

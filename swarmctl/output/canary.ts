@@ -27,8 +27,10 @@ export function verdictText(
   { Share, Verdict, Reason }: CanaryComparison,
   index: number,
 ): string {
+  // A step that fails while its tasks start still has the previous share.
+  const share = Verdict === 'failed' ? Steps[index] : Share;
   // A canary can also fail after its last step, while it awaits promotion.
-  const step = index < Steps.length ? stepText(Steps, index, Share) : `the wait at ${Share}%`;
+  const step = index < Steps.length ? stepText(Steps, index, share) : `the wait at ${Share}%`;
   return `${step} ${VERDICTS[Verdict]}${Reason && `: ${Reason}`}`;
 }
 

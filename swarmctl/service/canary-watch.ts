@@ -67,6 +67,8 @@ export class CanaryWatch {
     else if (status.Phase !== known?.Phase) {
       const isAwaiting = status.Phase === 'awaiting_promotion';
       this.#screen.log([heading, ...(isAwaiting ? await this.#nextSteps(service, status) : [])]);
+      // The command exits with 0, although the release is unfinished.
+      if (isAwaiting && this.#screen.isQuiet) this.#warn(heading);
     }
     return isCanaryActive(status) ? [] : undefined;
   }
@@ -109,7 +111,8 @@ export class CanaryWatch {
       `${heading}, ${elapsed} of ${formatDuration(IntervalMs)}`,
       ...comparisonTable(live),
     ];
-    if (this.#context.isTerminal) return lines;
+    if (this.#context.isTerminal)
+      return [...lines, `  Ctrl-C detaches. To abort: swarmctl service rollback ${this.#name}`];
     const periodMs = Math.max(LOG_PERIOD_MIN_MS, IntervalMs / LOGS_PER_STEP);
     const period = `${Step}/${Math.floor(live.DurationMs / periodMs)}`;
     const isMidStep = live.DurationMs >= periodMs && live.DurationMs < IntervalMs;

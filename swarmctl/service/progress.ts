@@ -180,7 +180,8 @@ function throwIfCanaryFailed({ Spec, UpdateStatus }: ServiceObject, canary: Cana
   const notes = Spec.Labels?.[CANARY_LABEL]
     ? []
     : ['The restored spec has no canary policy: give --canary again with the next update.'];
-  throw new CliError([outcome, ...canary.failureLines(), ...notes].join('\n'));
+  const logs = `For the new version's last log lines, run "swarmctl why ${Spec.Name}".`;
+  throw new CliError([outcome, ...canary.failureLines(), logs, ...notes].join('\n'));
 }
 
 /** A command does not wait for the tasks that the autoscaler adds: they may never find a node. */

@@ -25,8 +25,8 @@ const swarmctl = (line: string, terminal?: FakeTerminal) =>
 const inTurn = (replies: Reply[]) => () =>
   (replies.length > 1 ? replies.shift() : replies[0]) ?? {};
 
-function canary(Phase: string, State: string, Verdict?: string): Reply {
-  const Results = Verdict ? [{ ...comparison, Verdict }] : [];
+function canary(Phase: string, State: string, Verdict?: string, Share = 10): Reply {
+  const Results = Verdict ? [{ ...comparison, Verdict, Share }] : [];
   const CanaryStatus = {
     ID: 'c1',
     Phase,
@@ -92,6 +92,7 @@ test('a wait shows live figures, survives a failover, and fails with the last fi
   const { code, stdout, stderr } = await swarmctl('update --force web', new FakeTerminal());
   assert.equal(code, 1);
   assert.match(stdout, /measuring step 1 of 1 \(10%\), 12s of 30s/);
+  assert.match(stdout, /Ctrl-C detaches.*service rollback web/);
   assert.match(stderr, /rolled back\ncanary of web: step 1 of 1 \(10%\) failed: cause/);
   for (const text of [stdout, stderr]) assert.match(text, FIGURES);
 });
@@ -119,4 +120,16 @@ test('a manual canary ends the wait with the next commands', async () => {
   const { code, stdout } = await swarmctl('update --force web');
   assert.equal(code, 0);
   assert.match(stdout, /service promote web\n.*service rollback web\n$/);
+  assert.match((await swarmctl('update -q --force web')).stderr, /WARNING: .*awaiting promotion/);
+});
+
+test('a canary that fails while starting names its step, and where its logs are', async () => {
+  serve([canary('failed', 'rollback_completed', 'failed', 0)]);
+  const { stderr } = await swarmctl('update --force web');
+  assert.match(stderr, /step 1 of 1 \(10%\) failed.*log lines, run "swarmctl why web"/s);
+});
+
+test('guessed commands name the real ones', async () => {
+  for (const line of ['stack promote', 'service autoscale', 'service abort'])
+    assert.match((await run(engine, line.split(' '))).stderr, /\(.*"swarmctl service \w+/);
 });
