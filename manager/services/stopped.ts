@@ -2,8 +2,8 @@ import { JobRun_State, type Service } from '../../proto/gen/swarm/objects.ts';
 import { runsOf, withStatus } from '../cron/advance.ts';
 import { ended, isActive } from '../cron/history.ts';
 import { withCronStatus } from '../cron/operations.ts';
-import { hasStableVersion } from '../model/canary.ts';
 import { awake, withCurrentScaleStatus } from '../model/autoscale.ts';
+import { hasStableVersion } from '../model/canary.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** Stops, starts or wakes a service. An unfinished update ends, since every new task gets the current spec. */
