@@ -7,6 +7,7 @@ import {
   type StackService,
 } from '../../proto/gen/swarm/stacks.ts';
 import { isSleeping } from '../model/autoscale.ts';
+import { activeCanary, stableVersionOf } from '../model/canary.ts';
 import { isJob } from '../model/modes.ts';
 import { servingOf } from '../model/serving.ts';
 import { nameOf } from '../model/specs.ts';
@@ -29,7 +30,11 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
         (last, { wasStopped, meta }) => Math.max(last, (wasStopped && meta?.version?.index) || 0),
         0,
       );
-    const progress = healthOf(tx, service, { now, sinceIndex });
+    // `stack start` and `stack run` must not wait for a promotion.
+    const stable = activeCanary(service)
+      ? { ...stableVersionOf(service), canaryStatus: undefined }
+      : service;
+    const progress = healthOf(tx, stable, { now, sinceIndex });
     members.push({
       ...statusOf(tx, name, { key, progress }),
       ID: service.id,

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TimeSlices } from '../../../common/async/time-slices.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
 import { filesIn } from '../../../manager/model/specs.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { stackMembers } from '../../../manager/stacks/members.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { SetStackLimitsRequest } from '../../../proto/gen/swarm/stack_limits.ts';
 import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
@@ -45,6 +47,22 @@ test('a deploy waits for a manual canary beyond its timeout, and scales down onl
   await bench.stack.settle();
   assert.equal(await bench.stack.state(), 'deployed 2');
   assert.deepEqual(bench.ids(), ids);
+});
+
+test('stack start and run wait for the stable version, and not for a promotion', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: MANUAL });
+  await bench.release('v2', Phase.AWAITING_PROMOTION);
+  await bench.act('stop');
+  await bench.untilRunning('');
+  await bench.act('start');
+  await bench.plane.run(60_000);
+  const { store, clock } = bench.plane;
+  const steps = store.view((tx) => stackMembers(tx, 'app', clock.now()));
+  const [member] = await new TimeSlices({ clock }, 'test').run(steps);
+  assert.deepEqual(
+    [member?.State, member?.Started, member?.UpToDate, member?.CanaryID],
+    ['ready', true, 2, bench.status.id],
+  );
 });
 
 for (const replicas of [2, 3]) {
