@@ -149,7 +149,10 @@ export function conditionsOf(
     return about(name, `Run "swarmctl stack history ${name}".`, [deployFailed(stack, isFiring)]);
   }
   const service = tx.get(type, id);
-  if (!service || service.stopped || service.oneOff) return [];
+  if (!service || service.oneOff) return [];
+  const { name } = serviceRef(service);
+  // If a stop resolved this alert, the next start would raise it again.
+  if (service.stopped) return about(name, why(name), [canaryFailed(service, now)]);
   // Only the explanations of `swarmctl why` need the nodes' load and the Raft members.
   const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
   const found = isJob(service)
@@ -159,7 +162,6 @@ export function conditionsOf(
         updateFailed(context, service, isFiring),
         ...slotConditions(context, service, isFiring),
       ];
-  const { name } = serviceRef(service);
   return about(name, why(name), [...found, dataLeftBehind(context, service)]);
 }
 

@@ -153,3 +153,13 @@ test('a scale-up without a suitable node raises one alert', async (t) => {
   await world.task('web', { slot: 2, ...UNPLACED });
   assert.deepEqual(await world.after(900), ['firing autoscale-blocked web']);
 });
+
+test("a stop and a start do not repeat a failed canary's alert", async (t) => {
+  const world = await start(t);
+  await setCanary(world, Phase.FAILED, UpdateState.ROLLBACK_COMPLETED);
+  assert.deepEqual(await world.after(10), ['firing canary-failed web']);
+  for (const stopped of [{ isOnDemand: false }, undefined]) {
+    await world.patch('service', 'webid', { stopped, updateStatus: undefined });
+    assert.deepEqual(await world.after(10), ['firing canary-failed web']);
+  }
+});
