@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,10 +55,15 @@ test('a short command loads none of the expensive modules of Node.js', async () 
 
 test('modules of Node.js that are loaded on first use work', async () => {
   // The path of a Docker context has a hash of its name.
-  const env = { HOME: newHome(), DOCKER_CONTEXT: 'missing' };
+  const env = { HOME: newHome(), DOCKER_CONTEXT: 'prod' };
+  const hash = createHash('sha256').update('prod').digest('hex');
+  const context = join(env.HOME, '.docker/contexts/meta', hash);
+  const Endpoints = { docker: { Host: `unix://${env.HOME}/prod.sock` } };
+  fs.mkdirSync(context, { recursive: true });
+  fs.writeFileSync(join(context, 'meta.json'), JSON.stringify({ Name: 'prod', Endpoints }));
   const args = [join(directory, 'swarmctl.cjs'), 'node', 'ls'];
   await assert.rejects(promisify(execFile)(process.execPath, args, { env }), {
-    stderr: /\.docker\/contexts\/meta\/[\da-f]{64}\/meta\.json is missing/,
+    stderr: /prod\.sock/,
   });
 });
 
