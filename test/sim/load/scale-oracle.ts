@@ -17,7 +17,7 @@ const SLACK_MS = 8_000;
 /** The autoscaler's tolerance, plus noise. */
 const TOLERANCE = 1.2;
 
-export function fewestReplicasFor(rps: number): number {
+function fewestReplicasFor(rps: number): number {
   return Math.min(MAX_REPLICAS, Math.ceil(rps / RPS_PER_REPLICA / TOLERANCE));
 }
 

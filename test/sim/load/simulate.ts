@@ -15,10 +15,10 @@ import { SimCluster } from '../cluster/sim-cluster.ts';
 import { outcomeOf, type RunInit, type RunResult } from '../run.ts';
 import { Trace } from '../world/trace.ts';
 import { Violation, World } from '../world/world.ts';
-import { type App, countOf, imageOf, isInStack, serviceOf, TARGETS } from './apps.ts';
+import { type App, countOf, imageOf, isInStack, MAX_REPLICAS, serviceOf, TARGETS } from './apps.ts';
 import { CanaryOracle } from './canary-oracle.ts';
 import { scheduleFailovers } from './failovers.ts';
-import { fewestReplicasFor, replicasFor, watchScaling } from './scale-oracle.ts';
+import { replicasFor, watchScaling } from './scale-oracle.ts';
 import { describeService, traceReleases } from './trace-releases.ts';
 import { Traffic } from './traffic.ts';
 import { pick, RATES, Users } from './users.ts';
@@ -201,7 +201,7 @@ function problemOf(tx: ReadTx, app: App): string {
     'a task is marked or outdated': tasks.some(
       (task) => task.canary || imageOf(task.spec) !== imageOf(spec?.task),
     ),
-    'too few replicas': countOf(service) < fewestReplicasFor(app.rps),
+    'too few replicas': countOf(service) < Math.min(MAX_REPLICAS, replicasFor(app.rps)),
     'too many replicas': countOf(service) > Math.max(app.min, replicasFor(app.rps)),
     'its limit is wrong': (autoscaleStatus?.limit !== undefined) !== (app.rps === RATES.at(-1)),
   };
