@@ -24,7 +24,7 @@ describe('the backup commands', { skip: noLab }, () => {
   let lab: Lab;
   let s3: BackupServer;
   let watchers: Conversation[] = [];
-  const secrets = ['canary'];
+  const secrets = ['canary-', 'canary é'];
   const outputs: string[] = [];
 
   async function attempt(script: string) {
