@@ -58,6 +58,8 @@ async function wake(): Promise<Figure[]> {
   const flags = ['-sSf', '-o/dev/null', '-w%{time_total}', '-HHost: sleepy.test'];
   const { code, stdout, stderr } = await lab.client('curl', ...flags, lab.address('worker-2'));
   assert.equal(code, 0, stderr);
+  // The answer can precede the task's status, and the next round would then find it awake.
+  await timeUntil('the task runs', isAnyRunning);
   return figure(1000 * Number(stdout));
 }
 
