@@ -28,21 +28,6 @@ export {
   type RestoreInit,
   restoreBackup,
 } from './backup/restore-backup.ts';
-export { maySeeBackup, maySeeRun } from './backup-runs/access.ts';
-export type {
-  BackupExecutor,
-  BackupJob,
-  ClusterArchiver,
-  Expiry,
-  RepositoryKind,
-  RestoreJob,
-  RunRef,
-} from './backup-runs/executor.ts';
-export { chooseTarget } from './backup-runs/operations.ts';
-export { planRestore, validateRestore } from './backup-runs/restore/plan.ts';
-export { backupVolumesOf } from './backup-runs/stack-volumes.ts';
-export { callTarget, requireTarget } from './backup-runs/target-calls.ts';
-export { validateTargetAccess } from './backup-runs/target-spec.ts';
 export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
@@ -68,6 +53,58 @@ export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
 export { nextRunOf, readCronSettings } from './cron/advance.ts';
+export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
+export type {
+  BackupExecutor,
+  BackupJob,
+  ClusterArchiver,
+  Expiry,
+  RepositoryKind,
+  RestoreJob,
+  RunRef,
+} from './data/backups/executor.ts';
+export { chooseTarget } from './data/backups/operations.ts';
+export { backupVolumesOf } from './data/backups/stack-volumes.ts';
+export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
+export { validateTargetAccess } from './data/backups/targets/spec.ts';
+export { tasksMounting } from './data/operations/holds/holds.ts';
+export { holdVolume, type LeasedHold } from './data/operations/holds/leased-hold.ts';
+export type {
+  CopyOptions,
+  CopyProgress,
+  Transfer,
+  VolumeCopier,
+} from './data/operations/sources/move/copier.ts';
+export { requireIdle } from './data/operations/sources/move/plan.ts';
+export { defaultMoveTarget, resolveMoveSource } from './data/operations/sources/move/source.ts';
+export {
+  describePromotion,
+  previewPromotion,
+} from './data/operations/sources/promotion/describe.ts';
+export { authorizePromotion } from './data/operations/sources/promotion/operations.ts';
+export { planRestore, validateRestore } from './data/operations/sources/restore/plan.ts';
+export {
+  type OwnedVolume,
+  removableVolume,
+  standbyNodeIds,
+  volumesOfStack,
+} from './data/records/stack-volumes.ts';
+export {
+  forkBackup,
+  type LostClusterComponents,
+  planFork,
+  type RecoveryOptions,
+} from './data/recovery/lost-cluster.ts';
+export { recoveryStatus } from './data/recovery/status.ts';
+export { type UsedImage, usedImages } from './data/recovery/used-images.ts';
+export type {
+  KeepRequest,
+  Promotion,
+  StandbyCopier,
+  StandbyRef,
+  StandbySync,
+  StoredStandby,
+} from './data/standby/copier.ts';
 export { scaleLimitOf } from './findings/autoscale-findings.ts';
 export { failedRelease } from './findings/canary-findings.ts';
 export { diagnose } from './findings/diagnose.ts';
@@ -143,14 +180,6 @@ export { homeCopies, snapshotGroup } from './model/volumes/snapshot-group.ts';
 export { isStandbyOverdue, standbyAgeMs } from './model/volumes/standby.ts';
 export { oneOffStatus } from './one-off/status.ts';
 export { loadNodes } from './orchestrator/placement.ts';
-export {
-  forkBackup,
-  type LostClusterComponents,
-  planFork,
-  type RecoveryOptions,
-} from './recovery/lost-cluster.ts';
-export { recoveryStatus } from './recovery/status.ts';
-export { type UsedImage, usedImages } from './recovery/used-images.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export { runsOnPlatform } from './scheduler/filters/platform.ts';
@@ -165,16 +194,6 @@ export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revis
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { storedData } from './stacks/stored-data.ts';
 export { withStackLabel } from './stacks/validate.ts';
-export type {
-  KeepRequest,
-  Promotion,
-  StandbyCopier,
-  StandbyRef,
-  StandbySync,
-  StoredStandby,
-} from './standby/copier.ts';
-export { describePromotion, previewPromotion } from './standby/promotion/describe.ts';
-export { authorizePromotion } from './standby/promotion/operations.ts';
 export type { ManagerInit, ManagerMode } from './startup/init.ts';
 export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
 export { outOfSequence } from './store/errors.ts';
@@ -190,14 +209,3 @@ export type {
   StoreChange,
 } from './store/types.ts';
 export type * from './types.ts';
-export { tasksMounting } from './volumes/holds/holds.ts';
-export { holdVolume, type LeasedHold } from './volumes/holds/leased-hold.ts';
-export type { CopyOptions, CopyProgress, Transfer, VolumeCopier } from './volumes/moves/copier.ts';
-export { requireIdle } from './volumes/moves/plan.ts';
-export { defaultMoveTarget, resolveMoveSource } from './volumes/moves/source.ts';
-export {
-  type OwnedVolume,
-  removableVolume,
-  standbyNodeIds,
-  volumesOfStack,
-} from './volumes/stack-volumes.ts';

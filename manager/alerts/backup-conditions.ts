@@ -2,9 +2,9 @@
 
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
-import { type BackupProblem, holdsAt, targetBackupProblems } from '../backup-runs/problems.ts';
-import { namesOf } from '../backup-runs/records.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
+import { type BackupProblem, holdsAt, targetBackupProblems } from '../data/backups/problems.ts';
+import { namesOf } from '../data/backups/records.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { after, type Found } from './condition.ts';
 

@@ -14,8 +14,8 @@ import {
   NodeState,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
-import { targetBackupProblems } from '../backup-runs/problems.ts';
 import { runsOf } from '../cron/advance.ts';
+import { targetBackupProblems } from '../data/backups/problems.ts';
 import { backedUpVolumes } from '../findings/backup-findings.ts';
 import type { Context } from '../findings/context.ts';
 import { cronFindings } from '../findings/cron-findings.ts';

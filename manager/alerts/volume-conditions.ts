@@ -2,8 +2,8 @@
 
 import { PAUSE_EXCEEDED } from '../../common/backups/snapshot.ts';
 import type { FindingKind } from '../../common/findings.ts';
-import { volumeBackupProblems } from '../backup-runs/problems.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
+import { volumeBackupProblems } from '../data/backups/problems.ts';
 import { reportedGroup, standbyProblems } from '../findings/standby-findings.ts';
 import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
 import { standbyOverdueAt } from '../model/volumes/standby.ts';

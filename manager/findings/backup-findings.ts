@@ -8,8 +8,8 @@ import {
   holdsAt,
   targetBackupProblems,
   volumeBackupProblems,
-} from '../backup-runs/problems.ts';
-import { namesOf } from '../backup-runs/records.ts';
+} from '../data/backups/problems.ts';
+import { namesOf } from '../data/backups/records.ts';
 import { usesOf } from '../model/volumes/claims.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { snapshotGroup } from '../model/volumes/snapshot-group.ts';

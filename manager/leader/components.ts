@@ -3,12 +3,12 @@ import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import type { PostWebhook } from '../alerts/post-webhook.ts';
-import type { BackupExecutor, ClusterArchiver } from '../backup-runs/executor.ts';
 import type { ManagerSecurity } from '../ca/index.ts';
 import type { CertificatePorts } from '../certificates/controller.ts';
+import type { BackupExecutor, ClusterArchiver } from '../data/backups/executor.ts';
+import type { VolumeCopier } from '../data/operations/sources/move/copier.ts';
+import type { StandbyCopier } from '../data/standby/copier.ts';
 import type { GossipOpinion } from '../dispatcher/liveness.ts';
-import type { StandbyCopier } from '../standby/copier.ts';
-import type { VolumeCopier } from '../volumes/moves/copier.ts';
 
 /** What the leader needs from the daemon. */
 export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {

@@ -4,8 +4,6 @@ import { WebhookNotifier } from '../alerts/webhook-notifier.ts';
 import { Allocator } from '../allocator/allocator.ts';
 import { ConflictLog } from '../allocator/conflict-log.ts';
 import { Autoscaler } from '../autoscale/controller.ts';
-import { BackupRunner } from '../backup-runs/run-controller.ts';
-import { BackupScheduler } from '../backup-runs/schedule-controller.ts';
 import { RootRotator } from '../ca/index.ts';
 import { JoinReaper } from '../ca/join-reaper.ts';
 import { CanaryController } from '../canary/controller.ts';
@@ -13,6 +11,14 @@ import { CertificateController } from '../certificates/controller.ts';
 import { CertificatePruner } from '../certificates/pruner.ts';
 import { LimitLog } from '../cluster/limit-log.ts';
 import { CronScheduler } from '../cron/controller.ts';
+import { BackupRunner } from '../data/backups/run-controller.ts';
+import { BackupScheduler } from '../data/backups/schedules/controller.ts';
+import { HoldExpiry } from '../data/operations/holds/expiry.ts';
+import { VolumeMover } from '../data/operations/sources/move/mover.ts';
+import { ProtectionKeeper } from '../data/policies/keeper.ts';
+import { AccessKeeper } from '../data/records/access-keeper.ts';
+import { ClaimKeeper } from '../data/records/claim-keeper.ts';
+import { StandbyController } from '../data/standby/controller.ts';
 import { GrantKeyRotator } from '../dispatcher/grant-keys.ts';
 import { AutoRebalancer } from '../maintenance/auto-rebalancer.ts';
 import { Drainer } from '../maintenance/drainer.ts';
@@ -23,14 +29,8 @@ import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
-import { ProtectionKeeper } from '../protection/keeper.ts';
 import { HistoryRecorder } from '../samples/history/recorder.ts';
 import { StackReconciler } from '../stacks/controller.ts';
-import { StandbyController } from '../standby/controller.ts';
-import { AccessKeeper } from '../volumes/access-keeper.ts';
-import { ClaimKeeper } from '../volumes/claim-keeper.ts';
-import { HoldExpiry } from '../volumes/holds/expiry.ts';
-import { VolumeMover } from '../volumes/moves/mover.ts';
 
 /** The leader's controllers in start order, each with the `module` of its log lines. */
 export const CONTROLLERS = [

@@ -8,6 +8,7 @@ import {
   type Key,
   keysFor,
 } from '../controller/controller.ts';
+import { beginMove } from '../data/operations/sources/move/operations.ts';
 import { stableVersionOf } from '../model/canary.ts';
 import { isJob } from '../model/modes.ts';
 import { isDraining } from '../model/nodes.ts';
@@ -17,7 +18,6 @@ import { isActive } from '../model/volumes/moves.ts';
 import { loadNodes } from '../orchestrator/placement.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
-import { beginMove } from '../volumes/moves/operations.ts';
 import { type RemainingVolume, remainingOn } from './remaining.ts';
 import { moveOf, volumeTarget } from './volume-steps.ts';
 

@@ -20,12 +20,12 @@ import { NodeSpec_Availability as Availability, NodeSpec } from '../../proto/gen
 import { auditChange } from '../admission/audit.ts';
 import { admitFeatures, checkFeatures } from '../admission/feature-gate.ts';
 import { type ControlContext, now, requireObject, writeObject } from '../admission/write.ts';
+import { abandonMove } from '../data/operations/sources/move/steps.ts';
 import { modeOf } from '../model/modes.ts';
 import { isRunnable } from '../model/tasks.ts';
 import { isActive } from '../model/volumes/moves.ts';
 import { planRebalance, type RebalancePlan } from '../orchestrator/rebalance.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { abandonMove } from '../volumes/moves/steps.ts';
 
 /** What the feature gate is asked about before a rebalance writes to any task. */
 const PLANNED = { before: undefined, after: Task.fromPartial({ plannedMove: {} }) };

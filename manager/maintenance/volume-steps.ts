@@ -8,6 +8,7 @@ import {
   type VolumeOwner,
 } from '../../proto/gen/swarm/objects.ts';
 import { Placement } from '../../proto/gen/swarm/specs.ts';
+import { BIND_HINT, moveGroup, planMove } from '../data/operations/sources/move/plan.ts';
 import { asReplacement } from '../model/mobility.ts';
 import { nodeName } from '../model/node-name.ts';
 import { ownerName } from '../model/volumes/claims.ts';
@@ -20,7 +21,6 @@ import { contextAfterMove } from '../scheduler/context.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
 import type { ReadTx } from '../store/types.ts';
-import { BIND_HINT, moveGroup, planMove } from '../volumes/moves/plan.ts';
 import type { RemainingVolume } from './remaining.ts';
 
 export type VolumeTarget = { readonly nodeId: string } | { readonly problem: string };

@@ -15,8 +15,9 @@ import {
 import type { Subject } from '../admission/policy/judge.ts';
 import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
-import { authorizeBackup, authorizeCancel, authorizeRestoreRole } from '../backup-runs/access.ts';
 import { authorizeRenewal } from '../certificates/operations.ts';
+import { authorizeBackup, authorizeCancel, authorizeRestoreRole } from '../data/backups/access.ts';
+import { authorizePromotion } from '../data/operations/sources/promotion/operations.ts';
 import { authorizeOneOff } from '../one-off/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
 import {
@@ -25,7 +26,6 @@ import {
   authorizeRollback,
   pinRevision,
 } from '../stacks/policy/requests.ts';
-import { authorizePromotion } from '../standby/promotion/operations.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 
 export type OperationName = keyof ControlService;

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { hasMoveEnded, type VolumeMoveObject } from '../../common/docker/api-volume-move.ts';
-import { RACY_MS } from '../../worker/engine/transfer/file-stamp.ts';
+import { RACY_MS } from '../../worker/engine/data/transfer/file-stamp.ts';
 import { Api } from './support/api.ts';
 import { image, Lab } from './support/lab.ts';
 import { type Figure, print } from './support/report.ts';

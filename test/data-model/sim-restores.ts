@@ -1,6 +1,6 @@
 import { isSwarmError } from '../../common/errors.ts';
-import { namesOf } from '../../manager/backup-runs/records.ts';
-import { restoreJob } from '../../manager/backup-runs/restore/steps.ts';
+import { namesOf } from '../../manager/data/backups/records.ts';
+import { restoreJob } from '../../manager/data/operations/sources/restore/steps.ts';
 import { volumeNames } from '../../manager/model/volumes/holds.ts';
 import {
   isUnfinished,

@@ -1,7 +1,7 @@
 import { isStale } from '../../common/volume-stamp.ts';
+import { relativesOf } from '../../manager/data/standby/group.ts';
 import { runningPromotion } from '../../manager/model/volumes/standby.ts';
 import { homeOf } from '../../manager/model/volumes/standby-home.ts';
-import { relativesOf } from '../../manager/standby/group.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
 import { forkNumber } from './forks.ts';

@@ -25,6 +25,13 @@ import { SharedMemory } from './container/shared-memory.ts';
 import { Starter } from './container/starter.ts';
 import { ContainerTable } from './container/table.ts';
 import { WriteGate } from './container/write-gate.ts';
+import { BackupJobs } from './data/restic/jobs.ts';
+import { Restic } from './data/restic/restic.ts';
+import { VolumeSnapshots } from './data/snapshot/snapshots.ts';
+import { VolumeStandbys } from './data/standby/standbys.ts';
+import { Staging } from './data/transfer/staging.ts';
+import { runOperation } from './data/transfer/transfer-process.ts';
+import { VolumeTransfers } from './data/transfer/transfers.ts';
 import { EngineDatabase } from './database.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { EventBus } from './events.ts';
@@ -40,13 +47,6 @@ import {
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
-import { BackupJobs } from './restic/jobs.ts';
-import { Restic } from './restic/restic.ts';
-import { VolumeSnapshots } from './snapshot/snapshots.ts';
-import { VolumeStandbys } from './standby/standbys.ts';
-import { Staging } from './transfer/staging.ts';
-import { runOperation } from './transfer/transfer-process.ts';
-import { VolumeTransfers } from './transfer/transfers.ts';
 import { InjectedFiles } from './volume/injected-files.ts';
 import { Volumes } from './volume/volumes.ts';
 

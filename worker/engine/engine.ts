@@ -28,17 +28,17 @@ import { shownLinks } from './container/links.ts';
 import { type ProcessTable, processesByPs, processTable } from './container/process-table.ts';
 import { stopForShutdown } from './container/shutdown.ts';
 import { statsSample } from './container/stats.ts';
+import type { BackupJobs } from './data/restic/jobs.ts';
+import type { Restic } from './data/restic/restic.ts';
+import type { VolumeSnapshots } from './data/snapshot/snapshots.ts';
+import type { VolumeStandbys } from './data/standby/standbys.ts';
+import type { VolumeTransfers } from './data/transfer/transfers.ts';
 import { attach } from './exec/attach.ts';
 import { runHooks } from './exec/lifecycle-hooks.ts';
 import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
-import type { BackupJobs } from './restic/jobs.ts';
-import type { Restic } from './restic/restic.ts';
-import type { VolumeSnapshots } from './snapshot/snapshots.ts';
-import type { VolumeStandbys } from './standby/standbys.ts';
-import type { VolumeTransfers } from './transfer/transfers.ts';
 import type {
   AttachOptions,
   Container,

@@ -16,11 +16,11 @@ import { POLICY_FEATURES, ROUTES } from '../../admission/features.ts';
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { policyLabelOf } from '../../admission/service/policy-labels.ts';
+import { ADOPTION } from '../../data/records/operations.ts';
 import { nameOf } from '../../model/specs.ts';
 import { refuseRotatedName } from '../../secrets/operations.ts';
 import { emptyObject } from '../../store/kinds.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx } from '../../store/types.ts';
-import { ADOPTION } from '../../volumes/operations.ts';
 
 export type Guard<Request> = (tx: ReadTx, request: Request) => void;
 

@@ -5,11 +5,11 @@ import type { Info } from '../../../common/docker/api-types.ts';
 import { humanSize } from '../../../common/docker/units.ts';
 import { plural } from '../../../common/text.ts';
 import { checkFree } from '../../archive-files.ts';
-import { download } from '../../backup/download.ts';
-import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiError } from '../../client.ts';
 import { type Context, describeError, print } from '../../context.ts';
+import type { BackupManifest } from '../../swarm/backup-manifest.ts';
+import { download } from '../../swarm/download-backup.ts';
 
 interface BackupFlags {
   output?: string;

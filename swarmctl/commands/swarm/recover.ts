@@ -2,11 +2,11 @@ import { createReadStream } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import type { Info, NodeObject } from '../../../common/docker/api-types.ts';
-import { checkBackup } from '../../backup/check-backup.ts';
-import type { BackupManifest } from '../../backup/manifest.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { confirm, promptSecret } from '../../options/prompt.ts';
+import type { BackupManifest } from '../../swarm/backup-manifest.ts';
+import { checkBackup } from '../../swarm/check-backup.ts';
 import { describeBackup } from './backup.ts';
 
 interface RecoverFlags {

@@ -57,7 +57,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /backup-targets/{id}/update': ['admin', 'backup-target.update'],
   'POST /backup-targets/{id}/verify': ['admin', 'backup-target.verify'],
   'DELETE /backup-targets/{id}': ['admin', 'backup-target.remove'],
-  // manager/backup-runs/access.ts checks the stack of each volume, backup and run.
+  // manager/data/backups/access.ts checks the stack of each volume, backup and run.
   'GET /stacks/{id}/backup-volumes': ['deploy', 'stack.list-backup-volumes'],
   'GET /backups': ['deploy', 'backup.list', { anyStack: true }],
   'POST /backups/create': ['deploy', 'backup.create', { anyStack: true }],

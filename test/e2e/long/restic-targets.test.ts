@@ -6,7 +6,7 @@ import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { Retention } from '../../../proto/gen/swarm/protection.ts';
-import { nodeAccess } from '../../../worker/engine/restic/access.ts';
+import { nodeAccess } from '../../../worker/engine/data/restic/access.ts';
 import { setXattr } from '../../../worker/runtime/file-syscalls.ts';
 import { plainRestic, startS3, startSftp } from '../../support/backup-servers.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
@@ -23,7 +23,7 @@ import {
   signal,
   smallDisk,
   targetAt,
-} from '../../worker/engine/restic/rig.ts';
+} from '../../worker/engine/data/restic/rig.ts';
 import {
   ACL,
   AS_ROOT,
@@ -31,7 +31,7 @@ import {
   MIB,
   plantTree,
   snapshot,
-} from '../../worker/engine/transfer/trees.ts';
+} from '../../worker/engine/data/transfer/trees.ts';
 
 const PLACES: Record<string, (dir: string) => Promise<Place>> = {
   directory: async (dir) => ({ address: `${dir}/my backups`, repositoryDir: `${dir}/my backups` }),

@@ -6,8 +6,6 @@ import { after, afterEach, before, beforeEach, describe, type TestContext, test 
 import { promisify } from 'node:util';
 import { buildDebianImage } from '../../lab/debian-images.ts';
 import { eventually } from '../../support/eventually.ts';
-import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
-import { once } from '../../worker/engine/rootfs.ts';
 import {
   cannotMount,
   onFilesystem,
@@ -15,14 +13,16 @@ import {
   runTask,
   shell,
   take,
-} from '../../worker/engine/snapshot/snapshot-lab.ts';
+} from '../../worker/engine/data/snapshot/snapshot-lab.ts';
 import {
   MMAP,
   POSTGRES,
   PYTHON,
   PYTHON_BINDS,
   SQLITE,
-} from '../../worker/engine/snapshot/writers.ts';
+} from '../../worker/engine/data/snapshot/writers.ts';
+import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
+import { once } from '../../worker/engine/rootfs.ts';
 
 const SNAPSHOTS = 20;
 const run = promisify(execFile);

@@ -7,13 +7,12 @@ import { after, afterEach, before, beforeEach, describe, type TestContext, test 
 import { systemClock } from '../../../common/async/clock.ts';
 import { deferred } from '../../../common/async/deferred.ts';
 import type { SnapshotHook } from '../../../common/backups/snapshot.ts';
-import { Watchdog } from '../../../worker/engine/snapshot/watchdog.ts';
+import { Watchdog } from '../../../worker/engine/data/snapshot/watchdog.ts';
 import { freezerState, setFrozen } from '../../../worker/runtime/freezer.ts';
 import { readOrEmptySync } from '../../../worker/runtime/optional-files.ts';
 import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
 import { kernelLacks } from '../../support/skips.ts';
-import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
-import type { Fault } from '../../worker/engine/snapshot/dying-daemon.ts';
+import type { Fault } from '../../worker/engine/data/snapshot/dying-daemon.ts';
 import {
   freezerOfContainer,
   isFrozen,
@@ -25,7 +24,8 @@ import {
   type Take,
   take,
   volumesDir,
-} from '../../worker/engine/snapshot/snapshot-lab.ts';
+} from '../../worker/engine/data/snapshot/snapshot-lab.ts';
+import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
 
 const DAEMON = new URL(
   `../../worker/engine/snapshot/dying-daemon${extname(import.meta.url)}`,

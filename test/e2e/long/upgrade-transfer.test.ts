@@ -7,8 +7,14 @@ import { test } from 'node:test';
 import { NodeVolumeCopier } from '../../../swarmd/node-rpc/volume-copier.ts';
 import { checkoutOf } from '../../compat/checkout.ts';
 import { RELEASES } from '../../compat/releases.ts';
-import { accessTo, type VolumeNode, volumeNode } from '../../worker/engine/transfer/nodes.ts';
-import { AS_ROOT, MIB, plantTree, snapshot, writeAt } from '../../worker/engine/transfer/trees.ts';
+import { accessTo, type VolumeNode, volumeNode } from '../../worker/engine/data/transfer/nodes.ts';
+import {
+  AS_ROOT,
+  MIB,
+  plantTree,
+  snapshot,
+  writeAt,
+} from '../../worker/engine/data/transfer/trees.ts';
 
 const { signal } = new AbortController();
 const { commit } = RELEASES.find(({ version }) => version === '0.2.0') ?? assert.fail();
@@ -20,7 +26,7 @@ for (const leader of ['0.2.0', 'current']) {
     AS_ROOT,
     async (t) => {
       const old: VolumeNode = {
-        ...(await (await released('test/worker/engine/transfer/nodes.js')).volumeNode(t)),
+        ...(await (await released('test/worker/engine/data/transfer/nodes.js')).volumeNode(t)),
         serveTransfer: (await released('swarmd/node-rpc/serve-transfer.js')).serveTransfer,
       };
       const nodes = { old, new: await volumeNode(t) };

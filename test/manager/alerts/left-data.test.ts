@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { adoptCopy } from '../../../manager/volumes/adopt.ts';
+import { adoptCopy } from '../../../manager/data/records/adopt.ts';
 import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
 import { volumeRecord } from '../findings/volume-record.ts';
 import { AlertWorld } from './alert-world.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { forkTasks } from '../../../manager/data/recovery/fork-tasks.ts';
 import { imageOf } from '../../../manager/model/specs.ts';
-import { forkTasks } from '../../../manager/recovery/fork-tasks.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { service } from '../stacks/models.ts';
 import { CanaryBench, MANUAL, web } from './bench.ts';

@@ -7,7 +7,7 @@ import { Drainer } from '../../../manager/maintenance/drainer.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability, NodeSpec } from '../../../proto/gen/swarm/specs.ts';
 import { runnerOf } from '../../support/run-controller.ts';
-import { hangs, MoveBench, type ServiceOptions } from '../volumes/move-bench.ts';
+import { hangs, MoveBench, type ServiceOptions } from '../data/records/move-bench.ts';
 
 const nodeA = (tx: ReadTx) => tx.get('node', 'a') as Node;
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { transfersOf } from '../../../manager/data/operations/node-calls.ts';
 import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { isActive, phaseName } from '../../../manager/model/volumes/moves.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
-import { transfersOf } from '../../../manager/volumes/moves/copier-calls.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import type { SimTransfers } from '../cluster/sim-transfers.ts';
 import type { SimWorker } from '../cluster/sim-worker.ts';

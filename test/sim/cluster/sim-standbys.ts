@@ -7,8 +7,8 @@ import type {
   StandbyCopier,
   StandbySync,
   StoredStandby,
-} from '../../../manager/standby/copier.ts';
-import { checkSuccessor, isRedundant } from '../../../worker/engine/standby/rules.ts';
+} from '../../../manager/data/standby/copier.ts';
+import { checkSuccessor, isRedundant } from '../../../worker/engine/data/standby/rules.ts';
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';

@@ -1,6 +1,9 @@
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
-import type { Transfer, VolumeCopier } from '../../../manager/volumes/moves/copier.ts';
+import type {
+  Transfer,
+  VolumeCopier,
+} from '../../../manager/data/operations/sources/move/copier.ts';
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import {
   checkReplaceable,

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import { silentLogger } from '../../../common/logger.ts';
+import type { VolumeCopier } from '../../../manager/data/operations/sources/move/copier.ts';
+import { VolumeMover } from '../../../manager/data/operations/sources/move/mover.ts';
 import { claimVolume } from '../../../manager/model/volumes/claims.ts';
-import type { VolumeCopier } from '../../../manager/volumes/moves/copier.ts';
-import { VolumeMover } from '../../../manager/volumes/moves/mover.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../../proto/gen/swarm/types.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
-import { hangs } from '../../manager/volumes/move-bench.ts';
+import { hangs } from '../../manager/data/records/move-bench.ts';
 import { runnerOf } from '../../support/run-controller.ts';
 import { apiBench, NODE_ID } from './bench.ts';
 

@@ -14,7 +14,7 @@ import { type BundleHeader, BundleReader } from '../../../swarmd/recovery/bundle
 import { chooseState } from '../../../swarmd/recovery/choose-state.ts';
 import { sha256 } from '../../../worker/runtime/image/documents.ts';
 import { MediaType } from '../../../worker/runtime/image/types.ts';
-import { backup, LostWorld } from '../../manager/recovery/lost-world.ts';
+import { backup, LostWorld } from '../../manager/data/recovery/lost-world.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const blobPath = (blob: string) => `blobs/${sha256(blob).replace(':', '/')}`;

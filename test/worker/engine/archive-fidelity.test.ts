@@ -10,7 +10,7 @@ import { unpackTree } from '../../../swarmctl/copy/unpack-tree.ts';
 import { readTree, readWhole } from '../../../worker/engine/archive/read.ts';
 import { writeTree } from '../../../worker/engine/archive/write.ts';
 import { RootedFs } from '../../../worker/runtime/rooted-fs.ts';
-import { AS_ROOT, MIB, plantTree, scratch, snapshot } from './transfer/trees.ts';
+import { AS_ROOT, MIB, plantTree, scratch, snapshot } from './data/transfer/trees.ts';
 
 const GNU = [
   '--numeric-owner',

@@ -8,8 +8,8 @@ import {
   makeMountPoints,
 } from '../../../../worker/engine/volume/mount-points.ts';
 import { mountRequests } from '../../../../worker/engine/volume/mounts.ts';
-import { volumeNode } from '../transfer/nodes.ts';
-import { AS_ROOT } from '../transfer/trees.ts';
+import { volumeNode } from '../data/transfer/nodes.ts';
+import { AS_ROOT } from '../data/transfer/trees.ts';
 
 test("a confined task mounts only its stack's copies, reported or not", AS_ROOT, async (t) => {
   const { volumes } = await volumeNode(t);

@@ -1,0 +1,92 @@
+// What callers other than admins may do with backups.
+
+import { type Caller, roleHas } from '../../../common/access.ts';
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import { isSlotVolumeName } from '../../../common/volume-stamp.ts';
+import {
+  type BackupRun,
+  type BackupRunRef,
+  BackupRun_Phase as Phase,
+  type StartBackupRequest,
+  type StartRestoreRequest,
+} from '../../../proto/gen/swarm/backups.ts';
+import { Mount } from '../../../proto/gen/swarm/specs.ts';
+import type { Actor } from '../../admission/policy/authorize.ts';
+import { lacksRight, refuseViolations, requireRight } from '../../admission/policy/refusals.ts';
+import { nameViolations, scopeOf } from '../../admission/policy/scope.ts';
+import { volumeViolations } from '../../admission/policy/volumes.ts';
+import { isInLineage } from '../../model/lineage.ts';
+import { accessOf } from '../../model/volumes/access.ts';
+import { copyOwnership } from '../../model/volumes/ownership.ts';
+import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+/** Clusters may share a target, and equal names in two of them are unrelated. */
+export function isOwnBackup(tx: ReadTx, backup: StoredBackup): boolean {
+  return [...tx.all('cluster')].some((cluster) => isInLineage(cluster, backup));
+}
+
+/** The cluster's state and other clusters' backups are for admins. */
+export function maySeeBackup(tx: ReadTx, caller: Caller, backup: StoredBackup): boolean {
+  if (caller.Role === 'admin') return true;
+  return backup.volume !== '' && isOwnBackup(tx, backup) && coversStack(caller, backup.stack);
+}
+
+export function maySeeRun(caller: Caller, { volumes }: BackupRun): boolean {
+  if (caller.Role === 'admin') return true;
+  return volumes.length > 0 && volumes.every(({ stack }) => coversStack(caller, stack));
+}
+
+/** Empty for the admins. */
+export function stackOfCopy(tx: ReadTx, nodeId: string, volume: string): string {
+  return copyOwnership(tx, nodeId, volume)?.stack ?? '';
+}
+
+/** A share or a grant is not enough, since a snapshot pauses the owner's writers. */
+export function authorizeBackup({ tx, caller }: Actor, { volume }: StartBackupRequest): void {
+  if (!volume) throw lacksRight(caller, 'admin', "back up the cluster's state");
+  const { nodeId = '', volumes = [] } = snapshotGroup(tx, volume) ?? {};
+  for (const name of new Set([volume, ...volumes]))
+    requireOwner(caller, stackOfCopy(tx, nodeId, name), `back up volume ${name}`);
+}
+
+export function authorizeRestoreRole({ caller }: Actor, { volume }: StartRestoreRequest): void {
+  if (!roleHas(caller.Role, 'deploy'))
+    throw lacksRight(caller, 'deploy', `restore volume ${volume}`);
+}
+
+/** The caller must own the backup, the name, and every copy that has the name. */
+export function authorizeRestore({ tx, caller }: Actor, backup: StoredBackup, name: string): void {
+  requireOwner(caller, backup.stack, `restore a backup of volume ${backup.volume}`);
+  const what = `restore into volume ${name}`;
+  const access = accessOf(tx, name);
+  if (access) requireOwner(caller, access.stack, what);
+  for (const { nodeId } of tx.find('claim', { volume: name }))
+    requireOwner(caller, stackOfCopy(tx, nodeId, name), what);
+  if (access) return;
+  const context = { ...scopeOf(tx, caller), name, stack: backup.stack };
+  // No spec may name a slot volume, but it can get its own backup back.
+  const violations =
+    name === backup.volume && isSlotVolumeName(name)
+      ? nameViolations(context, `volume ${name}`, name)
+      : volumeViolations(Mount.fromPartial({ source: name }), context);
+  refuseViolations(caller, what, violations);
+}
+
+export function authorizeCancel({ tx, caller }: Actor, { runId }: BackupRunRef): void {
+  const run = tx.get('backupRun', runId);
+  if (!run) return;
+  const what = `cancel run ${runId}`;
+  // Pruning serves the whole target.
+  if (run.volumes.length === 0 || run.phase === Phase.PRUNING)
+    throw lacksRight(caller, 'admin', what);
+  for (const { stack } of run.volumes) requireOwner(caller, stack, what);
+}
+
+function requireOwner(caller: Caller, stack: string, what: string): void {
+  requireRight(caller, 'deploy', stack || undefined, what);
+}
+
+function coversStack({ Stacks }: Caller, stack: string): boolean {
+  return !Stacks || Stacks.includes(stack);
+}

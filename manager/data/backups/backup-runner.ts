@@ -1,0 +1,133 @@
+import { SwarmError } from '../../../common/errors.ts';
+import { newId } from '../../../common/ids.ts';
+import { safeCount } from '../../../common/safe-count.ts';
+import {
+  type BackupRun,
+  BackupRun_Phase as Phase,
+  type RunVolume,
+  BackupRun_Type as Type,
+} from '../../../proto/gen/swarm/backups.ts';
+import type { WriteTx } from '../../store/types.ts';
+import { currentSnapshot } from './backup-plan.ts';
+import type { Expiry } from './executor.ts';
+import { mayPrune, mayStart } from './queue.ts';
+import { endRun, isBackup, namesOf } from './records.ts';
+import { dueExpiries, type GroupExpiry, recordExpiry } from './retention.ts';
+import type { RunSession } from './run-session.ts';
+import { seriesOfGroup, updateStatus } from './schedules/series.ts';
+import { requirePort } from './targets/calls.ts';
+
+/** Takes a backup or a verification from its stored phase to its end, unless it has to stay queued. */
+export async function runBackup(session: RunSession): Promise<void> {
+  if (!(await session.write(begin))) return;
+  try {
+    const { type, phase, readsData } = session.run;
+    if (type === Type.VERIFY) {
+      await session.call((target, options) => session.executor.verify(target, readsData, options));
+      return await session.end(Phase.COMPLETED);
+    }
+    if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
+    const result = await (type === Type.BACKUP ? backUpVolumes(session) : backUpCluster(session));
+    const expiry = await session.write((tx, run, now) => {
+      recordSuccess(tx, run, now);
+      return pruneOrEnd(tx, { ...run, bytes: run.totalBytes, ...result }, now);
+    });
+    await prune(session, expiry);
+  } catch (error) {
+    await session.end(Phase.FAILED, session.describe(error));
+  }
+}
+
+function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
+  if (run.phase === Phase.QUEUED && !mayStart(tx, run, now)) return false;
+  const first = isBackup(run) ? Phase.SNAPSHOTTING : Phase.TRANSFERRING;
+  tx.update('backupRun', {
+    ...run,
+    phase: run.phase === Phase.PRUNING ? run.phase : first,
+    epoch: run.epoch + 1,
+  });
+  return true;
+}
+
+async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
+  const { store, clock, random } = session.components;
+  const { id, epoch, volumes } = session.run;
+  const stacks = Object.fromEntries(volumes.map(({ name, stack }) => [name, stack]));
+  const stored = await session.call(async (target, options) => {
+    const { nodeId, request } = store.view((tx) => currentSnapshot(tx, session.run));
+    if (nodeId !== session.run.nodeId) await session.change({ nodeId });
+    const problem = await session.probe(options.signal);
+    if (problem) throw problem;
+    // A new ID for each attempt, or the volumes of two pauses could pass for one group.
+    const snapshot = { ...request, id: newId(random) };
+    const job = {
+      id,
+      epoch,
+      nodeId,
+      snapshot,
+      stacks,
+      clusterId: session.clusterId,
+      takenAtMs: clock.now(),
+    };
+    return session.executor.backUp(target, job, options);
+  });
+  const withId = (volume: RunVolume): RunVolume => {
+    const backupId = stored.find((backup) => backup.volume === volume.name)?.id;
+    if (backupId) return { ...volume, backupId };
+    throw new SwarmError('SWM_INTERNAL', `the node stored no backup of volume ${volume.name}`);
+  };
+  const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
+  return { volumes: volumes.map(withId), bytes, totalBytes: bytes };
+}
+
+async function backUpCluster(session: RunSession): Promise<Partial<BackupRun>> {
+  const archiver = requirePort(session.components.clusterArchiver);
+  const { backupId, warnings } = await session.call((target, options) =>
+    archiver.backUp(target, session.run.id, options),
+  );
+  return { clusterBackupId: backupId, warnings };
+}
+
+function recordSuccess(tx: WriteTx, run: BackupRun, now: number): void {
+  const group = namesOf(run);
+  for (const series of seriesOfGroup(tx, run.target, group)) {
+    const { policy, status } = series;
+    updateStatus(tx, series, {
+      lastSuccessAt: new Date(now),
+      error: '',
+      obstacle: '',
+      failures: 0,
+      failedAt: undefined,
+      retryAt: undefined,
+      group,
+      unprunedSince: policy.keep && (status.unprunedSince ?? new Date(now)),
+    });
+  }
+}
+
+/** The backup is stored, so a failure here is only a warning. */
+async function prune(session: RunSession, first: GroupExpiry | undefined): Promise<void> {
+  for (let next = first; next; ) {
+    const expiry: Expiry = { volumes: next.volumes, keep: next.keep, clusterId: session.clusterId };
+    const error = await session
+      .call((target, options) => session.executor.expire(target, expiry, options))
+      .then(
+        () => '',
+        (cause) => session.describe(cause),
+      );
+    next = await session.write((tx, run, now) => {
+      recordExpiry(tx, run.target, expiry, error);
+      if (!error) return pruneOrEnd(tx, run, now);
+      const warnings = [...run.warnings, `old backups were not removed: ${error}`];
+      endRun(tx, { ...run, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
+      return undefined;
+    });
+  }
+}
+
+function pruneOrEnd(tx: WriteTx, run: BackupRun, now: number): GroupExpiry | undefined {
+  const [expiry] = mayPrune(tx, run) ? dueExpiries(tx, run.target) : [];
+  if (expiry) tx.update('backupRun', { ...run, phase: Phase.PRUNING });
+  else endRun(tx, run, { phase: Phase.COMPLETED, error: '' }, now);
+  return expiry;
+}

@@ -1,0 +1,153 @@
+import { conflict, failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';
+import { newId } from '../../../common/ids.ts';
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import {
+  BackupRun,
+  type BackupRunRef,
+  type BackupTarget,
+  BackupRun_Phase as Phase,
+  type StartBackupRequest,
+  type StartRestoreRequest,
+  type StartVerifyRequest,
+  BackupRun_Type as Type,
+} from '../../../proto/gen/swarm/backups.ts';
+import { admitFeatures } from '../../admission/feature-gate.ts';
+import { restrictedCaller } from '../../admission/origin.ts';
+import { required } from '../../admission/required.ts';
+import { requireObject, writeOnce } from '../../admission/write.ts';
+import { nameOf } from '../../model/specs.ts';
+import { policiesOf } from '../../model/volumes/protection.ts';
+import { isUnfinished } from '../../model/volumes/restores.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { planRestore, validateRestore } from '../operations/sources/restore/plan.ts';
+import { planBackup } from './backup-plan.ts';
+import { endRun, jobKey, pendingRuns } from './records.ts';
+import { isExpiring } from './retention.ts';
+import { type BackupContext, callTarget, requirePort, requireTarget } from './targets/calls.ts';
+
+/** Answers with an equal backup that is still queued, since that will hold all writes up to now. */
+export function startBackup(
+  context: BackupContext,
+  { volume, target }: StartBackupRequest,
+): Promise<BackupRunRef> {
+  return startRun(context, (tx) => {
+    const name = nameOf(chooseTarget(tx, target, volume).spec);
+    const plan = planBackup(tx, volume, name);
+    if (!('obstacle' in plan)) return plan;
+    throw new SwarmError(plan.hasData ? 'SWM_FAILED_PRECONDITION' : 'SWM_NOT_FOUND', plan.obstacle);
+  });
+}
+
+export function startVerify(
+  context: BackupContext,
+  { target, readsData }: StartVerifyRequest,
+): Promise<BackupRunRef> {
+  return startRun(context, (tx) =>
+    BackupRun.fromPartial({
+      type: Type.VERIFY,
+      target: nameOf(chooseTarget(tx, target).spec),
+      readsData,
+    }),
+  );
+}
+
+export async function startRestore(
+  context: BackupContext,
+  request: StartRestoreRequest,
+): Promise<BackupRunRef> {
+  const { volume, backupId } = request;
+  validateRestore(request);
+  const { target, wasExpiring } = await context.store.update((tx) => {
+    context.authorize?.(tx);
+    const chosen = chooseTarget(tx, request.target, volume);
+    return { target: chosen, wasExpiring: isExpiring(tx, nameOf(chosen.spec), volume) };
+  });
+  const spec = required(target, 'spec');
+  const backups = await callTarget(context, spec, (executor, signal) =>
+    executor.list(spec, 'volumes', signal),
+  );
+  return startRun(context, (tx) => {
+    requireObject(tx, 'backupTarget', target.id);
+    const run = planRestore(
+      tx,
+      { ...request, target: nameOf(spec) },
+      backups,
+      restrictedCaller(context.origin),
+    );
+    // Retention always keeps the latest backup.
+    if (backupId && (wasExpiring || isExpiring(tx, run.target, volume)))
+      throw conflict(
+        `old backups of volume ${volume} are being removed from target ${run.target}`,
+        'Try again when that has finished.',
+      );
+    return run;
+  });
+}
+
+/** Idempotent. A backup that is already stored only skips its pruning. */
+export async function cancelBackupRun(
+  context: BackupContext,
+  ref: BackupRunRef,
+): Promise<BackupRunRef> {
+  await writeOnce(context, (tx) => {
+    const run = tx.get('backupRun', ref.runId);
+    if (!run) throw new SwarmError('SWM_NOT_FOUND', `run ${ref.runId} not found`);
+    if (run.phase === Phase.CANCELLED) return run.id;
+    if (!isUnfinished(run))
+      throw conflict(
+        `run ${run.id} has already ${run.phase === Phase.FAILED ? 'failed' : 'completed'}`,
+      );
+    if (run.installingOn.some((nodeId) => tx.get('node', nodeId))) {
+      throw conflict(
+        `run ${run.id} cannot be cancelled: it may have replaced some of its volumes`,
+        'Wait for it. If its node is lost, remove the node, and the restore continues on another.',
+      );
+    }
+    const phase = run.phase === Phase.PRUNING ? Phase.COMPLETED : Phase.CANCELLED;
+    endRun(tx, run, { phase, error: '' }, context.clock.now());
+    return run.id;
+  });
+  return ref;
+}
+
+async function startRun(
+  context: BackupContext,
+  plan: (tx: ReadTx) => BackupRun,
+): Promise<BackupRunRef> {
+  const runId = await writeOnce(context, (tx) => {
+    const run = { ...plan(tx), id: newId(context.random) };
+    requirePort(context.backupExecutor);
+    const pending = pendingRuns(tx);
+    const queued = pending.find(
+      (other) => other.phase === Phase.QUEUED && jobKey(other) === jobKey(run),
+    );
+    if (queued) return queued.id;
+    checkLimit(BACKUP_RUN_LIMITS.unfinished, 'runs', pending.length + 1);
+    if (restrictedCaller(context.origin)) {
+      const own = pending.filter(({ stack }) => stack === run.stack);
+      checkLimit(BACKUP_RUN_LIMITS.unfinishedOfStack, 'runs', own.length + 1);
+    }
+    admitFeatures(tx, 'backupRun', { before: undefined, after: run });
+    tx.create('backupRun', run);
+    return run.id;
+  });
+  return { runId };
+}
+
+/** The named target, that of the policy, or the only one. An empty `volume` is the cluster's state. */
+export function chooseTarget(tx: ReadTx, name: string, volume?: string): BackupTarget {
+  const wanted = name || (volume && policiesOf(tx.get('protection', volume)).backup?.target);
+  if (wanted) return requireTarget(tx, wanted);
+  const all = [...tx.all('backupTarget')];
+  const withPolicy = all.filter(({ spec }) => volume === '' && spec?.cluster);
+  const [only, other] = withPolicy.length > 0 ? withPolicy : all;
+  if (!only)
+    throw failedPrecondition(
+      'the cluster has no backup target',
+      'Add one with "swarmctl backup target add".',
+    );
+  if (!other) return only;
+  const names = all.map(({ spec }) => nameOf(spec)).sort();
+  throw invalid(`the cluster has several backup targets: ${names.join(', ')}`, 'Name one of them.');
+}

@@ -1,0 +1,55 @@
+// When a queued run may start. The stored phases are the locks, so they survive a failover.
+
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
+import {
+  type BackupRun,
+  BackupRun_Phase as Phase,
+  BackupRun_Type as Type,
+} from '../../../proto/gen/swarm/backups.ts';
+import { isUnfinishedRestore } from '../../model/volumes/restores.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { byVersion, isBackup, namesOf, unfinishedRuns } from './records.ts';
+import { isPruneOverdue } from './retention.ts';
+
+export function usesRepository({ phase }: BackupRun): boolean {
+  return [Phase.SNAPSHOTTING, Phase.TRANSFERRING, Phase.PRUNING].includes(phase);
+}
+
+export function mayStart(tx: ReadTx, run: BackupRun, now: number): boolean {
+  const others = unfinishedRuns(tx).filter(({ id }) => id !== run.id);
+  const working = others.filter(usesRepository);
+  const sharing = working.filter(({ target }) => target === run.target);
+  if (sharing.some(isExclusive)) return false;
+  if (run.type === Type.VERIFY) return sharing.length === 0;
+  if (run.type === Type.RESTORE)
+    return working.filter(isUnfinishedRestore).length < BACKUP_RUN_LIMITS.restores.max;
+  const backups = working.filter((other) => isBackup(other) && !isExclusive(other));
+  if (backups.length >= BACKUP_RUN_LIMITS.backups.max) return false;
+  if (backups.some((other) => backsUpSameData(run, other))) return false;
+  if (sharing.length === 0) return true;
+  // Overlapping backups would otherwise keep exclusive work waiting forever.
+  const isAwaited = others.some(
+    (other) =>
+      other.type === Type.VERIFY && other.target === run.target && byVersion(other, run) < 0,
+  );
+  return !isAwaited && !isPruneOverdue(tx, run.target, now);
+}
+
+/** Pruning also gives way to a restore that is ready to start. */
+export function mayPrune(tx: ReadTx, { id, target }: BackupRun): boolean {
+  const isReadyRestore = (run: BackupRun) =>
+    run.type === Type.RESTORE && run.phase === Phase.QUEUED && !run.error;
+  return !unfinishedRuns(tx).some(
+    (run) => run.id !== id && run.target === target && (usesRepository(run) || isReadyRestore(run)),
+  );
+}
+
+export function backsUpSameData(a: BackupRun, b: BackupRun): boolean {
+  if (a.type !== b.type) return false;
+  return a.type === Type.CLUSTER_BACKUP || namesOf(a).some((name) => namesOf(b).includes(name));
+}
+
+/** restic's prune and check take its exclusive lock. */
+function isExclusive({ type, phase }: BackupRun): boolean {
+  return type === Type.VERIFY || phase === Phase.PRUNING;
+}

@@ -1,0 +1,109 @@
+// The stored runs, and the transaction that ends one.
+
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
+import {
+  type BackupRun,
+  BackupRun_Phase as Phase,
+  BackupRun_Type as Type,
+} from '../../../proto/gen/swarm/backups.ts';
+import { isUnfinished } from '../../model/volumes/restores.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { type Copy, releaseHold } from '../operations/holds/holds.ts';
+import { seriesOfGroup, updateStatus } from './schedules/series.ts';
+import { targetNamed } from './targets/calls.ts';
+
+const FIRST_RETRY_MS = 60_000;
+/** Keeps a transaction within its limit of changes. */
+const TRIMMED_AT_ONCE = 10;
+
+export function unfinishedRuns(tx: ReadTx): BackupRun[] {
+  return [...tx.all('backupRun')].filter(isUnfinished);
+}
+
+/** Unfinished, or awaiting cleanup. */
+export function pendingRuns(tx: ReadTx): BackupRun[] {
+  return [...tx.all('backupRun')].filter(isPending);
+}
+
+export function isBackup({ type }: BackupRun): boolean {
+  return type === Type.BACKUP || type === Type.CLUSTER_BACKUP;
+}
+
+export function namesOf({ volumes }: BackupRun): string[] {
+  return volumes.map(({ name }) => name);
+}
+
+/** Equal for runs that repeat each other. */
+export function jobKey(run: BackupRun): string {
+  return [run.type, run.target, run.readsData, ...namesOf(run).sort()].join('/');
+}
+
+/** The owner of all the volumes; empty if they have several. */
+export function commonStack(volumes: readonly { readonly stack: string }[]): string {
+  const [stack = '', ...others] = new Set(volumes.map((volume) => volume.stack));
+  return others.length > 0 ? '' : stack;
+}
+
+/** Oldest first: unlike timestamps, versions compare across leaders. */
+export function byVersion(a: BackupRun, b: BackupRun): number {
+  return (a.meta?.version?.index ?? 0) - (b.meta?.version?.index ?? 0);
+}
+
+export function copiesOfRun(run: BackupRun): Copy[] {
+  return namesOf(run).map((volume) => ({ volume, nodeId: run.nodeId }));
+}
+
+/** Releases the run's holds, and records a failure where it outlasts the run's record. */
+export function endRun(
+  tx: WriteTx,
+  run: BackupRun,
+  outcome: Pick<BackupRun, 'phase' | 'error'>,
+  now: number,
+): void {
+  trimRecords(tx);
+  const ended = { ...run, ...outcome, finishedAt: new Date(now) };
+  tx.update('backupRun', ended);
+  for (const copy of copiesOfRun(run)) releaseHold(tx, copy, run.id);
+  if (run.type === Type.VERIFY) recordVerification(tx, ended);
+  if (isBackup(run) && ended.phase === Phase.FAILED) recordFailure(tx, ended, now);
+}
+
+function isPending(run: BackupRun): boolean {
+  return isUnfinished(run) || run.stagedOn.length > 0;
+}
+
+function recordFailure(tx: WriteTx, run: BackupRun, now: number): void {
+  for (const series of seriesOfGroup(tx, run.target, namesOf(run))) {
+    const { failures, failedAt = new Date(now) } = series.status;
+    const retryAt =
+      failures < BACKUP_RUN_LIMITS.retries.max
+        ? new Date(now + FIRST_RETRY_MS * 4 ** failures)
+        : undefined;
+    updateStatus(tx, series, {
+      error: run.error,
+      failedAt,
+      ...(run.isScheduled && { failures: failures + 1, retryAt }),
+    });
+  }
+}
+
+/** A check of the structure says nothing about damaged data that an earlier run found. */
+function recordVerification(tx: WriteTx, run: BackupRun): void {
+  const target = targetNamed(tx, run.target);
+  if (!target || run.phase === Phase.CANCELLED) return;
+  if (target.failedVerification?.readsData && !run.readsData) return;
+  const failedVerification = run.phase === Phase.FAILED ? run : undefined;
+  if (failedVerification !== target.failedVerification)
+    tx.update('backupTarget', { ...target, failedVerification });
+}
+
+/** Scheduled runs go first once they fill half of the records, so that they cannot evict a user's. */
+function trimRecords(tx: WriteTx): void {
+  const { max } = BACKUP_RUN_LIMITS.records;
+  const finished = [...tx.all('backupRun')].filter((run) => !isPending(run)).sort(byVersion);
+  const excess = Math.min(finished.length + 1 - max, TRIMMED_AT_ONCE);
+  if (excess <= 0) return;
+  const scheduled = finished.filter(({ isScheduled }) => isScheduled);
+  for (const { id } of (scheduled.length > max / 2 ? scheduled : finished).slice(0, excess))
+    tx.remove('backupRun', id);
+}

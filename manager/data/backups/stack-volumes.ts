@@ -1,0 +1,31 @@
+import type { StackVolumes } from '../../../common/docker/api-backups.ts';
+import { isBindName } from '../../../common/volume-stamp.ts';
+import { owningStack } from '../../model/owners.ts';
+import { copyState } from '../../model/volumes/copy-state.ts';
+import { isPlain } from '../../model/volumes/snapshot-group.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { stackOfCopy } from './access.ts';
+
+/** Includes the volumes of nodes that are down, so that backing up the stack fails instead of omitting them. */
+export function backupVolumesOf(tx: ReadTx, stack: string): StackVolumes {
+  const volumes = new Set<string>();
+  const skipped = new Map<string, string>();
+  for (const claim of tx.all('claim')) {
+    const { volume, nodeId, owners, isReleased } = claim;
+    if (isReleased || copyState(claim) === 'stale') continue;
+    const isOwned = !isBindName(volume) && stackOfCopy(tx, nodeId, volume) === stack;
+    const isMounted = owners.some(({ service }) =>
+      tx.find('service', { name: service }).some((one) => owningStack('service', one) === stack),
+    );
+    if (!isOwned) {
+      if (isMounted) skipped.set(volume, `it is not a volume of stack ${stack}`);
+    } else if (!isPlain(claim)) skipped.set(volume, 'it has driver options');
+    else if (owners.length > 0 || tx.get('protection', volume)) volumes.add(volume);
+    // Such as the data that a restore replaced, whose backups no retention would remove.
+    else skipped.set(volume, 'no service is pinned to it; name it to back it up');
+  }
+  const warnings = [...skipped]
+    .filter(([volume]) => !volumes.has(volume))
+    .map(([volume, reason]) => `${volume} is skipped: ${reason}`);
+  return { Volumes: [...volumes].sort(), Warnings: warnings.sort() };
+}

@@ -1,0 +1,71 @@
+// Promotions as the API returns them.
+
+import type { VolumePromotion } from '../../../../../common/docker/api-volume-promotion.ts';
+import { SwarmError } from '../../../../../common/errors.ts';
+import { StandbyPromotion_Phase as Phase } from '../../../../../proto/gen/swarm/protection.ts';
+import { nodeName } from '../../../../model/node-name.ts';
+import { isDown } from '../../../../model/nodes.ts';
+import { ownerName } from '../../../../model/volumes/claims.ts';
+import { runningPromotion, standbyOf } from '../../../../model/volumes/standby.ts';
+import { homeOf } from '../../../../model/volumes/standby-home.ts';
+import type { ReadTx } from '../../../../store/types.ts';
+import { takenAtMs } from '../../../standby/status.ts';
+import { oldestSnapshotMs, planPromotion, promotionWarnings, slotsOfVolumes } from './plan.ts';
+
+/** The running promotion, or else what a new one would do. Throws as `planPromotion`. */
+export function previewPromotion(tx: ReadTx, volume: string, now: number): VolumePromotion {
+  if (runningPromotion(tx.get('protection', volume))) return describePromotion(tx, volume, now);
+  const plan = planPromotion(tx, volume);
+  const { volumes, fromNodeId, copy } = plan;
+  const [Reason = ''] = volumes.flatMap((name) => {
+    const home = homeOf(tx, name);
+    return home.state === 'lost' ? home.problem : [];
+  });
+  return {
+    Phase: 'planned',
+    ...subject(tx, volumes, fromNodeId, copy.nodeId),
+    ...age(oldestSnapshotMs(tx, volumes), now),
+    Reason,
+    Warnings: promotionWarnings(tx, plan),
+    Kept: [],
+    Error: '',
+  };
+}
+
+/** The promotion that is running, or has just ended. */
+export function describePromotion(tx: ReadTx, volume: string, now: number): VolumePromotion {
+  const promotion = standbyOf(tx, volume)?.promotion;
+  if (!promotion) throw new SwarmError('SWM_NOT_FOUND', `volume ${volume} is not being promoted`);
+  const { phase, volumes, fromNodeId, copy, kept, error } = promotion;
+  const toNodeId = copy?.nodeId ?? '';
+  const isWaiting = phase < Phase.COMPLETED && isDown(tx.get('node', toNodeId));
+  return {
+    Phase: Phase[phase].toLowerCase() as VolumePromotion['Phase'],
+    ...subject(tx, volumes, fromNodeId, toNodeId),
+    ...age(takenAtMs(copy), now),
+    Reason: '',
+    Warnings: [],
+    Kept: kept,
+    Error: isWaiting ? `node ${nodeName(tx, toNodeId)} is down` : error,
+  };
+}
+
+function subject(
+  tx: ReadTx,
+  volumes: readonly string[],
+  fromNodeId: string,
+  toNodeId: string,
+): Pick<VolumePromotion, 'Volumes' | 'Slots' | 'From' | 'To'> {
+  const node = (ID: string) => ({ ID, Name: nodeName(tx, ID) });
+  return {
+    Volumes: volumes,
+    Slots: slotsOfVolumes(tx, volumes).map(ownerName),
+    ...(fromNodeId && { From: node(fromNodeId) }),
+    To: node(toNodeId),
+  };
+}
+
+function age(takenAt: number, now: number): Pick<VolumePromotion, 'TakenAt' | 'AgeSeconds'> {
+  const AgeSeconds = Math.max(0, Math.ceil((now - takenAt) / 1_000));
+  return { TakenAt: new Date(takenAt).toISOString(), AgeSeconds };
+}

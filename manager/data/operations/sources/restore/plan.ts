@@ -1,0 +1,157 @@
+// Turns a request for a restore into a run.
+
+import type { Caller } from '../../../../../common/access.ts';
+import { latestCompleteGroup } from '../../../../../common/backups/groups.ts';
+import type { StoredBackup } from '../../../../../common/backups/stored-backup.ts';
+import { isVolumeName } from '../../../../../common/docker/volume-name.ts';
+import { conflict, failedPrecondition, invalid, SwarmError } from '../../../../../common/errors.ts';
+import { BACKUP_LIMITS } from '../../../../../common/limits/backups.ts';
+import { ENGINE_LIMITS } from '../../../../../common/limits/engine.ts';
+import { checkLimit } from '../../../../../common/limits/limit.ts';
+import { safeCount } from '../../../../../common/safe-count.ts';
+import { belongsTo } from '../../../../../common/volume-origin.ts';
+import {
+  BackupRun,
+  type StartRestoreRequest,
+  BackupRun_Type as Type,
+} from '../../../../../proto/gen/swarm/backups.ts';
+import { nodeName } from '../../../../model/node-name.ts';
+import { isDown } from '../../../../model/nodes.ts';
+import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
+import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
+import { requireNoRestore } from '../../../../model/volumes/restores.ts';
+import { isPlain, snapshotGroup } from '../../../../model/volumes/snapshot-group.ts';
+import { standbyOf } from '../../../../model/volumes/standby.ts';
+import { homeOf } from '../../../../model/volumes/standby-home.ts';
+import type { ReadTx } from '../../../../store/types.ts';
+import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
+import { commonStack, namesOf } from '../../../backups/records.ts';
+import { requireIdle } from '../move/plan.ts';
+import { chooseNode } from './placement.ts';
+
+const LIST_HINT = '"swarmctl backup ls" lists the backups.';
+
+export function validateRestore({ volume, newName }: StartRestoreRequest): void {
+  for (const name of newName ? [volume, newName] : [volume]) {
+    checkLimit(ENGINE_LIMITS.pathComponent, 'volume name', name.length);
+    if (!isVolumeName(name)) throw invalid(`invalid volume name: ${JSON.stringify(name)}`);
+  }
+}
+
+/** The run has no ID yet. `caller` is undefined for an admin. */
+export function planRestore(
+  tx: ReadTx,
+  request: StartRestoreRequest,
+  backups: readonly StoredBackup[],
+  caller: Caller | undefined,
+): BackupRun {
+  const { target, newName, nodeId } = request;
+  const group = selectBackups(tx, request, backups, caller);
+  checkLimit(BACKUP_LIMITS.groupVolumes, 'volumes', group.length);
+  const volumes = group.map((backup) => {
+    const name = newName || backup.volume;
+    // Any node can write a repository's tags.
+    validateRestore({ ...request, volume: backup.volume });
+    if (caller) authorizeRestore({ tx, caller }, backup, name);
+    requireReplaceable(tx, name, newName !== '');
+    return {
+      name,
+      source: backup.volume,
+      backupId: backup.id,
+      stack: currentOwner(tx, name) ?? backup.stack,
+    };
+  });
+  const run = BackupRun.fromPartial({
+    type: Type.RESTORE,
+    target,
+    volumes,
+    stack: commonStack(volumes),
+    requestedNodeId: nodeId,
+    totalBytes: safeCount(group.reduce((sum, { bytes }) => sum + bytes, 0)),
+  });
+  chooseNode(tx, run);
+  const warnings = group.flatMap((backup) => [
+    ...sideEffects(tx, backup, newName || backup.volume),
+  ]);
+  return { ...run, warnings: [...warnings, ...leftOut(tx, namesOf(run))] };
+}
+
+/** Empty for the admins, and undefined for a name that is free. */
+function currentOwner(tx: ReadTx, name: string): string | undefined {
+  const ownership = volumeOwnership(tx, name);
+  return ownership && (ownership.stack ?? '');
+}
+
+function selectBackups(
+  tx: ReadTx,
+  request: StartRestoreRequest,
+  backups: readonly StoredBackup[],
+  caller: Caller | undefined,
+): StoredBackup[] {
+  const { volume, target, backupId, newName, isAlone } = request;
+  const isSingle = isAlone || newName !== '';
+  const visible = backups.filter(
+    (one) => one.volume === volume && (!caller || maySeeBackup(tx, caller, one)),
+  );
+  const matches = visible.filter((one) =>
+    backupId ? one.id.startsWith(backupId) : isOwnBackup(tx, one),
+  );
+  const [newest, other] = matches;
+  if (!newest) {
+    const hint =
+      !backupId && visible.length > 0
+        ? `Another cluster's backup must be named by its ID. ${LIST_HINT}`
+        : LIST_HINT;
+    const what = backupId ? `backup ${backupId}` : 'backup';
+    throw new SwarmError('SWM_NOT_FOUND', `target ${target} has no ${what} of volume ${volume}`, {
+      hint,
+    });
+  }
+  if (backupId && other) throw invalid(`backup ID ${backupId} is ambiguous`, LIST_HINT);
+  const group = latestCompleteGroup(
+    [...matches, ...backups.filter((one) => one.volume !== volume)],
+    volume,
+  );
+  if (isSingle) return [group?.[0] ?? newest];
+  if (group) return group;
+  throw failedPrecondition(
+    `the backup of volume ${volume} is incomplete: it lacks other volumes of its snapshot`,
+    'Choose another backup, or restore only this volume with --alone.',
+  );
+}
+
+function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): void {
+  requireNoRestore(tx, volume);
+  const unreported = [...tx.all('node')].find((node) => node.volumesUnreported && !isDown(node));
+  if (unreported) throw failedPrecondition(unreportedNode(tx, volume, unreported));
+  for (const claim of tx.find('claim', { volume })) {
+    if (mustBeNew)
+      throw conflict(
+        `volume ${volume} already exists on ${nodeName(tx, claim.nodeId)}`,
+        'Choose another name.',
+      );
+    if (!isPlain(claim))
+      throw failedPrecondition(
+        `volume ${volume} has driver options, so it cannot be replaced`,
+        'Restore it under a new name.',
+      );
+    requireIdle(tx, claim);
+  }
+}
+
+function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<string> {
+  const standbyAt = standbyOf(tx, name)?.copy?.takenAt?.getTime() ?? 0;
+  if (standbyAt > backup.takenAtMs && homeOf(tx, name).state === 'lost')
+    yield `the standby copy of ${name} is newer than this backup, and its node will keep it as volume ${name}.replaced-ID: to continue from it instead of restoring, run "swarmctl volume promote ${name}"`;
+  const owner = currentOwner(tx, name) ?? backup.stack;
+  if (owner !== backup.stack)
+    yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;
+}
+
+function leftOut(tx: ReadTx, names: readonly string[]): string[] {
+  const related = new Set(names.flatMap((name) => snapshotGroup(tx, name)?.volumes ?? []));
+  const others = [...related].filter((name) => !names.includes(name));
+  return others.length > 0
+    ? [`not restored, although the same tasks mount them: ${others.join(', ')}`]
+    : [];
+}

@@ -1,0 +1,204 @@
+// The transactions of a restore.
+
+import { keptName } from '../../../../../common/backups/kept-name.ts';
+import { conflict } from '../../../../../common/errors.ts';
+import {
+  type BackupRun,
+  BackupRun_Phase as Phase,
+  type RunVolume,
+} from '../../../../../proto/gen/swarm/backups.ts';
+import type { VolumeClaim } from '../../../../../proto/gen/swarm/objects.ts';
+import { requireObject } from '../../../../admission/write.ts';
+import { nodeName } from '../../../../model/node-name.ts';
+import { indexMounts } from '../../../../model/volumes/access.ts';
+import { claimId, restamp } from '../../../../model/volumes/claims.ts';
+import { narrow, pinnedUsers, stampOf } from '../../../../model/volumes/copy-state.ts';
+import { keepStandbys, replacingHome } from '../../../../model/volumes/replaced-home.ts';
+import { claimName } from '../../../../model/volumes/resolve-claim.ts';
+import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/restores.ts';
+import type { ReadTx, WriteTx } from '../../../../store/types.ts';
+import { stackOfCopy } from '../../../backups/access.ts';
+import type { RestoreJob } from '../../../backups/executor.ts';
+import { copiesOfRun, endRun, namesOf } from '../../../backups/records.ts';
+import { makeCurrent } from '../../../records/adopt.ts';
+import { markRestored } from '../../../records/restored-volumes.ts';
+import { fenceTasks } from '../../fence.ts';
+import { createHold, releaseHold } from '../../holds/holds.ts';
+import { requireUp } from '../move/plan.ts';
+import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
+
+export function restoreJob(run: BackupRun): RestoreJob {
+  const { epoch, nodeId, volumes } = run;
+  const id = jobId(run);
+  const restored = volumes.map((volume) => {
+    const { name, backupId, stack } = volume;
+    return { name, backupId, stack, keptAs: isInPlace(volume) ? keptName(name, id) : '' };
+  });
+  return { id, epoch, nodeId, volumes: restored };
+}
+
+export function placeRestore(tx: WriteTx, run: BackupRun, excluded: readonly string[] = []): void {
+  const nodeId = chooseNode(tx, run, excluded);
+  tx.update('backupRun', {
+    ...withHomes(tx, { ...run, nodeId }),
+    phase: Phase.TRANSFERRING,
+    epoch: run.epoch + 1,
+    stagedOn: [...new Set([...run.stagedOn, nodeId])],
+    // The cause of a retry stays until the retry has got past it.
+    error: run.failures > 0 ? run.error : '',
+  });
+}
+
+/** A machine of the lost cluster has joined with its disk, whose data is newer than any backup. */
+export function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
+  const isBack = (claim: VolumeClaim) => isAvailable(tx, claim) && pinnedUsers(claim).length > 0;
+  return (
+    run.isRecovery &&
+    !mayBeHalfInstalled(run) &&
+    namesOf(run).every((name) => homesOf(tx, name).some(isBack))
+  );
+}
+
+/** Stops the writers. Starts over instead if the placement no longer holds. */
+export function holdWriters(tx: WriteTx, run: BackupRun): void {
+  if (isMisplaced(tx, run) || isRecoveryObsolete(tx, run)) {
+    requeue(tx, run);
+    return;
+  }
+  requireSameOwners(tx, run);
+  for (const copy of copiesOfRun(run))
+    createHold(tx, {
+      ...copy,
+      holder: run.id,
+      reason: `a restore from target ${run.target}`,
+      isLeased: false,
+    });
+  tx.update('backupRun', {
+    ...withHomes(tx, run),
+    phase: Phase.STOPPING,
+    bytes: run.totalBytes,
+    error: '',
+  });
+}
+
+/** Whether the records show the node's stamps as they are, so that a change proves the install. */
+export function areStampsSettled(tx: ReadTx, run: BackupRun): boolean {
+  const isPending = (name: string) => {
+    const claim = tx.get('claim', claimId(run.nodeId, name));
+    return claim?.desiredStamp && !claim.isMissing;
+  };
+  return !tx.get('node', run.nodeId)?.volumesUnreported && !namesOf(run).some(isPending);
+}
+
+export function beginInstall(tx: WriteTx, run: BackupRun): void {
+  requireUp(tx, run.nodeId);
+  requireSameOwners(tx, run);
+  tx.update('backupRun', {
+    ...run,
+    phase: Phase.INSTALLING,
+    installingOn: [...run.installingOn, run.nodeId],
+    volumes: run.volumes.map((volume) => ({
+      ...volume,
+      replacedVersion: reportedVersion(tx, run, volume),
+    })),
+  });
+}
+
+export function isInstallReported(tx: ReadTx, run: BackupRun): boolean {
+  return run.volumes.every(
+    (volume) => !['', volume.replacedVersion].includes(reportedVersion(tx, run, volume)),
+  );
+}
+
+/** The commit point: the restored copies become the slots' data, and the tasks may start. */
+export function completeRestore(
+  tx: WriteTx,
+  run: BackupRun,
+  kept: readonly string[],
+  now: number,
+): void {
+  const volumes = run.volumes.map((volume) => {
+    const keptAs = keptName(volume.name, jobId(run));
+    return { ...volume, keptAs: kept.includes(keptAs) ? keptAs : '' };
+  });
+  const warnings = [...run.warnings];
+  for (const volume of volumes) {
+    const copy = { volume: volume.name, nodeId: run.nodeId };
+    warnings.push(...replacingHome(tx, copy, () => claimCopy(tx, run, volume)));
+    // A home without files to keep may have lost them before its node noticed.
+    if (volume.isAtHome && !volume.keptAs)
+      keepStandbys(tx, volume.name, tx.get('claim', claimId(run.nodeId, volume.name))?.stamp);
+  }
+  endRun(tx, { ...run, volumes, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
+}
+
+/** Fails the run, unless that would start tasks without their data: then it stays to be retried. */
+export function failRestore(tx: WriteTx, run: BackupRun, error: string, now: number): void {
+  const retried = { ...run, error, failures: run.failures + 1 };
+  if (run.installingOn.includes(run.nodeId)) tx.update('backupRun', retried);
+  else if (!run.isRecovery && !mayBeHalfInstalled(run) && !wouldStartEmpty(tx, run))
+    endRun(tx, run, { phase: Phase.FAILED, error }, now);
+  else if (run.phase !== Phase.QUEUED) requeue(tx, retried);
+  else if (run.error !== error) tx.update('backupRun', { ...run, error });
+}
+
+export function requeue(tx: WriteTx, run: BackupRun): void {
+  for (const copy of copiesOfRun(run)) releaseHold(tx, copy, run.id);
+  tx.update('backupRun', { ...run, phase: Phase.QUEUED, nodeId: '', bytes: 0 });
+}
+
+/** A claim makes its slots wait by itself. Without one, only the run does. */
+function wouldStartEmpty(tx: ReadTx, run: BackupRun): boolean {
+  const absent = namesOf(run).filter((name) => homesOf(tx, name).length === 0);
+  if (absent.length === 0) return false;
+  const mounted = [...indexMounts(tx).keys()];
+  return mountersOf(tx, absent).length > 0 || absent.some((name) => mounted.includes(name));
+}
+
+function withHomes(tx: ReadTx, run: BackupRun): BackupRun {
+  const volumes = run.volumes.map((volume) => ({
+    ...volume,
+    isAtHome: homesOf(tx, volume.name).some(({ nodeId }) => nodeId === run.nodeId),
+  }));
+  return { ...run, volumes };
+}
+
+/** The request was authorized for these owners. */
+function requireSameOwners(tx: ReadTx, run: BackupRun): void {
+  if (run.isRecovery || mayBeHalfInstalled(run)) return;
+  for (const { name, stack } of run.volumes) {
+    const hasData = tx.get('claim', claimId(run.nodeId, name))?.stamp;
+    if (hasData && stackOfCopy(tx, run.nodeId, name) !== stack)
+      throw conflict(
+        `volume ${name} on ${nodeName(tx, run.nodeId)} now has another owner`,
+        'Start the restore again.',
+      );
+  }
+}
+
+/** Returns warnings. */
+function claimCopy(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): string[] {
+  const copy = { volume: volume.name, nodeId };
+  const elsewhere = homesOf(tx, volume.name).filter((home) => home.nodeId !== nodeId);
+  const claim = markRestored(tx, copy);
+  const [former] = narrow(elsewhere, (home) => !isAvailable(tx, home));
+  if (!former || volume.isAtHome || !isInPlace(volume)) return [];
+  const superseded = makeCurrent(tx, claim, former);
+  fenceTasks(tx, former);
+  // The lost node may have installed the next generation without reporting it.
+  const { generation = 0 } = stampOf(requireObject(tx, 'claim', claim.id)) ?? {};
+  restamp(tx, claim.id, { generation: generation + 1 });
+  return superseded
+    .filter((old) => tx.get('node', old.nodeId))
+    .map((old) => `the replaced volume ${claimName(tx, old)} is kept until you remove it`);
+}
+
+function reportedVersion(tx: ReadTx, { nodeId }: BackupRun, { name }: RunVolume): string {
+  const { stamp, isMissing } = tx.get('claim', claimId(nodeId, name)) ?? {};
+  return stamp && !isMissing ? `${stamp.id}/${stamp.generation}` : '';
+}
+
+/** A machine that joins again during the install must install anew, or no stamp would change. */
+function jobId({ id, nodeId }: BackupRun): string {
+  return `${id}-${nodeId}`;
+}

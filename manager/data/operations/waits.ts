@@ -1,0 +1,92 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import { within } from '../../../common/async/deadline.ts';
+import { Trigger } from '../../../common/async/trigger.ts';
+import { SwarmError } from '../../../common/errors.ts';
+import type { VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import { taskName } from '../../model/task-name.ts';
+import { stopTimeoutMs } from '../../model/tasks.ts';
+import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
+import { type Copy, tasksMounting } from './holds/holds.ts';
+import { isSealed } from './sources/move/steps.ts';
+
+interface Components {
+  readonly store: Pick<Store, 'view' | 'subscribe'>;
+  readonly clock: Clock;
+}
+
+const REPORT_TIMEOUT_MS = 30_000;
+
+/** Resolves once no task uses the held `copies`. Rejects with SWM_TIMEOUT after the tasks' stop timeout. */
+export function waitUntilStopped(
+  components: Components,
+  copies: readonly Copy[],
+  signal: AbortSignal,
+): Promise<void> {
+  const running = () =>
+    components.store.view((tx) => copies.flatMap((copy) => tasksMounting(tx, copy)));
+  const nodeIds = new Set(copies.map(({ nodeId }) => nodeId));
+  const ms = Math.max(0, ...running().map(stopTimeoutMs));
+  const late = () => {
+    const names = [...new Set(running().map(taskName))].join(', ');
+    return new SwarmError('SWM_TIMEOUT', `tasks did not stop within ${ms / 1_000} s: ${names}`, {
+      hint: 'A running job is not interrupted: try again when it has finished.',
+    });
+  };
+  return waitUntil(
+    components,
+    { ms, late, signal },
+    {
+      holds: () => running().length === 0,
+      dependsOn: (change) => change.kind === 'task' && nodeIds.has(change.object.nodeId),
+    },
+  );
+}
+
+/** Resolves once the move `isSealed`. */
+export function waitUntilSealed(
+  components: Components,
+  move: VolumeMove,
+  signal: AbortSignal,
+): Promise<void> {
+  return waitUntilReported(components, (tx) => isSealed(tx, move), signal);
+}
+
+/** Resolves once the nodes' reports of their volumes satisfy `isReported`. */
+export function waitUntilReported(
+  components: Components,
+  isReported: (tx: ReadTx) => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const ms = REPORT_TIMEOUT_MS;
+  const late = () =>
+    new SwarmError('SWM_TIMEOUT', `the nodes did not report their copies within ${ms / 1_000} s`);
+  return waitUntil(
+    components,
+    { ms, late, signal },
+    {
+      holds: () => components.store.view(isReported),
+      dependsOn: ({ kind }) => kind === 'claim' || kind === 'node',
+    },
+  );
+}
+
+async function waitUntil(
+  { store, clock }: Components,
+  timeout: Parameters<typeof within>[1],
+  condition: {
+    readonly holds: () => boolean;
+    readonly dependsOn: (change: StoreChange) => boolean;
+  },
+): Promise<void> {
+  const changed = new Trigger();
+  const unsubscribe = store.subscribe(({ changes, restored }) => {
+    if (restored || changes.some(condition.dependsOn)) changed.fire();
+  });
+  try {
+    await within(clock, timeout, async (limit) => {
+      while (!condition.holds()) await changed.wait(limit);
+    });
+  } finally {
+    unsubscribe();
+  }
+}

@@ -1,0 +1,181 @@
+import {
+  formatPolicyLabels,
+  hasHooks,
+  parsePolicyLabels,
+  requireKnownLabel,
+} from '../../../common/backups/policy.ts';
+import {
+  POLICY_KINDS,
+  type PolicyKind,
+  policyKindOf,
+} from '../../../common/backups/policy-labels.ts';
+import { isVolumeName } from '../../../common/docker/volume-name.ts';
+import { failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';
+import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import type { Empty } from '../../../proto/gen/swarm/control.ts';
+import {
+  type ProtectionSpec,
+  type UpdateVolumePoliciesRequest,
+  VolumeProtection,
+} from '../../../proto/gen/swarm/protection.ts';
+import { requireLevel } from '../../admission/feature-gate.ts';
+import { requirePinned, requirePlain, requireTarget } from '../../admission/protection/volume.ts';
+import { type ControlContext, writeOnce } from '../../admission/write.ts';
+import { nodeName } from '../../model/node-name.ts';
+import { nameOf } from '../../model/specs.ts';
+import { hasStamps } from '../../model/volumes/copy-state.ts';
+import {
+  firstTask,
+  serviceVolumes,
+  stableName,
+  volumeMounts,
+} from '../../model/volumes/local-volumes.ts';
+import { severalCopies } from '../../model/volumes/obstacles.ts';
+import {
+  nonEmptyPolicies,
+  PROTECTION_FEATURE_LEVEL,
+  policiesOf,
+  putProtection,
+} from '../../model/volumes/protection.ts';
+import { homeCopies, membersOf, writersOf } from '../../model/volumes/snapshot-group.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { declarationsFor, volumeUses } from './declared.ts';
+import { reconcileRecord } from './keeper.ts';
+
+const POLICIES = {
+  name: 'a standby or backup policy',
+  level: PROTECTION_FEATURE_LEVEL,
+  scope: 'managers',
+} as const;
+
+/** Changes single settings of the policies in effect, or ends policies. */
+export async function updateVolumePolicies(
+  context: ControlContext,
+  request: UpdateVolumePoliciesRequest,
+): Promise<Empty> {
+  const { volume, labels } = request;
+  const { changed, removed } = kindsOf(request);
+  await writeOnce(context, (tx) => {
+    requireLevel(tx, POLICIES);
+    const stored = tx.get('protection', volume);
+    if (!stored && homeCopies(tx, volume).length === 0) throw unknownVolume(volume);
+    const settings = Object.entries({ ...formatPolicyLabels(policiesOf(stored)), ...labels });
+    const wanted = parsePolicyLabels(
+      Object.fromEntries(
+        settings.filter(
+          ([key, value]) => value && changed.some((kind) => kind === policyKindOf(key)),
+        ),
+      ),
+    );
+    if (nonEmptyPolicies(wanted)) requireProtectable(tx, volume, wanted);
+    for (const kind of [...removed, ...changed]) assign(tx, volume, kind, wanted);
+    for (const member of membersOf(tx, volume)) reconcileRecord(tx, member);
+    return volume;
+  });
+  return {};
+}
+
+function kindsOf({
+  volume,
+  labels,
+  remove,
+}: UpdateVolumePoliciesRequest): Record<'changed' | 'removed', PolicyKind[]> {
+  if (!isVolumeName(volume))
+    throw invalid(
+      `invalid volume name: ${JSON.stringify(volume)}`,
+      'Give its name without a node. A bind source can have no policy.',
+    );
+  const keys = Object.keys(labels);
+  for (const key of keys) requireKnownLabel(key);
+  const changed = POLICY_KINDS.filter((kind) => keys.some((key) => policyKindOf(key) === kind));
+  const removed = POLICY_KINDS.filter((kind) => remove.includes(kind));
+  if (removed.length < new Set(remove).size)
+    throw invalid(`the policies to remove must be among ${POLICY_KINDS.join(', ')}`);
+  const both = changed.find((kind) => removed.includes(kind));
+  if (both) throw invalid(`the ${both} policy is both set and removed`);
+  if (changed.length + removed.length === 0) throw invalid('the update changes no policy');
+  return { changed, removed };
+}
+
+/** A group has one standby and one backup policy, whichever member a request names. */
+function assign(tx: WriteTx, volume: string, kind: PolicyKind, wanted: ProtectionSpec): void {
+  const members = kind === 'snapshot' ? [volume] : membersOf(tx, volume);
+  const records = members.map(
+    (id) => tx.get('protection', id) ?? VolumeProtection.fromPartial({ id }),
+  );
+  const declaration = declarationsFor(tx, members).find(({ policies }) => policies[kind]);
+  if (declaration && !wanted[kind] && !records.some(({ assigned }) => assigned?.[kind])) {
+    throw failedPrecondition(
+      `service ${nameOf(declaration.service.spec)} declares the ${kind} policy, on volume ${declaration.volume}`,
+      `Remove x-${kind} from its Compose file, or the labels from its mount.`,
+    );
+  }
+  for (const record of records) {
+    const policy = record.id === volume || record.assigned?.[kind] ? wanted[kind] : undefined;
+    if (!policy && !record.meta) continue;
+    putProtection(tx, {
+      ...record,
+      assigned: nonEmptyPolicies({ ...record.assigned, [kind]: policy }),
+      // Ends a policy that outlived its service. `reconcileRecord` restores any other.
+      declared: nonEmptyPolicies({ ...record.declared, [kind]: undefined }),
+    });
+  }
+}
+
+function requireProtectable(
+  tx: ReadTx,
+  volume: string,
+  { standby, backup, snapshot }: ProtectionSpec,
+): void {
+  const copies = homeCopies(tx, volume);
+  const [home] = copies;
+  if (!home) throw unknownVolume(volume);
+  if (standby || backup) requirePinnedUsers(tx, volume);
+  if (copies.length > 1) throw failedPrecondition(severalCopies(tx, volume, copies));
+  if (!hasStamps(tx, home.nodeId))
+    throw failedPrecondition(
+      `node ${nodeName(tx, home.nodeId)} cannot take snapshots`,
+      'Upgrade swarmd on that node.',
+    );
+  requirePlain(tx, volume);
+  if (backup) requireTarget(tx, backup.target);
+  checkLimit(BACKUP_LIMITS.groupVolumes, `volume ${volume}`, membersOf(tx, volume).length);
+  if (!tx.get('protection', volume))
+    checkLimit(BACKUP_LIMITS.protectedVolumes, 'volumes', tx.count('protection') + 1);
+  if (!snapshot || !hasHooks(snapshot)) return;
+  const users = [...new Set(volumeUses(tx, volume).map(({ owner }) => owner.service))];
+  if (users.length === 0)
+    throw failedPrecondition(
+      `hooks run in a service's task, and no service has used volume ${volume}`,
+      'Start the service, then set them with "swarmctl volume update".',
+    );
+  if (snapshot.service ? users.includes(snapshot.service) : writersOf(tx, home).length === 1)
+    return;
+  throw failedPrecondition(
+    snapshot.service
+      ? `service ${snapshot.service} does not mount volume ${volume}`
+      : `volume ${volume} has no single writer to run the hooks`,
+    `Set --snapshot-service to ${users.join(' or ')}.`,
+  );
+}
+
+/** Global services and the policy `any` leave no owners, so only the specs show them. */
+function requirePinnedUsers(tx: ReadTx, name: string): void {
+  for (const { service, volume } of volumeUses(tx, name)) requirePinned(service, name, volume);
+  for (const service of tx.all('service')) {
+    const mounts = volumeMounts(service.spec?.task);
+    if (!mounts.some((mount) => stableName(mount, firstTask(service)) === name)) continue;
+    requirePinned(
+      service,
+      name,
+      serviceVolumes(service).find((one) => one.name === name),
+    );
+  }
+}
+
+function unknownVolume(volume: string): SwarmError {
+  return new SwarmError('SWM_NOT_FOUND', `no node has reported a volume named ${volume}`, {
+    hint: 'List the volumes with "swarmctl volume ls --cluster". Nodes before 0.3.0 report none.',
+  });
+}

@@ -1,0 +1,129 @@
+// A user's choice among the copies of a volume.
+
+import { SwarmError } from '../../../common/errors.ts';
+import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
+import { nodeName } from '../../model/node-name.ts';
+import { coverAllCopies } from '../../model/volumes/access.ts';
+import {
+  claimVolume,
+  includesOwner,
+  restamp,
+  updateClaim,
+  usesOf,
+  without,
+} from '../../model/volumes/claims.ts';
+import {
+  copyState,
+  generationsOf,
+  narrow,
+  pinnedUsers,
+  rivalsOf,
+  stampOf,
+} from '../../model/volumes/copy-state.ts';
+import { firstTask } from '../../model/volumes/local-volumes.ts';
+import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
+import { isLostData } from '../../model/volumes/lost-data.ts';
+import { replacingHome } from '../../model/volumes/replaced-home.ts';
+import { claimName } from '../../model/volumes/resolve-claim.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { requireIdle } from '../operations/sources/move/plan.ts';
+
+/** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
+export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
+  requireAdoptable(tx, chosen);
+  return replacingHome(tx, chosen, () => adopt(tx, chosen));
+}
+
+function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
+  const others = () =>
+    tx.find('claim', { volume: chosen.volume }).filter(({ id }) => id !== chosen.id);
+  const replaced = replacedCopy(tx, chosen, others());
+  for (const claim of replaced ? [chosen, replaced] : [chosen]) requireIdle(tx, claim);
+  const superseded = makeCurrent(tx, chosen, replaced);
+  for (const other of others()) {
+    // Readers and removed services follow the choice. Other writers keep their separate copies.
+    if (!hasWriter(tx, other) && mayFollow(tx, other, chosen)) {
+      claimVolume(
+        tx,
+        chosen,
+        other.owners.filter((one) => one.slot <= 1 || includesOwner(pinnedUsers(other), one)),
+      );
+    }
+    if (other.isRestored) updateClaim(tx, other.id, { isRestored: false });
+  }
+  const adopted = tx.get('claim', chosen.id) ?? chosen;
+  for (const { id, formerOwners } of rivalsOf(tx, adopted)) {
+    updateClaim(tx, id, {
+      formerOwners: [...formerOwners, ...without(adopted.owners, formerOwners)],
+    });
+  }
+  return superseded;
+}
+
+/**
+ * Makes `chosen` the next generation of `replaced`, so that the disks keep the decision even if the
+ * store loses it. Returns the copies that became stale.
+ */
+export function makeCurrent(
+  tx: WriteTx,
+  chosen: VolumeClaim,
+  replaced?: VolumeClaim,
+): VolumeClaim[] {
+  updateClaim(tx, chosen.id, { isRestored: true, isReleased: false, isReplaced: false });
+  coverAllCopies(tx, chosen.volume);
+  // A former cluster may live on, and a disk that joins it must not supersede its data.
+  const origin = replaced?.stamp && !isLostData(replaced) ? replaced : chosen;
+  const all = generationsOf(tx, origin);
+  const older = all.filter(({ id }) => id !== chosen.id);
+  const superseded = older.filter((one) => ['current', 'moving'].includes(copyState(one)));
+  for (const { owners } of [...older, ...(replaced ? [replaced] : [])])
+    claimVolume(tx, chosen, owners);
+  const id = stampOf(origin)?.id;
+  if (!chosen.stamp || !id) return [];
+  if (!replaced && superseded.length === 0 && stampOf(chosen)?.state === State.ACTIVE) return [];
+  const generation = 1 + Math.max(...all.map((one) => stampOf(one)?.generation ?? 0));
+  restamp(tx, chosen.id, { id, generation, state: State.ACTIVE, transfer: '' });
+  for (const one of superseded) restamp(tx, one.id, { state: State.SUPERSEDED, transfer: '' });
+  return superseded;
+}
+
+/** The copy whose writers are to use `chosen` instead. Never puts them beside a writer that it has. */
+function replacedCopy(
+  tx: ReadTx,
+  chosen: VolumeClaim,
+  others: readonly VolumeClaim[],
+): VolumeClaim | undefined {
+  const sameData = generationsOf(tx, chosen).find(
+    (one) => one.id !== chosen.id && one.owners.length > 0,
+  );
+  if (sameData || hasWriter(tx, chosen)) return sameData;
+  const known = [...chosen.formerOwners, ...(chosen.stamp?.users ?? [])];
+  const candidates = narrow(
+    others.filter((one) => hasWriter(tx, one) && mayFollow(tx, one, chosen)),
+    ({ owners }) => owners.some((owner) => includesOwner(known, owner)),
+    (one) => usesOf(tx, one).some(({ volume }) => volume.policy === 'pin'),
+  );
+  const [first, second] = candidates;
+  if (!first || !second) return first;
+  if (candidates.every((one) => isScaledDown(tx, one))) return undefined;
+  const message = `volume ${chosen.volume} has several copies with writers, such as ${claimName(tx, first)} and ${claimName(tx, second)}`;
+  throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
+    hint: 'Give up the one that this copy replaces with "swarmctl volume release", and constrain its service to this node.',
+  });
+}
+
+function mayFollow(tx: ReadTx, from: VolumeClaim, to: VolumeClaim): boolean {
+  return usesOf(tx, from).every(({ service }) => mayRunAt(tx, firstTask(service), to));
+}
+
+function requireAdoptable(tx: ReadTx, claim: VolumeClaim): void {
+  const { volume, nodeId } = claim;
+  const problem = !tx.get('node', nodeId)
+    ? 'is on a node that was removed'
+    : claim.isMissing && `is missing on ${nodeName(tx, nodeId)}`;
+  if (!problem) return;
+  throw new SwarmError('SWM_FAILED_PRECONDITION', `volume ${volume} ${problem}`, {
+    hint: 'Choose another copy: "swarmctl volume ls --cluster" lists them.',
+  });
+}

@@ -1,0 +1,90 @@
+import type { Steps } from '../../../common/async/time-slices.ts';
+import type { RecoveryStatus, RecoveryStep } from '../../../common/docker/api-recovery.ts';
+import { failedPrecondition } from '../../../common/errors.ts';
+import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { isJob } from '../../model/modes.ts';
+import { nodeName } from '../../model/node-name.ts';
+import { servingOf } from '../../model/serving.ts';
+import { nameOf } from '../../model/specs.ts';
+import { isRunnable, isRunning } from '../../model/tasks.ts';
+import { isUpdatePaused } from '../../model/update-config.ts';
+import { taskVolumes } from '../../model/volumes/claims.ts';
+import { firstTask } from '../../model/volumes/local-volumes.ts';
+import { isLostData, lostDataObstacle } from '../../model/volumes/lost-data.ts';
+import { isUnfinished, isUnfinishedRestore } from '../../model/volumes/restores.ts';
+import { type HealthOptions, healthOf } from '../../stacks/health.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+type Outcome = Omit<RecoveryStep, 'Name'>;
+
+/** How far a recovered cluster is from running all its services with their data. */
+export function* recoveryStatus(tx: ReadTx, now: number): Steps<RecoveryStatus> {
+  const [cluster] = tx.all('cluster');
+  if (!cluster?.ancestors.length)
+    throw failedPrecondition('this swarm was not recovered from a backup target');
+  const runs = [...tx.all('backupRun')].filter((run) => run.isRecovery || isUnfinishedRestore(run));
+  const awaited = new Set(runs.filter(isUnfinished).flatMap(namesOf));
+  // The clients of a database are expected to crash until it is restored.
+  const sinceIndex = runs.reduce((last, { meta }) => Math.max(last, meta?.version?.index ?? 0), 0);
+  const services: RecoveryStep[] = [];
+  for (const service of [...tx.all('service')]) {
+    const outcome =
+      dataOutcome(tx, service, awaited) ?? healthOutcome(tx, service, { now, sinceIndex });
+    if (outcome) services.push({ Name: nameOf(service.spec), ...outcome });
+    yield;
+  }
+  const restores = runs.map((run) => ({ Name: namesOf(run).join(', '), ...runOutcome(tx, run) }));
+  return { Restores: restores, Services: services };
+}
+
+function namesOf({ volumes }: BackupRun): string[] {
+  return volumes.map(({ name }) => name);
+}
+
+function runOutcome(tx: ReadTx, run: BackupRun): Outcome {
+  const { phase, bytes, totalBytes } = run;
+  const error = run.error.replaceAll('\n', '. ');
+  const node = nodeName(tx, run.nodeId);
+  if (phase === Phase.COMPLETED)
+    return { State: 'done', Message: run.warnings.join('; ') || `restored on ${node}` };
+  // The services that still lack the data are blocked.
+  if (!isUnfinished(run))
+    return { State: 'done', Message: `not restored: ${error || 'cancelled'}` };
+  if (error || phase === Phase.QUEUED) return { State: 'waiting', Message: error || 'queued' };
+  const percent = totalBytes > 0 ? Math.min(100, Math.floor((100 * bytes) / totalBytes)) : 0;
+  return { State: 'running', Message: `restoring on ${node}, ${percent}%` };
+}
+
+function dataOutcome(
+  tx: ReadTx,
+  service: Service,
+  awaited: ReadonlySet<string>,
+): Outcome | undefined {
+  const unplaced = tx
+    .find('task', { serviceId: service.id })
+    .filter((task) => isRunnable(task) && !task.nodeId);
+  const tasks = service.cronStatus ? [firstTask(service)] : unplaced;
+  const volumes = tasks.flatMap((task) => taskVolumes(tx, task));
+  const lost = volumes.find(({ name, claim }) => claim && isLostData(claim) && !awaited.has(name));
+  if (lost?.claim) return { State: 'blocked', Message: lostDataObstacle(lost.claim) };
+  const volume = volumes.find(({ name }) => awaited.has(name));
+  return volume && { State: 'waiting', Message: `waiting for volume ${volume.name}` };
+}
+
+function healthOutcome(tx: ReadTx, service: Service, options: HealthOptions): Outcome | undefined {
+  if (isJob(service)) return undefined;
+  const { state, message, isExhausted, desired } = healthOf(tx, service, options);
+  const { serves } = servingOf(tx, service);
+  const wanted = tx.find('task', { serviceId: service.id }).filter(isRunnable);
+  // An update that had failed before the backup leaves the old version serving, as it did then.
+  const isAsBefore = isUpdatePaused(service) && serves && wanted.every(isRunning);
+  if (isAsBefore || (state === 'ready' && serves !== false))
+    return { State: 'done', Message: serves ? 'running' : 'has no tasks to run' };
+  if (isExhausted) {
+    const retry = `"swarmctl service update --force ${nameOf(service.spec)}"`;
+    return { State: 'blocked', Message: `${message}; it is not restarted: run ${retry}` };
+  }
+  const Message = message ?? (desired === 0 ? 'no node is eligible' : 'starting');
+  return { State: state === 'failed' ? 'failing' : 'waiting', Message };
+}

@@ -1,0 +1,60 @@
+import type {
+  JobOptions,
+  SnapshotRequest,
+  SnapshotResult,
+} from '../../../common/backups/snapshot.ts';
+
+export interface StandbyRef {
+  readonly nodeId: string;
+  readonly volumes: readonly string[];
+}
+
+export interface StandbySync {
+  readonly snapshot: SnapshotRequest;
+  readonly fromNodeId: string;
+  readonly toNodeId: string;
+  /** By the leader's clock, before the snapshot. */
+  readonly takenAtMs: number;
+}
+
+/** A complete standby copy, as its node's disk has it. */
+export interface StoredStandby {
+  readonly volume: string;
+  readonly snapshotId: string;
+  readonly takenAtMs: number;
+  readonly dataId: string;
+  readonly generation: number;
+  readonly bytes: number;
+}
+
+export interface Promotion extends StandbyRef {
+  readonly snapshotId: string;
+  /** By volume: above that of every other copy. */
+  readonly generations: Readonly<Record<string, number>>;
+}
+
+export interface KeepRequest {
+  readonly nodeId: string;
+  readonly volume: string;
+  readonly snapshotId: string;
+}
+
+/** Keeps standby copies for the leader. Calls repeat and fail as those of `VolumeCopier` do. */
+export interface StandbyCopier {
+  /**
+   * Snapshots the source, and sends what differs from the target's standby copies. Those advance
+   * together or not at all, also across a power loss. A new call for a volume cancels a running one.
+   */
+  sync(sync: StandbySync, options: JobOptions): Promise<SnapshotResult & { sentBytes: number }>;
+  /** A failover can leave the store one snapshot behind this. */
+  list(nodeId: string, signal: AbortSignal): Promise<StoredStandby[]>;
+  /**
+   * Turns the copies into active volumes with the source's data ID and users, and reports their stamps.
+   * A volume in the way that may have unique writes is kept under another name, which is returned.
+   */
+  promote(promotion: Promotion, signal: AbortSignal): Promise<{ kept: string[] }>;
+  /** Turns the copy into the volume `NAME.replaced-ID`. Does nothing if it is gone, or of another snapshot. */
+  keep(request: KeepRequest, signal: AbortSignal): Promise<void>;
+  /** Removes standby copies, or the source's snapshots from which they are updated. */
+  discard(ref: StandbyRef, what: 'standby' | 'snapshot', signal: AbortSignal): Promise<void>;
+}

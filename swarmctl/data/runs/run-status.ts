@@ -1,0 +1,64 @@
+import type { BackupRunObject, BackupRunType } from '../../../common/docker/api-backups.ts';
+import { humanSize } from '../../../common/docker/units.ts';
+import { transferProgress } from '../../output/move-progress.ts';
+
+const TRANSFERS: Readonly<Record<BackupRunType, string>> = {
+  backup: 'uploading',
+  'cluster-backup': 'uploading',
+  restore: 'downloading',
+  verify: 'checking',
+};
+
+/** As short as restic prints it. */
+export function shortBackupId(id = ''): string {
+  return id.slice(0, 8);
+}
+
+export function volumeNames({ Volumes }: BackupRunObject): string[] {
+  return Volumes.map(({ Name }) => Name);
+}
+
+export function runTitle(run: BackupRunObject): string {
+  if (run.Type === 'verify') return `verification of ${run.Target}`;
+  if (run.Type === 'cluster-backup') return "backup of the cluster's state";
+  return `${run.Type} of ${volumeNames(run).join(', ')}`;
+}
+
+/** What a run is doing, in one line. */
+export function runStatus(run: BackupRunObject, isTerminal: boolean): string {
+  const reason = run.Error ? `: ${run.Error.split('\n')[0]}` : '';
+  return `${activity(run, isTerminal)}${reason}`;
+}
+
+/** The result of a completed run. */
+export function runOutcome({ Type, Target, Volumes, Node, BackupID }: BackupRunObject): string[] {
+  const stored = (what: string, id?: string) =>
+    `Backed up ${what} to ${Target} as ${shortBackupId(id)}.`;
+  if (Type === 'verify') return [`Found no errors in ${Target}.`];
+  if (Type === 'cluster-backup') return [stored("the cluster's state", BackupID)];
+  if (Type === 'backup') return Volumes.map(({ Name, BackupID }) => stored(Name, BackupID));
+  return Volumes.flatMap(({ Name, BackupID, KeptAs }) => [
+    `Restored ${Name} on ${Node?.Name} from backup ${shortBackupId(BackupID)}.`,
+    ...(KeptAs ? [`The replaced data is kept there as volume ${KeptAs}.`] : []),
+  ]);
+}
+
+function activity(
+  { Type, Phase, Bytes, TotalBytes }: BackupRunObject,
+  isTerminal: boolean,
+): string {
+  const counted = isTerminal && Bytes > 0 ? ` ${humanSize(Bytes)}` : '';
+  const amount = TotalBytes > 0 ? ` ${transferProgress(Bytes, TotalBytes, isTerminal)}` : counted;
+  switch (Phase) {
+    case 'snapshotting':
+      return `taking a snapshot${amount}`;
+    case 'transferring':
+      return `${TRANSFERS[Type]}${amount}`;
+    case 'stopping':
+      return 'stopping tasks';
+    case 'pruning':
+      return 'removing expired backups';
+    default:
+      return Phase;
+  }
+}

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { type TestContext, test } from 'node:test';
+import type { Transfer } from '../../../../../manager/index.ts';
+import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
+import { copierOf } from '../transfer/nodes.ts';
+import { AS_ROOT, MIB, writeAt } from '../transfer/trees.ts';
+import { pathOn, signal, standbyPair } from './pair.ts';
+
+const move: Transfer = {
+  id: 'move',
+  volume: 'data',
+  fromNodeId: 'a',
+  toNodeId: 'b',
+  epoch: 1,
+  isStamped: true,
+};
+
+/** Changes the volume after a sync, and moves it up to the switch of its owner. */
+async function install(t: TestContext) {
+  const pair = await standbyPair(t, ['data']);
+  const { a, b, sync, trees } = pair;
+  const files = ['same', 'written', 'private'];
+  for (const file of files) fs.writeFileSync(pathOn(a, 'data', file), randomBytes(2 * MIB));
+  await sync('1');
+  const snapshot = trees(a);
+  writeAt(pathOn(a, 'data', 'written'), MIB, 'changed');
+  fs.chmodSync(pathOn(a, 'data', 'private'), 0o400);
+  const mover = copierOf({ a, b });
+  await mover.copy(move, { isFinal: true, signal, onProgress: () => {} });
+  await mover.install(move, signal);
+  assert.deepEqual(trees(b), trees(a));
+  assert.deepEqual(
+    files.map((file) => fs.statSync(pathOn(b, 'data', file)).nlink),
+    [2, 1, 1],
+  );
+  return { ...pair, mover, snapshot };
+}
+
+test('a move that fails at its last step leaves the standby copy whole', AS_ROOT, async (t) => {
+  const { b, mover, promote, snapshot, trees } = await install(t);
+  await assert.rejects(promote('1'), /a move has brought a newer copy/);
+  await mover.discard(move, signal);
+  await promote('1');
+  assert.deepEqual(trees(b), snapshot);
+});
+
+test('a completed move ends the standby copy whose files it took', AS_ROOT, async (t) => {
+  const { a, b, promote, trees } = await install(t);
+  const expected = b.volumes.stampOf('data') ?? assert.fail();
+  const desired = { ...expected, state: State.ACTIVE, transfer: '' };
+  await b.volumes.stamps.change({ name: 'data', expected, desired });
+  await assert.rejects(promote('1'), /no standby copy|interrupted/);
+  assert.deepEqual(await b.standbys.list(), []);
+  assert.deepEqual(trees(b), trees(a));
+});

@@ -1,0 +1,202 @@
+import { open, statfs, utimes } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { onAbort } from '../../../../common/async/abort.ts';
+import type { RestoredVolume, RestoreJob } from '../../../../common/backups/jobs.ts';
+import type { JobOptions } from '../../../../common/backups/snapshot.ts';
+import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
+import { conflict, failedPrecondition, SwarmError } from '../../../../common/errors.ts';
+import { syncFilesystemAsync } from '../../../runtime/file-syscalls.ts';
+import { checkVolumeName } from '../../names.ts';
+import { hasFiles, keepData } from '../../volume/keep-data.ts';
+import type { Volumes } from '../../volume/volumes.ts';
+import { readLineage, writeLineage } from '../transfer/lineage.ts';
+import { checkSpace } from '../transfer/space.ts';
+import { type Staging, transferKey } from '../transfer/staging.ts';
+import type { TreeSize } from '../transfer/tree-summary.ts';
+import type { CatalogEntry } from './catalog.ts';
+import { BACKUP_NAMES, takeManifest } from './manifest.ts';
+import { GroupProgress, sumOf } from './progress.ts';
+import type { Repository } from './repository.ts';
+
+export interface RestoreComponents {
+  readonly volumes: Volumes;
+  readonly staging: Staging;
+}
+
+interface Member extends RestoredVolume {
+  readonly key: string;
+  readonly dir: string;
+}
+
+/**
+ * One restore on this node. It needs no journal: the run's ID in a lineage marks a complete
+ * download, and the swap carries that mark into the volume.
+ */
+export class StagedRestore {
+  readonly #volumes: Volumes;
+  readonly #staging: Staging;
+  readonly #id: string;
+  readonly #members: readonly Member[];
+
+  constructor({ staging, volumes }: RestoreComponents, job: RestoreJob) {
+    this.#volumes = volumes;
+    this.#staging = staging;
+    this.#id = job.id;
+    this.#members = job.volumes.map((volume, at) => {
+      const key = transferKey(`${job.id}-${at}-${volume.backupId}`);
+      return { ...volume, key, dir: staging.pathOf(key) };
+    });
+  }
+
+  /** Cancels an earlier step, and keeps the downloads from expiring during `step`. */
+  exclusive<T>(signal: AbortSignal, step: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#members.reduce<typeof step>(
+      (inner, { key }) =>
+        (outer) =>
+          this.#staging.exclusive(key, outer, inner),
+      step,
+    )(signal);
+  }
+
+  async stage(repository: Repository, options: JobOptions): Promise<void> {
+    const pending = await this.#pending();
+    const wanted: Member[] = [];
+    for (const member of pending) {
+      await this.#checkReplaceable(member);
+      if (!(await this.#isMarked(member.dir))) wanted.push(member);
+    }
+    if (wanted.length > 0) await this.#downloadAll(repository, wanted, options);
+    // Staged data expires by this time, and the first download may be a day old.
+    for (const { dir } of pending) await utimes(dir, new Date(), new Date());
+  }
+
+  /** Checks all volumes before it changes the first, and then ignores `signal`. */
+  async install(signal: AbortSignal): Promise<{ kept: string[] }> {
+    const pending = await this.#pending();
+    const swapAll = async () => {
+      for (const member of pending) {
+        await this.#checkReplaceable(member);
+        if (!(await this.#isMarked(member.dir)))
+          throw failedPrecondition(`no backup of volume ${member.name} is staged`);
+      }
+      signal.throwIfAborted();
+      for (const member of pending) await this.#swapIn(member);
+    };
+    await pending.reduce(
+      (inner, { name }) =>
+        () =>
+          this.#volumes.whileUnused(name, inner),
+      swapAll,
+    )();
+    await this.abandon();
+    const kept: string[] = [];
+    for (const { keptAs } of this.#members) {
+      if (await hasFiles(this.#volumes, keptAs)) kept.push(keptAs);
+    }
+    return { kept };
+  }
+
+  async hasBegunInstall(): Promise<boolean> {
+    const volumes = this.#volumes;
+    const pending = await this.#pending();
+    for (const { keptAs, name } of pending) {
+      if ((await hasFiles(volumes, keptAs)) && !(await hasFiles(volumes, name))) return true;
+    }
+    return pending.length < this.#members.length;
+  }
+
+  async abandon(): Promise<void> {
+    for (const { key } of this.#members) await this.#staging.discard(key);
+  }
+
+  async #downloadAll(
+    repository: Repository,
+    members: readonly Member[],
+    { onProgress, signal }: JobOptions,
+  ): Promise<void> {
+    // A partial download must not count against the free space.
+    for (const { key } of members) await this.#staging.remove(key);
+    const catalog = await repository.catalog(signal, {
+      ids: members.map(({ backupId }) => backupId),
+    });
+    const backups = members.map((member) => backupOf(member, catalog));
+    await this.#checkSpace({
+      bytes: sumOf(backups, 'diskBytes'),
+      files: sumOf(backups, 'entries'),
+    });
+    const stop = new AbortController();
+    const forget = onAbort(signal, () => stop.abort(signal.reason));
+    const progress = new GroupProgress(backups, (total) => {
+      onProgress(total);
+      // Services write to the same disk, and restic fills small holes.
+      this.#checkSpace({ bytes: 0, files: 0 }).catch((error: unknown) => stop.abort(error));
+    });
+    try {
+      for (const [at, member] of members.entries())
+        await this.#download(repository, member, {
+          signal: stop.signal,
+          onProgress: progress.of(at),
+        });
+    } finally {
+      forget();
+    }
+  }
+
+  async #download(repository: Repository, member: Member, options: JobOptions): Promise<void> {
+    const { backupId, dir, key, stack } = member;
+    try {
+      await this.#staging.create(key);
+      const include = BACKUP_NAMES.map((name) => `/${name}`);
+      await repository.restore(backupId, dir, { ...options, include });
+      const { [STACK_LABEL]: _, ...others } = (await takeManifest(dir, backupId)).labels;
+      const labels = stack ? { ...others, [STACK_LABEL]: stack } : others;
+      const handle = await open(dir);
+      await syncFilesystemAsync(handle.fd).finally(() => handle.close());
+      await writeLineage(dir, { labels, transfers: [this.#id] });
+    } catch (error) {
+      await this.#staging.remove(key);
+      throw error;
+    }
+  }
+
+  async #swapIn({ dir, keptAs, name, stack }: Member): Promise<void> {
+    const volumes = this.#volumes;
+    const { labels } = volumes.has(name) ? volumes.inspect(name) : await readLineage(dir);
+    const swap = await volumes.prepareSwap(name, dir, labels);
+    if (keptAs) await keepData(volumes, name, keptAs, stack);
+    await volumes.stamps.restore(name, swap);
+  }
+
+  async #checkReplaceable({ keptAs, name }: Member): Promise<void> {
+    if (!(await hasFiles(this.#volumes, name))) return;
+    if (!keptAs) throw conflict(`volume ${name} is not empty`, 'Restore it under another name.');
+    checkVolumeName(keptAs);
+    if (await hasFiles(this.#volumes, keptAs))
+      throw conflict(`cannot keep the data of volume ${name}: volume ${keptAs} already exists`);
+  }
+
+  async #checkSpace(growth: TreeSize): Promise<void> {
+    checkSpace(await statfs(dirname(this.#staging.dir)), 'the restore', growth);
+  }
+
+  /** The members that are not installed. */
+  async #pending(): Promise<Member[]> {
+    const pending: Member[] = [];
+    for (const member of this.#members) {
+      const dir = this.#volumes.directoryOf(member.name);
+      if (!this.#volumes.has(member.name) || !(await this.#isMarked(dir))) pending.push(member);
+    }
+    return pending;
+  }
+
+  async #isMarked(dir: string): Promise<boolean> {
+    return (await readLineage(dir)).transfers.includes(this.#id);
+  }
+}
+
+function backupOf({ backupId, name }: Member, catalog: readonly CatalogEntry[]): CatalogEntry {
+  const backup = catalog.find(({ id }) => id.startsWith(backupId));
+  if (backup?.isWhole) return backup;
+  const message = `the target has no usable backup ${backupId.slice(0, 8)} for volume ${name}`;
+  throw new SwarmError('SWM_NOT_FOUND', message, { hint: 'See swarmctl backup ls.' });
+}

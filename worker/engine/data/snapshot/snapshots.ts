@@ -1,0 +1,197 @@
+import { unlessAborted } from '../../../../common/async/abort.ts';
+import type { Clock } from '../../../../common/async/clock.ts';
+import type { Startable } from '../../../../common/async/startable.ts';
+import type {
+  JobOptions,
+  JobProgress,
+  SnapshotRequest,
+  SnapshotResult,
+  SnapshotSource,
+} from '../../../../common/backups/snapshot.ts';
+import { SwarmError } from '../../../../common/errors.ts';
+import { errorCode } from '../../../../common/system-errors.ts';
+import { thawCgroup } from '../../../runtime/cgroup.ts';
+import { checkActive } from '../../volume/stamp-rules.ts';
+import type { TreeSize } from '../transfer/tree-summary.ts';
+import { runAfter } from './hooks.ts';
+import { Journal } from './journal.ts';
+import { SnapshotStore, type SnapshotStoreComponents, temporaryKey } from './store.ts';
+import { type TakeComponents, takeSnapshot } from './take.ts';
+
+const HEARTBEAT_MS = 5_000;
+/** After these the copy is a valid start for the next attempt. Any other error may be the copy's fault. */
+const HARMLESS_ERRORS = ['SWM_CONFLICT', 'SWM_FAILED_PRECONDITION'];
+
+/** A `standby` snapshot is kept, so that the next is incremental. A `backup` has a temporary one. */
+export type SnapshotPurpose = 'standby' | 'backup';
+
+/** `dirOf` gives the parent of a volume's `_data`, which does not change until the action ends. */
+export type SnapshotAction<T> = (
+  result: SnapshotResult,
+  dirOf: (volume: string) => string,
+  signal: AbortSignal,
+) => Promise<T>;
+
+type Parts = TakeComponents & SnapshotStoreComponents;
+
+/** Crash-consistent local copies of volumes. See docs/internals/snapshots.md. */
+export class VolumeSnapshots implements Startable {
+  readonly #parts: Parts;
+  readonly #store: SnapshotStore;
+  /** By volume: the end of the hooks that are running. */
+  readonly #hooks = new Map<string, Promise<unknown>>();
+
+  constructor(components: Omit<Parts, 'journal'>, init: { dir: string; journalDir: string }) {
+    this.#parts = { ...components, journal: new Journal({ dir: init.journalDir }) };
+    this.#store = new SnapshotStore(components, init);
+  }
+
+  /** For a watchdog that died with the daemon. Adoption would take its containers for paused. */
+  async thawLeftovers(): Promise<void> {
+    for (const { after, cgroups = [], remove } of await this.#parts.journal.read()) {
+      for (const cgroup of cgroups) await thawCgroup(cgroup);
+      if (!after) await remove();
+    }
+  }
+
+  /** After adoption: runs the `after` hooks that the previous daemon did not. */
+  async start(): Promise<void> {
+    const { journal, logger, table } = this.#parts;
+    for (const { after, remove } of await journal.read()) {
+      if (!after) continue;
+      const names = table.byId(after.containerId)?.record.mounts.map(({ name }) => name) ?? [];
+      const run = () => runAfter(this.#parts, after).finally(remove);
+      this.#exclusively(names, new AbortController().signal, run).catch((err: unknown) =>
+        logger.warn({ err }, 'failed to run the hook of an interrupted snapshot'),
+      );
+    }
+    await this.#store.start();
+  }
+
+  stop(): Promise<void> {
+    return this.#store.stop();
+  }
+
+  /** Takes a snapshot and runs `action` on it. A `standby` cancels a running one of the same volume. */
+  async use<T>(
+    request: SnapshotRequest,
+    purpose: SnapshotPurpose,
+    options: JobOptions,
+    action: SnapshotAction<T>,
+  ): Promise<T> {
+    const store = this.#store;
+    const names = request.volumes.map((source) => this.#inspect(source).name);
+    const keys = names.map((name) => (purpose === 'standby' ? name : temporaryKey()));
+    const dirOf = (volume: string): string => {
+      const key = keys[names.indexOf(volume)];
+      if (key === undefined) throw new Error(`volume ${volume} is not in the snapshot`);
+      return store.pathOf(key);
+    };
+    const { onProgress, stop } = heartbeat(this.#parts.clock, options.onProgress);
+    const run = async (signal: AbortSignal): Promise<T> => {
+      let result: SnapshotResult | undefined;
+      let isKept = purpose === 'standby';
+      try {
+        for (const name of names) await this.#requirePresent(name);
+        for (const key of keys) await store.create(key);
+        result = await this.#take(request, dirOf, { onProgress, signal });
+        stop();
+        return await action(result, dirOf, signal);
+      } catch (error) {
+        isKept &&= Boolean(result) || signal.aborted || HARMLESS_ERRORS.includes(errorCode(error));
+        throw error;
+      } finally {
+        if (!isKept) await this.#remove(keys);
+      }
+    };
+    return store.use(keys, options.signal, run).finally(stop);
+  }
+
+  /** Cancels and removes the `standby` snapshots of `volumes`; by default, all snapshots. */
+  async discard(volumes: readonly string[] = this.#store.keys()): Promise<void> {
+    for (const volume of volumes) await this.#store.discard(volume);
+  }
+
+  async #take(
+    request: SnapshotRequest,
+    dirOf: (volume: string) => string,
+    options: JobOptions,
+  ): Promise<SnapshotResult> {
+    const sources = request.volumes.map((source) => this.#inspect(source));
+    const names = sources.map(({ name }) => name);
+    const { pausedMs, sizes } = await takeSnapshot(this.#parts, request, {
+      ...options,
+      dir: this.#store.dir,
+      copies: sources.map(({ mountpoint, name }) => ({ source: mountpoint, staging: dirOf(name) })),
+      exclusively: (action) =>
+        request.hooks.length > 0 ? this.#exclusively(names, options.signal, action) : action(),
+    });
+    // Inspected again, because a restore, move or removal may have replaced the files.
+    const volumes = request.volumes.map((source, at) => {
+      const { labels, name, stamp } = this.#inspect(source);
+      return { name, labels, stamp, ...(sizes[at] as TreeSize) };
+    });
+    return { id: request.id, pausedMs, volumes };
+  }
+
+  /** Under a running task, only this check reports a lost volume, which a promotion requires. */
+  async #requirePresent(name: string): Promise<void> {
+    if (await this.#parts.volumes.stamps.verify(name)) return;
+    throw new SwarmError('SWM_FAILED_PRECONDITION', `volume ${name} is missing`, {
+      hint: 'Mount its disk, promote its standby copy, or restore a backup.',
+    });
+  }
+
+  #inspect({ dataId, generation, name }: SnapshotSource) {
+    const volume = this.#parts.volumes.inspectPlain(name);
+    const stamp = this.#parts.volumes.stamps.get(name);
+    checkActive(name, stamp);
+    if (stamp?.id === dataId && stamp.generation === generation) return { ...volume, stamp };
+    const message = `volume ${name} on this node is not the copy that the managers expect`;
+    throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
+      hint: 'It was restored or replaced meanwhile. Try again.',
+    });
+  }
+
+  async #exclusively(
+    volumes: readonly string[],
+    signal: AbortSignal,
+    action: () => Promise<void>,
+  ): Promise<void> {
+    const running = () => volumes.flatMap((name) => this.#hooks.get(name) ?? []);
+    while (running().length > 0) await unlessAborted(Promise.allSettled(running()), signal);
+    const ended = action().finally(() => {
+      for (const name of volumes) this.#hooks.delete(name);
+    });
+    for (const name of volumes) this.#hooks.set(name, ended);
+    await ended;
+  }
+
+  /** A failure here must not hide the outcome of the snapshot's action. */
+  async #remove(keys: readonly string[]): Promise<void> {
+    for (const key of keys) {
+      await this.#store.remove(key).catch((err: unknown) => {
+        this.#parts.logger.warn({ err }, 'failed to remove a volume snapshot');
+      });
+    }
+  }
+}
+
+/** Repeats the last progress, because a hook can be silent for hours. */
+function heartbeat(clock: Clock, report: JobOptions['onProgress']) {
+  let last: JobProgress = { step: 'snapshot', bytes: 0, totalBytes: 0 };
+  const beat = (): void => {
+    timer = clock.setTimer(HEARTBEAT_MS, beat);
+    report(last);
+  };
+  let timer = clock.setTimer(HEARTBEAT_MS, beat);
+  const onProgress = (progress: JobProgress): void => {
+    // Each pass counts from 0.
+    last = {
+      ...progress,
+      bytes: Math.min(Math.max(last.bytes, progress.bytes), progress.totalBytes),
+    };
+    report(last);
+  };
+  return { onProgress, stop: () => timer.cancel() };
+}

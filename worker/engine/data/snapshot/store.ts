@@ -1,0 +1,169 @@
+import { randomUUID } from 'node:crypto';
+import { mkdir, readdir, rm, stat, statfs } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { onAbort } from '../../../../common/async/abort.ts';
+import type { Clock } from '../../../../common/async/clock.ts';
+import type { Startable } from '../../../../common/async/startable.ts';
+import { TriggerLoop } from '../../../../common/async/trigger-loop.ts';
+import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
+import type { Logger } from '../../../../common/logger.ts';
+import { syncDirectory } from '../../../../common/storage/atomic-file.ts';
+import { isStale } from '../../../../common/volume-stamp.ts';
+import { HeldFile } from '../../../runtime/held-file.ts';
+import { exists } from '../../../runtime/optional-files.ts';
+import { removeTree } from '../../tree/remove-tree.ts';
+import type { Volumes } from '../../volume/volumes.ts';
+import { interrupted } from '../transfer/frames.ts';
+import { dataPath, indexPath } from '../transfer/staged-index.ts';
+import type { Staging } from '../transfer/staging.ts';
+import { checkSnapshotSpace, diskPressure } from './disk-space.ts';
+
+/** The interval of the check for disk pressure, while any snapshot exists. */
+const CHECK_MS = 1_000;
+const RETRY_MS = 10_000;
+const NEVER: AbortSignal = new AbortController().signal;
+
+/** No volume can have this name, so the directory is garbage once it is unused. */
+export const temporaryKey = (): string => `.${randomUUID()}`;
+
+export interface SnapshotStoreComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly staging: Staging;
+  readonly volumes: Volumes;
+}
+
+interface Use {
+  readonly keys: readonly string[];
+  readonly stop: AbortController;
+  readonly ended: Promise<unknown>;
+}
+
+/** The directories of snapshots, and their garbage collection. A kept one has its volume's name as key. */
+export class SnapshotStore implements Startable {
+  readonly dir: string;
+  readonly #parts: SnapshotStoreComponents;
+  readonly #collector: TriggerLoop;
+  readonly #uses = new Set<Use>();
+  /** By key of an existing directory: its last use. */
+  readonly #usedAt = new Map<string, number>();
+
+  constructor(components: SnapshotStoreComponents, init: { readonly dir: string }) {
+    this.dir = init.dir;
+    this.#parts = components;
+    this.#collector = new TriggerLoop(components, {
+      act: () => this.#collect(),
+      retryMs: RETRY_MS,
+      onFailure: (err) => components.logger.warn({ err }, 'failed to remove volume snapshots'),
+    });
+  }
+
+  async start(): Promise<void> {
+    for (const key of await readdir(this.dir).catch(() => [])) {
+      const stats = await stat(this.pathOf(key)).catch(() => undefined);
+      this.#usedAt.set(key, stats?.mtimeMs ?? 0);
+    }
+    await this.#collector.start();
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#collector.stop(), this.#cancelUses(interrupted())]);
+  }
+
+  keys(): string[] {
+    return [...this.#usedAt.keys()];
+  }
+
+  pathOf(key: string): string {
+    return join(this.dir, key);
+  }
+
+  /** Runs `action` alone for `keys`, after cancelling any earlier one. An eviction aborts its signal. */
+  async use<T>(
+    keys: readonly string[],
+    signal: AbortSignal,
+    action: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const stop = new AbortController();
+    const forget = onAbort(signal, () => stop.abort(signal.reason));
+    const enter = ([key, ...rest]: string[], outer: AbortSignal): Promise<T> =>
+      key === undefined
+        ? action(outer)
+        : this.#parts.staging.exclusive(`snapshot-${key}`, outer, (inner) => enter(rest, inner));
+    const result = enter([...new Set(keys)].sort(), stop.signal);
+    const use = { keys, stop, ended: result.catch(() => undefined) };
+    this.#uses.add(use);
+    try {
+      return await result;
+    } catch (error) {
+      throw stop.signal.aborted ? stop.signal.reason : error;
+    } finally {
+      forget();
+      this.#uses.delete(use);
+    }
+  }
+
+  /** Within `use`. */
+  async create(key: string): Promise<void> {
+    checkSnapshotSpace(await statfs(dirname(this.dir)), { bytes: 0, files: 0 });
+    this.#usedAt.set(key, this.#parts.clock.now());
+    this.#collector.fire();
+    await mkdir(dataPath(this.pathOf(key)), { recursive: true, mode: 0o700 });
+  }
+
+  /** Within `use`. It removes in place, because a rename can fail on a full disk. */
+  async remove(key: string): Promise<void> {
+    if (!this.#usedAt.has(key)) return;
+    const path = this.pathOf(key);
+    if (await exists(indexPath(path))) {
+      // After a crash, the index would vouch for removed files.
+      await rm(indexPath(path));
+      await syncDirectory(path);
+    }
+    if (await exists(path)) {
+      const dir = HeldFile.at(this.dir);
+      await removeTree(dir, key).finally(() => dir.close());
+    }
+    this.#usedAt.delete(key);
+  }
+
+  discard(key: string): Promise<void> {
+    return this.use([key], NEVER, () => this.remove(key));
+  }
+
+  async #collect(): Promise<void> {
+    for (const key of this.keys()) {
+      if (!this.#isUsed(key) && this.#isGarbage(key)) await this.discard(key);
+    }
+    await this.#evict();
+    if (this.#usedAt.size > 0) this.#collector.fireIn(CHECK_MS);
+  }
+
+  /** Unused snapshots go first. */
+  async #evict(): Promise<void> {
+    while (this.#usedAt.size > 0) {
+      const pressure = diskPressure(await statfs(dirname(this.dir)));
+      if (!pressure) return;
+      const key = this.keys().find((one) => !this.#isUsed(one));
+      this.#parts.logger.warn({ volume: key }, 'disk is almost full, evicting a volume snapshot');
+      await (key === undefined ? this.#cancelUses(pressure) : this.discard(key));
+    }
+  }
+
+  async #cancelUses(reason: Error): Promise<void> {
+    const uses = [...this.#uses];
+    for (const { stop } of uses) stop.abort(reason);
+    await Promise.all(uses.map(({ ended }) => ended));
+  }
+
+  #isUsed(key: string): boolean {
+    return [...this.#uses].some(({ keys }) => keys.includes(key));
+  }
+
+  #isGarbage(key: string): boolean {
+    const { clock, volumes } = this.#parts;
+    const stamp = volumes.stamps.get(key);
+    const idleMs = clock.now() - (this.#usedAt.get(key) ?? 0);
+    return !stamp || isStale(stamp) || idleMs > TRANSFER_LIMITS.snapshotAge.max * 1_000;
+  }
+}

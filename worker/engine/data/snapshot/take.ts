@@ -1,0 +1,102 @@
+import type { Clock } from '../../../../common/async/clock.ts';
+import { allOf } from '../../../../common/async/undo.ts';
+import {
+  type JobOptions,
+  PAUSE_EXCEEDED,
+  type SnapshotRequest,
+} from '../../../../common/backups/snapshot.ts';
+import { formatDuration } from '../../../../common/docker/duration.ts';
+import { SwarmError } from '../../../../common/errors.ts';
+import type { TreeSize } from '../transfer/tree-summary.ts';
+import type { CopyOptions, PassRequest } from './copy-operation.ts';
+import { CopyProcess } from './copy-process.ts';
+import { type HookComponents, withHooks } from './hooks.ts';
+import { type PauseComponents, whilePaused, writersOf } from './pause.ts';
+import { Watchdog } from './watchdog.ts';
+import type { PauseEnd } from './watchdog-main.ts';
+
+const LIVE_PASSES_MAX = 5;
+/** Little can change during a pass this short. */
+const SHORT_PASS_MS = 500;
+
+export type TakeComponents = HookComponents & PauseComponents;
+
+export interface TakeOptions extends CopyOptions, JobOptions {
+  /** Keeps the hooks of two snapshots of a volume from interleaving. */
+  readonly exclusively: (action: () => Promise<void>) => Promise<void>;
+}
+
+/** Brings the copies to the state that their sources had at one instant. */
+export async function takeSnapshot(
+  parts: TakeComponents,
+  request: SnapshotRequest,
+  options: TakeOptions,
+): Promise<{ pausedMs: number; sizes: TreeSize[] }> {
+  const { clock } = parts;
+  const { copies, dir, exclusively, signal } = options;
+  const dirs = copies.map(({ source }) => source);
+  const copier = new CopyProcess({ copies, dir }, options);
+  const watchdog = new Watchdog(parts);
+  let end: PauseEnd = { outcome: 'broken', pausedMs: 0 };
+  let finalPassMs: Promise<number> | undefined;
+
+  const livePass = () => {
+    const cgroupDirs = writersOf(parts, dirs).map(({ freezer }) => freezer.dir);
+    return timedPass(clock, copier, { isFinal: false, cgroupDirs });
+  };
+  const pause = async (convergedAt: number) => {
+    const hasWaited = clock.monotonic() - convergedAt > SHORT_PASS_MS;
+    if (hasWaited || request.hooks.length > 0) await converge(livePass);
+    end = await whilePaused(
+      parts,
+      { dirs, limitMs: request.maxPauseMs, signal, watchdog },
+      async () => {
+        finalPassMs = timedPass(clock, copier, { isFinal: true, cgroupDirs: [] });
+        await finalPassMs;
+      },
+    );
+  };
+  const passes = async () => {
+    await watchdog.ready();
+    await converge(livePass);
+    const convergedAt = clock.monotonic();
+    await exclusively(() => withHooks(parts, request, signal, () => pause(convergedAt)));
+  };
+  // After a failure too: the copy is no snapshot then, but the next attempt starts from it.
+  await allOf([() => passes().finally(() => watchdog.stop()), () => copier.finish()]);
+  if (end.outcome === 'expired') throw pauseExpired(request, await finalPassMs);
+  if (end.outcome === 'broken') {
+    const message = 'the snapshot was discarded because a writer resumed during the pause';
+    throw new SwarmError('SWM_CONFLICT', message, {
+      hint: 'Try again. If it recurs, look for another program that thaws cgroups on the node.',
+    });
+  }
+  return { pausedMs: end.pausedMs, sizes: await copier.finish() };
+}
+
+/** Repeats the pass while the writers run, as long as that shortens it. */
+async function converge(pass: () => Promise<number>): Promise<void> {
+  let previousMs = Number.POSITIVE_INFINITY;
+  for (let count = 0; count < LIVE_PASSES_MAX; count++) {
+    const ms = await pass();
+    if (ms < SHORT_PASS_MS || ms > previousMs / 2) return;
+    previousMs = ms;
+  }
+}
+
+async function timedPass(clock: Clock, copier: CopyProcess, request: PassRequest): Promise<number> {
+  const began = clock.monotonic();
+  await copier.pass(request);
+  return Math.ceil(clock.monotonic() - began);
+}
+
+function pauseExpired({ maxPauseMs }: SnapshotRequest, passMs: number | undefined): SwarmError {
+  const cause =
+    passMs === undefined
+      ? 'a writer did not freeze in time'
+      : `the final pass took ${formatDuration(passMs)}`;
+  const message = `${PAUSE_EXCEEDED} of ${formatDuration(maxPauseMs)}, so the writers resumed and the snapshot was discarded: ${cause}`;
+  return new SwarmError('SWM_FAILED_PRECONDITION', message, {
+    hint: "Raise max_pause in the volume's x-snapshot (or --snapshot-max-pause), or keep the node's volumes on a filesystem with reflinks, such as XFS or btrfs.",
+  });
+}

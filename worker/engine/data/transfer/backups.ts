@@ -1,0 +1,107 @@
+import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
+import { SwarmError } from '../../../../common/errors.ts';
+import { HeldFile } from '../../../runtime/held-file.ts';
+import { checkVolumeName } from '../../names.ts';
+import type { Volumes } from '../../volume/volumes.ts';
+import { readLineage, writeLineage } from './lineage.ts';
+import { dataPath } from './staged-index.ts';
+import { type Staging, transferKey } from './staging.ts';
+import { type OperationIo, runOperation } from './transfer-process.ts';
+
+export interface RestoreRef {
+  readonly id: string;
+  readonly volume: string;
+  /** Allows replacing a volume that has files. */
+  readonly force: boolean;
+}
+
+/** Tar backups of this node's volumes. A restore is staged first, so a bad archive changes nothing. */
+export class VolumeBackups {
+  readonly #volumes: Volumes;
+  readonly #staging: Staging;
+
+  constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
+    this.#volumes = components.volumes;
+    this.#staging = components.staging;
+  }
+
+  /** Throws unless the volume can be backed up. */
+  check(volume: string): void {
+    this.#volumes.inspectPlain(volume);
+  }
+
+  isInUse(volume: string): boolean {
+    return this.#volumes.isMounted(volume);
+  }
+
+  /** With `isStopped`, fails if a container runs with the volume, and keeps others from starting. */
+  async backUp(volume: string, isStopped: boolean, io: OperationIo, owner?: string): Promise<void> {
+    const { labels: own, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    // The label gives a restored volume its owner. Only the managers know of a handover.
+    const { [STACK_LABEL]: labelled, ...others } = own;
+    const stack = owner ?? (this.#volumes.stampOf(volume)?.origin?.stack || labelled);
+    const labels = stack ? { ...own, [STACK_LABEL]: stack } : others;
+    const pack = () => runOperation('pack', { dir, labels }, io);
+    await (isStopped ? this.#volumes.whileUnused(volume, pack) : pack());
+  }
+
+  /** Stages the archive in `io.input`. With `willStop`, the volume may still be in use. */
+  async unpack(ref: RestoreRef, willStop: boolean, io: OperationIo): Promise<void> {
+    checkVolumeName(ref.volume);
+    if (!willStop) this.#volumes.checkUnused(ref.volume);
+    const replaced = await this.#checkReplaceable(ref);
+    const key = transferKey(ref.id);
+    await this.#staging.exclusive(key, io.signal, async (signal) => {
+      const staging = this.#staging.pathOf(key);
+      try {
+        await this.#staging.create(key);
+        const args = { dir: dataPath(staging), replaced };
+        const labels = await runOperation('unpack', args, { ...io, signal });
+        await writeLineage(staging, { labels, transfers: [ref.id] });
+      } catch (error) {
+        await this.#staging.discard(key);
+        throw error;
+      }
+    });
+  }
+
+  /** Atomically replaces or creates the volume. An existing one keeps its labels. */
+  async replace(ref: RestoreRef, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    const volumes = this.#volumes;
+    const key = transferKey(id);
+    await this.#staging.exclusive(key, signal, async () => {
+      const staging = this.#staging.pathOf(key);
+      const staged = await readLineage(staging);
+      if (staged.transfers.at(-1) !== id) {
+        throw new SwarmError(
+          'SWM_FAILED_PRECONDITION',
+          `no archive is staged for volume ${volume}`,
+        );
+      }
+      await volumes.whileUnused(volume, async () => {
+        await this.#checkReplaceable(ref);
+        const { labels } = volumes.has(volume) ? volumes.inspect(volume) : staged;
+        await volumes.stamps.restore(volume, await volumes.prepareSwap(volume, staging, labels));
+      });
+      await this.#staging.discard(key);
+    });
+  }
+
+  /** Removes a staged archive. */
+  abandon({ id }: RestoreRef, signal: AbortSignal): Promise<void> {
+    const key = transferKey(id);
+    return this.#staging.exclusive(key, signal, () => this.#staging.discard(key));
+  }
+
+  /** Returns the volume's directory, if it exists. */
+  async #checkReplaceable({ force, volume }: RestoreRef): Promise<string | undefined> {
+    if (!(await this.#volumes.stamps.verify(volume))) return undefined;
+    const { mountpoint } = this.#volumes.inspectPlain(volume);
+    const dir = HeldFile.at(mountpoint);
+    if ((await dir.isEmpty().finally(() => dir.close())) || force) return mountpoint;
+    throw new SwarmError('SWM_CONFLICT', `volume ${volume} is not empty`, {
+      hint: 'Use --force to replace its contents.',
+    });
+  }
+}

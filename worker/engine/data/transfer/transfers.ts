@@ -1,0 +1,253 @@
+import { rm, stat, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { SwarmError } from '../../../../common/errors.ts';
+import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
+import { machineFiles } from '../../../../common/storage/files.ts';
+import { isStale } from '../../../../common/volume-stamp.ts';
+import type { VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
+import { checkReplaceable, checkSendable, type TargetContent } from '../../volume/stamp-rules.ts';
+import type { Volumes } from '../../volume/volumes.ts';
+import { VolumeBackups } from './backups.ts';
+import { EpochFence } from './epoch-fence.ts';
+import { interrupted } from './frames.ts';
+import { lineagePath, readLineage, writeLineage } from './lineage.ts';
+import { sendIndex } from './send-index.ts';
+import { checkSpace } from './space.ts';
+import { dataPath, indexPath } from './staged-index.ts';
+import { type Staging, transferKey } from './staging.ts';
+import { type OperationIo, runOperation } from './transfer-process.ts';
+import type { TreeSize } from './tree-summary.ts';
+
+export interface TransferRef {
+  readonly id: string;
+  readonly volume: string;
+  /** A fencing token: it grows with each leader that takes the move over. */
+  readonly epoch: number;
+  /** The copy continues the source's stamp, and passes use probes. Leaders before 0.3.0 never ask for that. */
+  readonly isStamped?: boolean;
+}
+
+/** What the target must know of the source to accept it. */
+export interface VolumeOffer extends TreeSize {
+  readonly transfers: readonly string[];
+  readonly stamp?: VolumeStamp | undefined;
+}
+
+/** The standby copies from which a move can start. */
+export interface Seeds {
+  find(volume: string, dataId: string): TreeSize | undefined;
+  /** Creates the staged copy `staging`, if there is a usable standby copy. */
+  seed(volume: string, dataId: string, staging: string, signal: AbortSignal): Promise<void>;
+}
+
+export type Streaming = Required<OperationIo>;
+
+/** This node's side of volume moves, as source or target. See docs/internals/volume-transfer.md. */
+export class VolumeTransfers {
+  readonly backups: VolumeBackups;
+  readonly #volumes: Volumes;
+  readonly #staging: Staging;
+  readonly #seeds: Seeds;
+  readonly #epochs = new EpochFence();
+
+  constructor(components: {
+    readonly volumes: Volumes;
+    readonly staging: Staging;
+    readonly seeds: Seeds;
+  }) {
+    this.#seeds = components.seeds;
+    this.backups = new VolumeBackups(components);
+    this.#volumes = components.volumes;
+    this.#staging = components.staging;
+  }
+
+  /** On the source. */
+  async offer(ref: TransferRef, signal: AbortSignal): Promise<VolumeOffer> {
+    const { mountpoint } = this.#volumes.inspectPlain(ref.volume);
+    const stamp = this.#stampToSend(ref);
+    const { bytes, files } = await runOperation('summarize', { dir: mountpoint }, { signal });
+    return { bytes, files, stamp, transfers: (await readLineage(dirname(mountpoint))).transfers };
+  }
+
+  /** On the source: reads the target's index, and writes the changes. */
+  async send(ref: TransferRef, isFinal: boolean, io: Streaming): Promise<void> {
+    const { id, volume } = ref;
+    this.#fence(ref);
+    const pass = async (signal: AbortSignal) => {
+      const { labels, mountpoint: dir } = this.#volumes.inspectPlain(volume);
+      if (isFinal && ref.isStamped) {
+        await this.#volumes.stamps.ensure(volume);
+        signal.throwIfAborted();
+        await this.#volumes.stamps.seal(volume, id);
+      }
+      const stamp = this.#stampToSend(ref);
+      const lineage = await readLineage(dirname(dir));
+      const transfers = [...lineage.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
+      const options = {
+        dir,
+        isFinal,
+        hasProbes: ref.isStamped === true,
+        origin: { labels, stamp, transfers },
+      };
+      const summary = await runOperation('send', options, { ...io, signal });
+      if (!isFinal || !summary) return;
+      const sent = { transfer: id, fingerprint: summary.fingerprint };
+      // Best effort: a full disk is a common reason for a move.
+      await writeLineage(dirname(dir), { ...lineage, sent }).catch(() => undefined);
+    };
+    await this.#staging.exclusive(`send-${id}`, io.signal, (signal) =>
+      isFinal ? this.#volumes.whileUnused(volume, () => pass(signal)) : pass(signal),
+    );
+  }
+
+  /** On the target: rejects if the volume would not fit, or would overwrite other data. */
+  async admit(ref: TransferRef, offer: VolumeOffer, signal: AbortSignal): Promise<void> {
+    this.#volumes.checkUnused(ref.volume);
+    if (!(await this.#isInstalled(ref))) {
+      const content = await this.#contentOf(ref.volume, offer.transfers, signal);
+      checkReplaceable(ref.volume, this.#volumes.stamps.get(ref.volume), offer.stamp, content);
+    }
+    const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
+    const staged = (await machineFiles.exists(dir))
+      ? await runOperation('summarize', { dir }, { signal })
+      : this.#seeds.find(ref.volume, offer.stamp?.id ?? '');
+    checkSpace(await statfs(dirname(this.#staging.dir)), `volume ${ref.volume}`, {
+      bytes: offer.bytes - (staged?.bytes ?? 0),
+      files: offer.files - (staged?.files ?? 0),
+    });
+  }
+
+  /** On the source: the ID of the data that a stamped move sends. */
+  dataId(ref: TransferRef): string {
+    return this.#stampToSend(ref)?.id ?? '';
+  }
+
+  /** On the target: writes the index of what is staged, which starts as the standby copy of `dataId`. */
+  async index(ref: TransferRef, io: Streaming, dataId = ''): Promise<void> {
+    await this.#withStaging(ref, io.signal, async (staging, signal) => {
+      if (!(await machineFiles.exists(staging)))
+        await this.#seeds.seed(ref.volume, dataId, staging, signal);
+      await this.#staging.create(transferKey(ref.id));
+      await sendIndex(runOperation, staging, ref.isStamped === true, { ...io, signal });
+    });
+  }
+
+  /** On the target: applies the source's changes, and writes each `PassReport` as a JSON line. */
+  async receive(ref: TransferRef, io: Streaming): Promise<void> {
+    await this.#withStaging(ref, io.signal, async (staging, signal) => {
+      if (!(await machineFiles.exists(indexPath(staging)))) throw interrupted();
+      await rm(lineagePath(staging), { force: true });
+      const { isFinal, origin } = await runOperation('receive', { staging }, { ...io, signal });
+      if (isFinal) await writeLineage(staging, origin);
+    });
+  }
+
+  /**
+   * On the target: turns the staged copy of a final pass into the volume, at most once. A swarm that
+   * was recovered from a backup may repeat a completed move, whose copy has newer data by then.
+   */
+  async install(ref: TransferRef, signal: AbortSignal): Promise<void> {
+    await this.#withStaging(ref, signal, async (staging, stop) => {
+      if (!(await this.#isInstalled(ref))) await this.#swapIn(ref, staging, stop);
+      await this.#staging.discard(transferKey(ref.id));
+    });
+  }
+
+  /** On the target: removes the staged copy, or an installed one that was never used. */
+  async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    await this.#withStaging(ref, signal, async (staging, stop) => {
+      await this.#staging.discard(transferKey(id));
+      if (ref.isStamped) return this.#discardIncoming(ref);
+      if (!(await this.#isInstalled(ref))) return;
+      await this.#checkUnmodified(volume, stop);
+      if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
+      // Stopped containers keep the volume from being removed, so it is emptied.
+      await this.#staging.create(transferKey(id));
+      const { labels } = this.#volumes.inspect(volume);
+      await this.#volumes.whileUnused(volume, async () =>
+        this.#volumes.stamps.restore(
+          volume,
+          await this.#volumes.prepareSwap(volume, staging, labels),
+        ),
+      );
+      await this.#staging.discard(transferKey(id));
+    });
+  }
+
+  async #discardIncoming({ id, volume }: TransferRef): Promise<void> {
+    if (!(await this.#volumes.stamps.abandon(volume, id))) return;
+    if (this.#volumes.users(volume).length === 0) await this.#volumes.remove(volume, true);
+  }
+
+  /** Throws for a stale copy, and for one that belongs to another move. */
+  #stampToSend({ id, isStamped, volume }: TransferRef): VolumeStamp | undefined {
+    const stamp = this.#volumes.stamps.get(volume);
+    checkSendable(volume, stamp, id);
+    return isStamped ? stamp : undefined;
+  }
+
+  async #swapIn(ref: TransferRef, staging: string, signal: AbortSignal): Promise<void> {
+    const { id, volume } = ref;
+    const { labels, stamp, transfers } = await readLineage(staging);
+    const isFinal = transfers.at(-1) === id && (!ref.isStamped || stamp?.transfer === id);
+    if (!isFinal || !(await machineFiles.exists(indexPath(staging)))) {
+      const message = `no complete copy of volume ${volume} is staged`;
+      throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
+    }
+    const dir = this.#volumes.directoryOf(volume);
+    await this.#volumes.whileUnused(volume, async () => {
+      const content = await this.#contentOf(volume, transfers, signal);
+      // Without an index, the replaced directory cannot pass for a staged copy after a crash.
+      await rm(indexPath(dir), { force: true });
+      const swap = await this.#volumes.prepareSwap(volume, staging, labels);
+      await this.#volumes.stamps.install(volume, stamp, content, swap);
+      await rm(indexPath(dir), { force: true });
+    });
+  }
+
+  /** The lineage is written after the last file of a transfer, and again only when the copy is sent on. */
+  async #checkUnmodified(volume: string, signal: AbortSignal): Promise<void> {
+    const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    const { changedAtMs } = await runOperation('summarize', { dir }, { signal });
+    const { mtimeMs } = await stat(lineagePath(dirname(dir)));
+    if (changedAtMs <= mtimeMs && !(await readLineage(dirname(dir))).sent) return;
+    const message = `volume ${volume} was modified after it was copied here, so it is kept`;
+    throw new SwarmError('SWM_CONFLICT', message);
+  }
+
+  #withStaging(
+    ref: TransferRef,
+    signal: AbortSignal,
+    action: (staging: string, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    this.#fence(ref);
+    const key = transferKey(ref.id);
+    return this.#staging.exclusive(key, signal, (stop) => action(this.#staging.pathOf(key), stop));
+  }
+
+  #fence(ref: TransferRef): void {
+    this.#epochs.check(ref, `the move of ${ref.volume}`);
+  }
+
+  async #isInstalled({ id, volume }: TransferRef): Promise<boolean> {
+    const stamp = this.#volumes.stamps.get(volume);
+    if (!this.#volumes.has(volume) || (stamp && isStale(stamp))) return false;
+    return (await readLineage(this.#volumes.directoryOf(volume))).transfers.at(-1) === id;
+  }
+
+  /** `incoming` is the lineage of the copy that would replace the volume. */
+  async #contentOf(
+    volume: string,
+    incoming: readonly string[],
+    signal: AbortSignal,
+  ): Promise<TargetContent> {
+    if (!this.#volumes.has(volume)) return 'empty';
+    const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
+    const { files, fingerprint } = await runOperation('summarize', { dir }, { signal });
+    const { sent } = await readLineage(dirname(dir));
+    if (files === 0) return 'empty';
+    const isAncestor = sent?.fingerprint === fingerprint && incoming.includes(sent.transfer);
+    return isAncestor ? 'unchanged-ancestor' : 'other';
+  }
+}
