@@ -64,7 +64,7 @@ export const POLICY_FEATURES: Readonly<Record<ServicePolicyName, Feature>> = {
   ),
 };
 
-/** Level 0 is release 582bb62b, level 1 is 333c462d, level 2 is 0.2.0, level 3 is 0.3.0. */
+/** Level 0 is release 582bb62b, level 1 is 333c462d, and levels 2 to 4 are 0.2.0 to 0.4.0. */
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
   feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
