@@ -68,15 +68,19 @@ export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { validateTargetAccess } from './data/backups/targets/spec.ts';
 export { tasksMounting } from './data/operations/holds/holds.ts';
-export { holdVolume, type LeasedHold } from './data/operations/holds/leased-hold.ts';
+export {
+  type HoldVolumeComponents,
+  holdVolume,
+  type LeasedHold,
+} from './data/operations/holds/leased-hold.ts';
+export { type ArchiveUpload, importArchive } from './data/operations/sources/archive.ts';
 export type {
   CopyOptions,
   CopyProgress,
   Transfer,
   VolumeCopier,
 } from './data/operations/sources/move/copier.ts';
-export { requireIdle } from './data/operations/sources/move/plan.ts';
-export { defaultMoveTarget, resolveMoveSource } from './data/operations/sources/move/source.ts';
+export { defaultMoveTarget, resolveMoveSource } from './data/operations/sources/move/ends.ts';
 export {
   describePromotion,
   previewPromotion,

@@ -5,4 +5,6 @@ export interface RestoredVolume {
   /** The slots that own the restored copy, as `service.slot`. */
   readonly Owners: readonly string[];
   readonly Warnings: readonly string[];
+  /** The volume on that node that keeps the replaced files. */
+  readonly KeptAs?: string | undefined;
 }

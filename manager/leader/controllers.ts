@@ -15,6 +15,8 @@ import { BackupRunner } from '../data/backups/run-controller.ts';
 import { BackupScheduler } from '../data/backups/schedules/controller.ts';
 import { HoldExpiry } from '../data/operations/holds/expiry.ts';
 import { VolumeMover } from '../data/operations/sources/move/mover.ts';
+import { VolumePromoter } from '../data/operations/sources/promotion/promoter.ts';
+import { VolumeRestorer } from '../data/operations/sources/restore/restorer.ts';
 import { ProtectionKeeper } from '../data/policies/keeper.ts';
 import { AccessKeeper } from '../data/records/access-keeper.ts';
 import { ClaimKeeper } from '../data/records/claim-keeper.ts';
@@ -49,6 +51,8 @@ export const CONTROLLERS = [
   [ConstraintEnforcer, 'constraints'],
   [TaskReaper, 'reaper'],
   [VolumeMover, 'volumes'],
+  [VolumePromoter, 'standby'],
+  [VolumeRestorer, 'backups'],
   [HoldExpiry, 'volumes'],
   [BackupScheduler, 'backups'],
   [BackupRunner, 'backups'],

@@ -8,6 +8,7 @@ import {
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import type { WriteTx } from '../../store/types.ts';
+import { requirePort } from '../operations/node-calls.ts';
 import { currentSnapshot } from './backup-plan.ts';
 import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
@@ -15,15 +16,16 @@ import { endRun, isBackup, namesOf } from './records.ts';
 import { dueExpiries, type GroupExpiry, recordExpiry } from './retention.ts';
 import type { RunSession } from './run-session.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
-import { requirePort } from './targets/calls.ts';
 
 /** Takes a backup or a verification from its stored phase to its end, unless it has to stay queued. */
 export async function runBackup(session: RunSession): Promise<void> {
   if (!(await session.write(begin))) return;
   try {
-    const { type, phase, readsData } = session.run;
+    const { type, phase, readsData } = session.record;
     if (type === Type.VERIFY) {
-      await session.call((target, options) => session.executor.verify(target, readsData, options));
+      await session.callTarget((target, options) =>
+        session.executor.verify(target, readsData, options),
+      );
       return await session.end(Phase.COMPLETED);
     }
     if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
@@ -44,25 +46,24 @@ function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
   tx.update('backupRun', {
     ...run,
     phase: run.phase === Phase.PRUNING ? run.phase : first,
-    epoch: run.epoch + 1,
   });
   return true;
 }
 
 async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
   const { store, clock, random } = session.components;
-  const { id, epoch, volumes } = session.run;
+  const { id, volumes } = session.record;
   const stacks = Object.fromEntries(volumes.map(({ name, stack }) => [name, stack]));
-  const stored = await session.call(async (target, options) => {
-    const { nodeId, request } = store.view((tx) => currentSnapshot(tx, session.run));
-    if (nodeId !== session.run.nodeId) await session.change({ nodeId });
+  const stored = await session.callTarget(async (target, options) => {
+    const { nodeId, request } = store.view((tx) => currentSnapshot(tx, session.record));
+    if (nodeId !== session.record.nodeId) await session.change({ nodeId });
     const problem = await session.probe(options.signal);
     if (problem) throw problem;
     // A new ID for each attempt, or the volumes of two pauses could pass for one group.
     const snapshot = { ...request, id: newId(random) };
     const job = {
       id,
-      epoch,
+      epoch: session.record.epoch,
       nodeId,
       snapshot,
       stacks,
@@ -82,8 +83,8 @@ async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
 
 async function backUpCluster(session: RunSession): Promise<Partial<BackupRun>> {
   const archiver = requirePort(session.components.clusterArchiver);
-  const { backupId, warnings } = await session.call((target, options) =>
-    archiver.backUp(target, session.run.id, options),
+  const { backupId, warnings } = await session.callTarget((target, options) =>
+    archiver.backUp(target, session.record.id, options),
   );
   return { clusterBackupId: backupId, warnings };
 }
@@ -110,7 +111,7 @@ async function prune(session: RunSession, first: GroupExpiry | undefined): Promi
   for (let next = first; next; ) {
     const expiry: Expiry = { volumes: next.volumes, keep: next.keep, clusterId: session.clusterId };
     const error = await session
-      .call((target, options) => session.executor.expire(target, expiry, options))
+      .callTarget((target, options) => session.executor.expire(target, expiry, options))
       .then(
         () => '',
         (cause) => session.describe(cause),

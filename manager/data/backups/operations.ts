@@ -20,11 +20,12 @@ import { nameOf } from '../../model/specs.ts';
 import { policiesOf } from '../../model/volumes/protection.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { requirePort } from '../operations/node-calls.ts';
 import { planRestore, validateRestore } from '../operations/sources/restore/plan.ts';
 import { planBackup } from './backup-plan.ts';
 import { endRun, jobKey, pendingRuns } from './records.ts';
 import { isExpiring } from './retention.ts';
-import { type BackupContext, callTarget, requirePort, requireTarget } from './targets/calls.ts';
+import { type BackupContext, callTarget, requireTarget } from './targets/calls.ts';
 
 /** Answers with an equal backup that is still queued, since that will hold all writes up to now. */
 export function startBackup(

@@ -7,8 +7,8 @@ import {
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { isUnfinishedRestore } from '../../model/volumes/restores.ts';
-import type { ReadTx } from '../../store/types.ts';
-import { byVersion, isBackup, namesOf, unfinishedRuns } from './records.ts';
+import type { ReadTx, StoreChange } from '../../store/types.ts';
+import { byVersion, isBackup, namesOf, pendingRuns, unfinishedRuns } from './records.ts';
 import { isPruneOverdue } from './retention.ts';
 
 export function usesRepository({ phase }: BackupRun): boolean {
@@ -52,4 +52,15 @@ export function backsUpSameData(a: BackupRun, b: BackupRun): boolean {
 /** restic's prune and check take its exclusive lock. */
 function isExclusive({ type, phase }: BackupRun): boolean {
   return type === Type.VERIFY || phase === Phase.PRUNING;
+}
+
+/** The runs that a change may start, advance or end. */
+export function runsAffectedBy(change: StoreChange, tx: ReadTx): BackupRun[] {
+  if (change.kind === 'backupTarget') return change.type === 'remove' ? pendingRuns(tx) : [];
+  if (change.kind !== 'backupRun' || change.type === 'remove') return [];
+  const run = change.object;
+  if (change.type === 'create') return [run];
+  if (change.old.phase === run.phase) return [];
+  if (usesRepository(run) && run.phase !== Phase.PRUNING) return [run];
+  return [run, ...unfinishedRuns(tx).filter(({ phase }) => phase === Phase.QUEUED)];
 }

@@ -1,20 +1,13 @@
 import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { failedPrecondition, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
-import type { VolumeMove } from '../../../proto/gen/swarm/objects.ts';
-import { transferId } from '../../model/volumes/moves.ts';
-import type { Transfer } from './sources/move/copier.ts';
+import { nodeName } from '../../model/node-name.ts';
+import type { ReadTx } from '../../store/types.ts';
 
 const RETRY_MS = 1_000;
 const STALL_MS = VOLUME_MOVE_LIMITS.stall.max * 1_000;
-
-export function transfersOf(move: VolumeMove): Transfer[] {
-  const { volumes, fromNodeId, toNodeId, epoch, isStamped } = move;
-  const common = { fromNodeId, toNodeId, epoch, isStamped };
-  return volumes.map((volume) => ({ id: transferId(move, volume), volume, ...common }));
-}
 
 export function isRetryable(error: unknown): boolean {
   return isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT');
@@ -57,4 +50,14 @@ export async function callNodes<T>(
     timer.cancel();
     unlink();
   }
+}
+
+/** Managers reach nodes through the cluster API. */
+export function requirePort<T>(port: T | undefined): T {
+  if (port) return port;
+  throw failedPrecondition('the leader cannot reach other nodes: its cluster-api is disabled');
+}
+
+export function nodeDown(tx: ReadTx, nodeId: string, hint?: string): SwarmError {
+  return failedPrecondition(`node ${nodeName(tx, nodeId)} is down`, hint);
 }

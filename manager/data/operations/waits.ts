@@ -1,24 +1,26 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import type { VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import { conflict, SwarmError } from '../../../common/errors.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { taskName } from '../../model/task-name.ts';
 import { stopTimeoutMs } from '../../model/tasks.ts';
+import { slotOf } from '../../model/volumes/holds.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
 import { type Copy, tasksMounting } from './holds/holds.ts';
-import { isSealed } from './sources/move/steps.ts';
 
-interface Components {
+export interface WaitComponents {
   readonly store: Pick<Store, 'view' | 'subscribe'>;
   readonly clock: Clock;
 }
 
 const REPORT_TIMEOUT_MS = 30_000;
+/** A job that was there first gets a moment. Once data is staged, waiting is cheaper than starting over. */
+export const JOB_TIMEOUT_MS = { unstaged: 10_000, staged: 600_000 };
 
 /** Resolves once no task uses the held `copies`. Rejects with SWM_TIMEOUT after the tasks' stop timeout. */
 export function waitUntilStopped(
-  components: Components,
+  components: WaitComponents,
   copies: readonly Copy[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -42,18 +44,34 @@ export function waitUntilStopped(
   );
 }
 
-/** Resolves once the move `isSealed`. */
-export function waitUntilSealed(
-  components: Components,
-  move: VolumeMove,
-  signal: AbortSignal,
+/** Resolves once no job runs with the copies. A hold lets jobs run on, and would stop the services for nothing. */
+export function waitForJobs(
+  components: WaitComponents,
+  copies: readonly Copy[],
+  { ms, signal }: { readonly ms: number; readonly signal: AbortSignal },
 ): Promise<void> {
-  return waitUntilReported(components, (tx) => isSealed(tx, move), signal);
+  const running = () =>
+    components.store
+      .view((tx) => copies.flatMap((copy) => tasksMounting(tx, copy)))
+      .find(({ desiredState }) => desiredState === TaskState.COMPLETE);
+  const late = () => {
+    const task = running();
+    const job = task ? slotOf(task).service : '';
+    return conflict(
+      `a run of the job ${job} is using volume ${copies.map(({ volume }) => volume).join(', ')}`,
+      `Nothing was stopped. Try again when it has finished: "swarmctl service ps ${job}" shows it.`,
+    );
+  };
+  return waitUntil(
+    components,
+    { ms, late, signal },
+    { holds: () => !running(), dependsOn: ({ kind }) => kind === 'task' },
+  );
 }
 
 /** Resolves once the nodes' reports of their volumes satisfy `isReported`. */
 export function waitUntilReported(
-  components: Components,
+  components: WaitComponents,
   isReported: (tx: ReadTx) => boolean,
   signal: AbortSignal,
 ): Promise<void> {
@@ -71,7 +89,7 @@ export function waitUntilReported(
 }
 
 async function waitUntil(
-  { store, clock }: Components,
+  { store, clock }: WaitComponents,
   timeout: Parameters<typeof within>[1],
   condition: {
     readonly holds: () => boolean;

@@ -27,7 +27,7 @@ import { isLostData } from '../../model/volumes/lost-data.ts';
 import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/sources/move/plan.ts';
+import { requireIdle } from '../operations/checks.ts';
 
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {

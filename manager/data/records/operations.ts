@@ -16,7 +16,7 @@ import { releaseOldCopies } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId, disown, tasksUsing, updateClaim } from '../../model/volumes/claims.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/sources/move/plan.ts';
+import { requireIdle } from '../operations/checks.ts';
 import { adoptCopy } from './adopt.ts';
 
 /** Gives up the data of a volume on a node: its slots may start elsewhere, with an empty volume. */

@@ -14,7 +14,7 @@ import { copyState, isOnLostNode } from '../../model/volumes/copy-state.ts';
 import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { WriteTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/sources/move/plan.ts';
+import { requireIdle } from '../operations/checks.ts';
 import { makeCurrent } from './adopt.ts';
 
 /** Lets services find a copy that was restored from a backup. Idempotent. */

@@ -24,7 +24,7 @@ import { copyState } from '../../model/volumes/copy-state.ts';
 import { endPolicies } from '../../model/volumes/protection.ts';
 import { standbyOf, updateStandby, withReleased } from '../../model/volumes/standby.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { requireNoTransferOrHold } from '../operations/sources/move/plan.ts';
+import { requireNoTransferOrHold } from '../operations/checks.ts';
 
 export interface OwnedVolume {
   readonly name: string;

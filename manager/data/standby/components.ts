@@ -1,7 +1,6 @@
-import { failedPrecondition } from '../../../common/errors.ts';
 import type { Random } from '../../../common/random.ts';
 import type { ControllerComponents } from '../../controller/controller.ts';
-import { callNodes } from '../operations/node-calls.ts';
+import { callNodes, requirePort } from '../operations/node-calls.ts';
 import type { StandbyCopier, StoredStandby } from './copier.ts';
 
 export interface StandbyComponents extends ControllerComponents {
@@ -19,10 +18,9 @@ export function callCopier<T>(
   { clock, signal, standbyCopier }: JobContext,
   call: (copier: StandbyCopier, signal: AbortSignal, progressed: () => void) => Promise<T>,
 ): Promise<T> {
-  return callNodes(clock, { signal, attempts: 1 }, async (limit, progressed) => {
-    if (standbyCopier) return call(standbyCopier, limit, progressed);
-    throw failedPrecondition('the leader cannot reach other nodes: its cluster-api is disabled');
-  });
+  return callNodes(clock, { signal, attempts: 1 }, async (limit, progressed) =>
+    call(requirePort(standbyCopier), limit, progressed),
+  );
 }
 
 /** The node's complete standby copies, by volume. */

@@ -15,7 +15,6 @@ import { runningPromotion, standbyOf, updateStandby } from '../../model/volumes/
 import { hasReported } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { isFenceObsolete, liftFence } from '../operations/fence.ts';
-import { advancePromotion, promotionStep } from '../operations/sources/promotion/runner.ts';
 import { isStatusCurrent, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping.ts';
 import { cleanUp, leftoversOf } from './cleanup.ts';
 import type { JobContext, StandbyComponents } from './components.ts';
@@ -36,12 +35,12 @@ interface Job {
 }
 
 /**
- * Keeps and promotes standby copies. A volume's key runs its next job, which may cover its whole
+ * Keeps standby copies. A volume's key runs its next job, which may cover its whole
  * group. A node's key takes that node's inventory.
  */
 export class StandbyController implements Controller {
   readonly name = 'standby-copies';
-  /** Short, because a service may be waiting for a promotion. */
+
   readonly backoff = { initialMs: 1_000, maxMs: 10_000 };
   readonly #components: StandbyComponents;
   readonly #syncing = new Semaphore(STANDBY_LIMITS.syncing.max);
@@ -134,7 +133,7 @@ export class StandbyController implements Controller {
 
   #nextJob(tx: ReadTx, volume: string, { wakeIn, enqueue }: Attempt): Job | undefined {
     const { store, clock } = this.#components;
-    if (runningPromotion(tx.get('protection', volume))) return promotionJob(tx, volume);
+    if (runningPromotion(tx.get('protection', volume))) return undefined;
     if (!isStatusCurrent(tx, volume, clock.now()))
       return single(volume, () =>
         store.update((write) => refreshStatus(write, volume, clock.now())),
@@ -205,18 +204,6 @@ function single(volume: string, run: Job['run']): Job {
     volumes: [volume],
     run,
     isWanted: (tx) => !runningPromotion(tx.get('protection', volume)),
-  };
-}
-
-/** Only the first volume's key runs it, so that one backoff applies. */
-function promotionJob(tx: ReadTx, volume: string): Job | undefined {
-  const promotion = runningPromotion(tx.get('protection', volume));
-  const step = promotion?.volumes[0] === volume && promotionStep(tx, promotion);
-  if (!promotion || !step) return undefined;
-  return {
-    volumes: promotion.volumes,
-    run: (context) => advancePromotion(context, promotion, step),
-    isWanted: (later) => promotionStep(later, promotion) === step,
   };
 }
 

@@ -2,24 +2,20 @@ import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { onAbort } from '../../../common/async/abort.ts';
 import { deadline } from '../../../common/async/deadline.ts';
+import { keptName } from '../../../common/backups/kept-name.ts';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
-import {
-  conflict,
-  errorMessage,
-  invalid,
-  isSwarmError,
-  SwarmError,
-} from '../../../common/errors.ts';
+import { conflict, invalid, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { systemRandom } from '../../../common/random.ts';
+import type { ArchiveUpload, HoldVolumeComponents } from '../../../manager/index.ts';
 import {
   claimName,
   copyOwnership,
   copyState,
   holdVolume,
+  importArchive,
   ownerName,
   type ReadTx,
-  requireIdle,
   resolveClaim,
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
@@ -53,17 +49,7 @@ export function volumeArchiveRoutes(
 
   app.put('/volume-archive', async (request, reply) => {
     const archive = await ArchiveCall.of(components, request, reply);
-    archive.requireIdle();
-    try {
-      // Before the hold, so that the service runs during the upload, and a bad archive never stops it.
-      await archive.step(archive.stops ? 'unpack-running' : 'unpack', { body: request.raw });
-      archive.requireIdle();
-      await archive.holding('a restore', (signal) => archive.step('replace', { signal }));
-    } catch (error) {
-      void archive.step('abandon', { signal: new AbortController().signal }).catch(() => undefined);
-      throw error;
-    }
-    return archive.claim();
+    return archive.import();
   });
 }
 
@@ -127,20 +113,16 @@ class ArchiveCall {
     });
   }
 
-  /** A move would discard what is restored to its source after the final pass. */
-  requireIdle(): void {
-    const { node, volume } = this.#target;
-    this.#call.manager.readLocal((tx) => requireIdle(tx, { volume, nodeId: node.id }));
-  }
-
   /** With `stop`, this daemon holds the lease, so the service restarts even if the client is killed. */
   async holding(reason: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
     if (!this.stops) return work(this.#signal);
     const { clock } = this.#components;
     const { node, volume } = this.#target;
-    const origin = stepOrigin(this.#request, 'volume.hold');
-    const parts = { manager: this.#call.manager, clock, random: systemRandom, origin };
-    const hold = await holdVolume(parts, { volume, nodeId: node.id, reason }, this.#signal);
+    const hold = await holdVolume(
+      this.#holdParts(),
+      { volume, nodeId: node.id, reason },
+      this.#signal,
+    );
     const either = deadline(clock, Infinity, this.#signal, hold.signal);
     try {
       await work(either.signal);
@@ -153,8 +135,8 @@ class ArchiveCall {
   async step(
     step: TransferStep,
     { body, signal = this.#signal }: { body?: IncomingMessage; signal?: AbortSignal } = {},
-  ): Promise<void> {
-    await responseText(await this.open(step, signal, body));
+  ): Promise<string> {
+    return responseText(await this.open(step, signal, body));
   }
 
   async open(
@@ -188,24 +170,44 @@ class ArchiveCall {
     throw transferError(node.name, JSON.parse(failure));
   }
 
-  /** Records the restored copy, so that the scheduler finds it. */
-  async claim(): Promise<RestoredVolume> {
-    const { manager } = this.#call;
+  async import(): Promise<RestoredVolume> {
     const { node, volume } = this.#target;
-    const Name = `${node.name}/${volume}`;
-    try {
-      const { owners, elsewhere } = await controlFor(manager, this.#request).claimRestoredVolume({
-        volume,
-        nodeId: node.id,
-      });
-      const Warnings = elsewhere.map(
-        (other) => `${other} is a different copy, and the tasks that own it keep using it`,
-      );
-      return { Name, Owners: owners.map(ownerName), Warnings };
-    } catch (error) {
-      const warning = `the scheduler does not know this copy: ${errorMessage(error)}`;
-      return { Name, Owners: [], Warnings: [warning] };
-    }
+    const copy = { volume, nodeId: node.id };
+    const control = controlFor(this.#call.manager, this.#request);
+    const upload: ArchiveUpload = {
+      unpack: async () =>
+        void (await this.step(this.stops ? 'unpack-running' : 'unpack', {
+          body: this.#request.raw,
+        })),
+      // A node before 0.4.0 keeps nothing, and answers without a body.
+      install: async (signal) =>
+        (await this.step('replace', { signal }))
+          ? keptName(volume, this.#params['id'] ?? '')
+          : undefined,
+      discard: async () =>
+        void (await this.step('abandon', { signal: new AbortController().signal })),
+    };
+    const { keptAs, owners, warnings } = await importArchive(
+      { ...this.#holdParts(), upload, claim: () => control.claimRestoredVolume(copy) },
+      { ...copy, stops: this.stops },
+      this.#signal,
+    );
+    return {
+      Name: `${node.name}/${volume}`,
+      Owners: owners.map(ownerName),
+      Warnings: warnings,
+      KeptAs: keptAs,
+    };
+  }
+
+  #holdParts(): HoldVolumeComponents {
+    const origin = stepOrigin(this.#request, 'volume.hold');
+    return {
+      manager: this.#call.manager,
+      clock: this.#components.clock,
+      random: systemRandom,
+      origin,
+    };
   }
 }
 

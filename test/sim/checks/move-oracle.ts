@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { transfersOf } from '../../../manager/data/operations/node-calls.ts';
+import { transfersOf } from '../../../manager/data/operations/sources/move/source.ts';
 import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { isActive, phaseName } from '../../../manager/model/volumes/moves.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';

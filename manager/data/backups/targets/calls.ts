@@ -13,15 +13,11 @@ import { required } from '../../../admission/required.ts';
 import type { ControlContext } from '../../../admission/write.ts';
 import { nameOf } from '../../../model/specs.ts';
 import type { ReadTx } from '../../../store/types.ts';
+import { requirePort } from '../../operations/node-calls.ts';
 import type { BackupExecutor } from '../executor.ts';
 
 export interface BackupContext extends ControlContext {
   readonly backupExecutor?: BackupExecutor | undefined;
-}
-
-export function requirePort<T>(port: T | undefined): T {
-  if (port) return port;
-  throw failedPrecondition('the leader cannot run backups: its cluster-api is disabled');
 }
 
 export function targetNamed(tx: ReadTx, name: string): BackupTarget | undefined {

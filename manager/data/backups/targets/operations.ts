@@ -25,6 +25,7 @@ import { hasStamps } from '../../../model/volumes/copy-state.ts';
 import { policiesOf } from '../../../model/volumes/protection.ts';
 import { isUnfinishedRestore, requireNoRestore } from '../../../model/volumes/restores.ts';
 import type { ReadTx, Store } from '../../../store/types.ts';
+import { requirePort } from '../../operations/node-calls.ts';
 import type { BackupExecutor } from '../executor.ts';
 import { unfinishedRuns } from '../records.ts';
 import { isForTarget } from '../schedules/series.ts';
@@ -33,7 +34,6 @@ import {
   callTarget,
   directoryProblem,
   isDirectory,
-  requirePort,
   requireTarget,
   targetNamed,
 } from './calls.ts';

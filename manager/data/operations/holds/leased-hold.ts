@@ -6,7 +6,8 @@ import type { Random } from '../../../../common/random.ts';
 import type { VolumeHoldRequest } from '../../../../proto/gen/swarm/control.ts';
 import type { RequestOrigin } from '../../../../proto/gen/swarm/origin.ts';
 import type { Store } from '../../../store/types.ts';
-import { waitUntilStopped } from '../waits.ts';
+import type { WaitComponents } from '../waits.ts';
+import { JOB_TIMEOUT_MS, waitForJobs, waitUntilStopped } from '../waits.ts';
 import { HOLD_LEASE_MS } from './expiry.ts';
 
 export interface HoldVolumeComponents {
@@ -35,11 +36,40 @@ const RENEW_MS = HOLD_LEASE_MS / 6;
 /** The holder gives up early, in case its clock is slower than the leader's. */
 const SAFE_MS = HOLD_LEASE_MS - RENEW_MS;
 
-/** Holds a volume from any manager, and resolves once its tasks have stopped. Renews the lease until released. */
+type HoldTarget = Omit<VolumeHoldRequest, 'holder'>;
+
+/** Holds a volume from any manager, and resolves once its tasks have stopped. */
 export async function holdVolume(
   components: HoldVolumeComponents,
-  target: Omit<VolumeHoldRequest, 'holder'>,
+  target: HoldTarget,
   signal: AbortSignal,
+): Promise<LeasedHold> {
+  await waitForJobs(waitComponents(components), [target], { ms: JOB_TIMEOUT_MS.unstaged, signal });
+  const hold = await leaseHold(components, target);
+  const either = deadline(components.clock, Infinity, signal, hold.signal);
+  try {
+    await waitUntilStopped(waitComponents(components), [target], either.signal);
+    return hold;
+  } catch (error) {
+    await hold.release();
+    throw error;
+  } finally {
+    either.cancel();
+  }
+}
+
+export function waitComponents({ manager, clock }: HoldVolumeComponents): WaitComponents {
+  const store = {
+    view: manager.readLocal.bind(manager),
+    subscribe: manager.subscribe.bind(manager),
+  };
+  return { store, clock };
+}
+
+/** Takes the hold, and renews its lease until it is released. */
+export async function leaseHold(
+  components: HoldVolumeComponents,
+  target: HoldTarget,
 ): Promise<LeasedHold> {
   const { manager, clock, random } = components;
   const request = { ...target, holder: newId(random) };
@@ -57,21 +87,7 @@ export async function holdVolume(
     released.abort();
     await manager.control.releaseVolumeHold(request).catch(() => undefined);
   };
-
-  const store = {
-    view: manager.readLocal.bind(manager),
-    subscribe: manager.subscribe.bind(manager),
-  };
-  const either = deadline(clock, Infinity, signal, lost.signal);
-  try {
-    await waitUntilStopped({ store, clock }, [target], either.signal);
-    return { signal: lost.signal, release };
-  } catch (error) {
-    await release();
-    throw error;
-  } finally {
-    either.cancel();
-  }
+  return { signal: lost.signal, release };
 }
 
 async function renewUntilLost(

@@ -2,7 +2,7 @@ import { SwarmError } from '../../../../common/errors.ts';
 import type { Empty, VolumeHoldRequest } from '../../../../proto/gen/swarm/control.ts';
 import { admitFeatures } from '../../../admission/feature-gate.ts';
 import { type ControlContext, writeOnce } from '../../../admission/write.ts';
-import { requireIdle, requireUp } from '../sources/move/plan.ts';
+import { requireIdle, requireUp } from '../checks.ts';
 import { copyName, createHold, holdOf, releaseHold } from './holds.ts';
 
 /** Stops the tasks of a volume, until the hold is released or its lease expires. */

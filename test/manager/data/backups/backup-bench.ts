@@ -4,6 +4,7 @@ import type { Startable } from '../../../../common/async/startable.ts';
 import { AlertEvaluator } from '../../../../manager/alerts/alert-evaluator.ts';
 import { BackupRunner } from '../../../../manager/data/backups/run-controller.ts';
 import { BackupScheduler } from '../../../../manager/data/backups/schedules/controller.ts';
+import { VolumeRestorer } from '../../../../manager/data/operations/sources/restore/restorer.ts';
 import { Session } from '../../../../manager/dispatcher/session.ts';
 import { recordReport } from '../../../../manager/dispatcher/volume-reports.ts';
 import { diagnose } from '../../../../manager/findings/diagnose.ts';
@@ -78,6 +79,7 @@ export async function backupBench(t: TestContext) {
       await bench.run(downtimeMs);
       parts.push(
         runnerOf(BackupScheduler, context),
+        runnerOf(VolumeRestorer, context),
         runnerOf(BackupRunner, context),
         runnerOf(AlertEvaluator, context),
       );

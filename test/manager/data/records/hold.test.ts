@@ -79,15 +79,18 @@ test('holds and moves exclude each other, and only the holder renews or releases
   assert.deepEqual(bench.holds(), ['a/data']);
 });
 
-test('a running job is not interrupted: the hold times out and is released', async (t) => {
+test('a running job is not interrupted: the hold waits for it, and then fails without having begun', async (t) => {
   const replicatedJob = { totalCompletions: 1, maxConcurrent: 1 };
   const bench = await MoveBench.start(t, [
     'job',
     { mode: { $case: 'replicatedJob', replicatedJob } },
   ]);
   await Promise.all([
-    assert.rejects(acquire(bench), /tasks did not stop within 60 s: job\./),
-    bench.run(61_000),
+    assert.rejects(acquire(bench), /a run of the job job is using volume data/),
+    bench.run(5_000).then(() => {
+      assert.deepEqual(bench.holds(), []);
+      return bench.run(6_000);
+    }),
   ]);
   assert.deepEqual([bench.holds(), bench.running()], [[], ['job.0@a']]);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sleep } from '../../../../common/async/clock.ts';
 import { SwarmError } from '../../../../common/errors.ts';
-import { resolveMoveSource } from '../../../../manager/data/operations/sources/move/source.ts';
+import { resolveMoveSource } from '../../../../manager/data/operations/sources/move/ends.ts';
 import { claimVolume } from '../../../../manager/model/volumes/claims.ts';
 import { VolumeMove_Phase as Phase } from '../../../../proto/gen/swarm/objects.ts';
 import {

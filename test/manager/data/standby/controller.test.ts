@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { SwarmError } from '../../../../common/errors.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import { AlertEvaluator } from '../../../../manager/alerts/alert-evaluator.ts';
-import { defaultMoveTarget } from '../../../../manager/data/operations/sources/move/source.ts';
+import { defaultMoveTarget } from '../../../../manager/data/operations/sources/move/ends.ts';
 import { Drainer } from '../../../../manager/maintenance/drainer.ts';
 import { Webhook } from '../../../../proto/gen/swarm/alerts.ts';
 import { DrainNodeRequest } from '../../../../proto/gen/swarm/control.ts';

@@ -1,5 +1,6 @@
 import type { TestContext } from 'node:test';
 import { silentLogger } from '../../../../common/logger.ts';
+import { VolumePromoter } from '../../../../manager/data/operations/sources/promotion/promoter.ts';
 import { ProtectionKeeper } from '../../../../manager/data/policies/keeper.ts';
 import { StandbyController } from '../../../../manager/data/standby/controller.ts';
 import type { StandbyCopier, StoredStandby } from '../../../../manager/data/standby/copier.ts';
@@ -75,9 +76,14 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
   };
   const components = { store, clock, random, logger: silentLogger, standbyCopier };
   const keeper = runnerOf(ProtectionKeeper, components);
-  let runner = runnerOf(StandbyController, components);
-  await Promise.all([keeper.start(), runner.start()]);
-  t.after(() => Promise.all([keeper.stop(), runner.stop()]));
+  const newRunners = () => [
+    runnerOf(VolumePromoter, components),
+    runnerOf(StandbyController, components),
+  ];
+  let runners = newRunners();
+  const each = (action: 'start' | 'stop') => Promise.all(runners.map((one) => one[action]()));
+  await Promise.all([keeper.start(), each('start')]);
+  t.after(() => Promise.all([keeper.stop(), each('stop')]));
   await bench.createService('db', { volumes: ['data', 'wal'], ...(task && { task }) });
   for (const id of ['data', 'wal']) await bench.report('a', { ...USED_BY_DB, id }, id);
   const update = (labels: Record<string, string>, remove: string[] = []) =>
@@ -107,10 +113,10 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
         .map(({ kind, summary, advice }) => `${kind}: ${summary}. ${advice}`)
         .join('\n'),
     async failOver(meanwhile?: () => unknown) {
-      await runner.stop();
+      await each('stop');
       await meanwhile?.();
-      runner = runnerOf(StandbyController, components);
-      await settled(runner.start());
+      runners = newRunners();
+      await settled(each('start'));
     },
   });
 }

@@ -1,38 +1,24 @@
 import { isVolumeName } from '../../../../../common/docker/volume-name.ts';
 import { failedPrecondition, SwarmError } from '../../../../../common/errors.ts';
-import { levelOf } from '../../../../../common/feature-level.ts';
 import { ENGINE_LIMITS } from '../../../../../common/limits/engine.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../../../common/limits/volume-move.ts';
 import { isBindName } from '../../../../../common/volume-stamp.ts';
 import type { MoveVolumeRequest } from '../../../../../proto/gen/swarm/control.ts';
-import type { Node, VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
+import type { VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../../../proto/gen/swarm/specs.ts';
 import { isGlobal } from '../../../../model/modes.ts';
 import { nodeName } from '../../../../model/node-name.ts';
-import { isDown } from '../../../../model/nodes.ts';
-import { isRunnable } from '../../../../model/tasks.ts';
 import { claimId, ownerName } from '../../../../model/volumes/claims.ts';
 import { copyState, hasStamps } from '../../../../model/volumes/copy-state.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
 import { localVolumesOf } from '../../../../model/volumes/local-volumes.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../../../model/volumes/slot-group.ts';
 import { standbyOf } from '../../../../model/volumes/standby.ts';
-import { requireNoTransfer } from '../../../../model/volumes/transfers.ts';
-import { notFound } from '../../../../store/errors.ts';
 import type { ReadTx } from '../../../../store/types.ts';
-import {
-  type Copy,
-  copyName,
-  heldError,
-  holdOf,
-  slotsUsing,
-  tasksMounting,
-} from '../../holds/holds.ts';
+import { requireIdle, requireUp } from '../../checks.ts';
+import { type Copy, copyName, slotsUsing, tasksMounting } from '../../holds/holds.ts';
 import { misfitOn } from './target-fit.ts';
-
-/** The first feature level whose nodes can send and receive volumes. */
-const TRANSFER_LEVEL = 2;
 
 export const BIND_HINT =
   'Scale its service to 0, copy the files, run "swarmctl volume release", and constrain the service to the new node.';
@@ -99,42 +85,6 @@ export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGrou
   }
   const misfit = misfitOn(tx, target, { ...ends, slots });
   if (misfit) throw failedPrecondition(misfit, 'Choose another node, or update the service.');
-}
-
-/** Throws unless the node exists, is not down and has the feature level for volume transfers. */
-export function requireUp(tx: ReadTx, nodeId: string): Node {
-  const node = tx.get('node', nodeId);
-  if (!node) throw notFound('node', nodeId);
-  const name = nodeName(tx, nodeId);
-  if (isDown(node)) throw failedPrecondition(`node ${name} is down`);
-  // Its feature level is unknown, so a move would not use its stamps.
-  if (!node.description)
-    throw failedPrecondition(`node ${name} has not registered yet`, 'Wait for the node.');
-  const level = levelOf(node.description) ?? TRANSFER_LEVEL;
-  if (level >= TRANSFER_LEVEL) return node;
-  const message = `node ${name} has feature level ${level}, and volume transfers require level ${TRANSFER_LEVEL}`;
-  throw failedPrecondition(message, 'Upgrade swarmd on that node.');
-}
-
-/** Throws SWM_CONFLICT while a copy is part of a move, a restore or a promotion, or has a leased hold. */
-export function requireIdle(tx: ReadTx, copy: Copy): void {
-  requireNoTransferOrHold(tx, copy);
-  // A hold would stop the service, and then wait for a command that may be an open shell.
-  const task = tasksMounting(tx, copy).find((one) => one.oneOff && isRunnable(one));
-  if (!task) return;
-  const job = slotOf(task).service;
-  const hint = `Wait for its command, or run: swarmctl service rm ${job}`;
-  throw new SwarmError(
-    'SWM_CONFLICT',
-    `volume ${copy.volume} is in use by the one-off job ${job}`,
-    { hint },
-  );
-}
-
-export function requireNoTransferOrHold(tx: ReadTx, copy: Copy): void {
-  requireNoTransfer(tx, copy);
-  const hold = holdOf(tx, copy);
-  if (hold?.isLeased) throw heldError(tx, hold);
 }
 
 function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolumeRequest): void {

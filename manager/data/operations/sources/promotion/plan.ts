@@ -16,8 +16,8 @@ import type { ReadTx } from '../../../../store/types.ts';
 import { relativesOf } from '../../../standby/group.ts';
 import { takenAtMs } from '../../../standby/status.ts';
 import { unfitness } from '../../../standby/target.ts';
+import { requireIdle } from '../../checks.ts';
 import { heldError, holdOf, slotsUsing, tasksMounting } from '../../holds/holds.ts';
-import { requireIdle } from '../move/plan.ts';
 
 const NAME_SHOWN = 200;
 

@@ -1,11 +1,13 @@
 // The transactions of a promotion. Each volume's record has its own copy, home and generation.
 
 import { failedPrecondition } from '../../../../../common/errors.ts';
+import { LINEAGE_FEATURE_LEVEL } from '../../../../../common/lineage.ts';
 import {
   StandbyPromotion_Phase as Phase,
   StandbyPromotion,
 } from '../../../../../proto/gen/swarm/protection.ts';
 import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
+import { raiseRequiredLevel, supportsLevel } from '../../../../model/cluster-level.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { claimId, claimVolume, restamp, updateClaim } from '../../../../model/volumes/claims.ts';
 import { copyState, stampOf } from '../../../../model/volumes/copy-state.ts';
@@ -140,11 +142,13 @@ function end(tx: WriteTx, part: Part, change: Partial<StandbyPromotion>): void {
 }
 
 function updatePart(tx: WriteTx, part: Part, change: Partial<StandbyPromotion>): void {
-  updateStandby(tx, part.volume, {
-    promotion: StandbyPromotion.fromPartial({ ...part, ...change }),
-  });
+  const promotion = StandbyPromotion.fromPartial({ ...part, ...change });
+  // An older manager would drop the epoch. The generation fences a deposed leader either way.
+  const epoch = supportsLevel(tx, LINEAGE_FEATURE_LEVEL) ? promotion.epoch : 0;
+  if (epoch > 0) raiseRequiredLevel(tx, LINEAGE_FEATURE_LEVEL);
+  updateStandby(tx, part.volume, { promotion: { ...promotion, epoch } });
 }
 
-function endsOf({ fromNodeId, toNodeId }: Part): string[] {
+export function endsOf({ fromNodeId, toNodeId }: Part): string[] {
   return [...new Set([fromNodeId, toNodeId])].filter(Boolean);
 }

@@ -27,8 +27,8 @@ import { isUnfinishedRestore, restoreOf } from '../../../../model/volumes/restor
 import { homeCopies } from '../../../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { namesOf, unfinishedRuns } from '../../../backups/records.ts';
+import { requireUp } from '../../checks.ts';
 import { slotsUsing } from '../../holds/holds.ts';
-import { requireUp } from '../move/plan.ts';
 import { misfitOn } from '../move/target-fit.ts';
 
 /** A slot that is going to mount a restored volume. */

@@ -26,7 +26,7 @@ import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
-import { requireIdle } from '../move/plan.ts';
+import { requireIdle } from '../../checks.ts';
 import { chooseNode } from './placement.ts';
 
 const LIST_HINT = '"swarmctl backup ls" lists the backups.';

@@ -19,12 +19,13 @@ import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/resto
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
 import { stackOfCopy } from '../../../backups/access.ts';
 import type { RestoreJob } from '../../../backups/executor.ts';
+import { mayStart } from '../../../backups/queue.ts';
 import { copiesOfRun, endRun, namesOf } from '../../../backups/records.ts';
 import { makeCurrent } from '../../../records/adopt.ts';
 import { markRestored } from '../../../records/restored-volumes.ts';
+import { requireUp } from '../../checks.ts';
 import { fenceTasks } from '../../fence.ts';
 import { createHold, releaseHold } from '../../holds/holds.ts';
-import { requireUp } from '../move/plan.ts';
 import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
 
 export function restoreJob(run: BackupRun): RestoreJob {
@@ -37,12 +38,21 @@ export function restoreJob(run: BackupRun): RestoreJob {
   return { id, epoch, nodeId, volumes: restored };
 }
 
+/** Chooses the node of a queued restore, unless it has to wait or is no longer needed. */
+export function beginRestore(tx: WriteTx, run: BackupRun, now: number): void {
+  if (isRecoveryObsolete(tx, run)) {
+    const warning = `not restored, because a node has joined with newer data: ${namesOf(run).join(', ')}`;
+    const ended = { ...run, warnings: [...run.warnings, warning] };
+    endRun(tx, ended, { phase: Phase.COMPLETED, error: '' }, now);
+  } else if (mayStart(tx, run, now)) placeRestore(tx, run);
+}
+
 export function placeRestore(tx: WriteTx, run: BackupRun, excluded: readonly string[] = []): void {
   const nodeId = chooseNode(tx, run, excluded);
   tx.update('backupRun', {
     ...withHomes(tx, { ...run, nodeId }),
     phase: Phase.TRANSFERRING,
-    epoch: run.epoch + 1,
+
     stagedOn: [...new Set([...run.stagedOn, nodeId])],
     // The cause of a retry stays until the retry has got past it.
     error: run.failures > 0 ? run.error : '',
@@ -50,7 +60,7 @@ export function placeRestore(tx: WriteTx, run: BackupRun, excluded: readonly str
 }
 
 /** A machine of the lost cluster has joined with its disk, whose data is newer than any backup. */
-export function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
+function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
   const isBack = (claim: VolumeClaim) => isAvailable(tx, claim) && pinnedUsers(claim).length > 0;
   return (
     run.isRecovery &&

@@ -1,0 +1,1 @@
+export const LINEAGE_FEATURE_LEVEL = 4;
