@@ -16,6 +16,8 @@ export type AlertKind =
   | 'standby-overdue'
   | 'standby-failed'
   | 'standby-promotable'
+  | 'volume-emptied'
+  | 'volume-diverged'
   | 'backup-failed'
   | 'backup-missed'
   | 'backup-prune-failed'

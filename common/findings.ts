@@ -41,6 +41,10 @@ export type FindingKind =
   | 'standby-failed'
   | 'standby-no-node'
   | 'standby-promotable'
+  | 'volume-emptied'
+  | 'volume-diverged'
+  | 'volume-kept'
+  | 'backup-kept'
   | 'standby-promoting'
   // Backups.
   | 'backup-failed'

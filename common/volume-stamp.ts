@@ -57,7 +57,14 @@ export function changedStamp(
   const { id, generation, state, transfer } = desired;
   const base = isSameVersion(stamp, desired)
     ? stamp
-    : { ...stamp, id, generation, state, transfer };
+    : {
+        ...stamp,
+        id,
+        generation,
+        state,
+        transfer,
+        ...(stamp.lastWriteMs && { lastWriteMs: undefined }),
+      };
   const added = desired.users.filter((user) => !stamp.users.some((one) => isSameSlot(one, user)));
   return added.slice(0, VOLUME_RECORD_LIMITS.users.max - stamp.users.length).reduce(withUser, base);
 }

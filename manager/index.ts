@@ -85,7 +85,10 @@ export {
   describePromotion,
   previewPromotion,
 } from './data/operations/sources/promotion/describe.ts';
-export { authorizePromotion } from './data/operations/sources/promotion/operations.ts';
+export {
+  authorizePromotion,
+  inspectHomes,
+} from './data/operations/sources/promotion/operations.ts';
 export { planRestore, validateRestore } from './data/operations/sources/restore/plan.ts';
 export {
   type OwnedVolume,
@@ -102,6 +105,7 @@ export {
 export { recoveryStatus } from './data/recovery/status.ts';
 export { type UsedImage, usedImages } from './data/recovery/used-images.ts';
 export type {
+  Discarded,
   KeepRequest,
   Promotion,
   StandbyCopier,
@@ -117,6 +121,7 @@ export type { HostProbes } from './findings/routes/diagnose-host.ts';
 export type { DataPorts } from './leader/components.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export { Manager } from './manager.ts';
+export { isOwnOrInherited } from './model/ancestors.ts';
 export { isSleeping, scalesToZero } from './model/autoscale.ts';
 export { activeCanary, stableVersionOf } from './model/canary.ts';
 export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
@@ -126,7 +131,6 @@ export { isDirty } from './model/dirty.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
 export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
-export { isInLineage } from './model/lineage.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';

@@ -61,8 +61,12 @@ export class Daemon implements Startable {
     const staleMounts = new StaleMounts(engine);
     // Created before the API, to which it adds routes.
     parts.dashboard = createDashboard(context, node);
-    const { backupExecutor } = createDataPorts(context);
-    const api = createApi(context, { node, staleMounts, backupExecutor }, listen.api);
+    const { backupExecutor, standbyCopier } = createDataPorts(context);
+    const api = createApi(
+      context,
+      { node, staleMounts, backupExecutor, standbyCopier },
+      listen.api,
+    );
 
     parts.node = node;
     node.onState(() => onState(node.state()));

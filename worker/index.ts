@@ -7,5 +7,6 @@ export { LevelTaskDb, type TaskDb } from './agent/task-db.ts';
 export type * from './agent/types.ts';
 export { checkRequestLimits } from './engine/container/check-limits.ts';
 export { sharedWith } from './engine/container/shared-namespaces.ts';
+export type { StandbySuccessor } from './engine/data/install-rules.ts';
 export * from './engine/index.ts';
 export { newDispatcher, trustingContext, UNKNOWN_AUTHORITY } from './runtime/http-dispatcher.ts';

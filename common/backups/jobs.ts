@@ -1,4 +1,5 @@
 import type { Retention } from '../../proto/gen/swarm/protection.ts';
+import type { KeptCopy } from '../../proto/gen/swarm/volumes.ts';
 import type { SnapshotRequest } from './snapshot.ts';
 
 /** A target has two repositories, so that workers cannot decrypt the cluster's state. */
@@ -37,4 +38,10 @@ export interface Expiry {
   /** Empty for the cluster's state. */
   readonly volumes: readonly string[];
   readonly keep: Retention;
+  /** Those of the volumes whose last full backup need not stay. */
+  readonly mayShrink?: readonly string[];
+  /** See `ScheduleStatus.dismissed`. */
+  readonly dismissed?: readonly KeptCopy[];
+  /** The IDs of backups that a user has named for removal, of any cluster. */
+  readonly named?: readonly string[];
 }

@@ -19,6 +19,7 @@ export const POLICY_LABELS = {
   after: 'swarm.volume.snapshot.after',
   service: 'swarm.volume.snapshot.service',
   timeout: 'swarm.volume.snapshot.timeout',
+  mayShrink: 'swarm.volume.snapshot.may-shrink',
 } as const;
 
 /** Their values are commands, which may contain credentials. */

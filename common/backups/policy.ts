@@ -60,6 +60,7 @@ export function formatPolicyLabels({
     [LABELS.after]: command(snapshot?.after),
     [LABELS.service]: snapshot?.service ?? '',
     [LABELS.timeout]: duration(snapshot?.commandTimeoutMs),
+    [LABELS.mayShrink]: snapshot?.mayShrink ? 'true' : '',
   };
   return Object.fromEntries(Object.entries(labels).filter(([, value]) => value));
 }
@@ -114,11 +115,17 @@ function snapshotOf(labels: Labels): SnapshotPolicy {
       1_000,
       BACKUP_LIMITS.hookTimeout,
     ),
+    ...(isTrue(LABELS.mayShrink, labels) && { mayShrink: true }),
   };
   if (hasHooks(policy) || !(policy.service || policy.commandTimeoutMs)) return policy;
   throw invalid(
     `a snapshot's ${policy.service ? 'service' : 'timeout'} requires a before or after hook`,
   );
+}
+
+function isTrue(label: string, { [label]: text = 'false' }: Labels): boolean {
+  if (text === 'true' || text === 'false') return text === 'true';
+  throw invalid(`invalid value "${text}" of the label ${label}: expected true or false`);
 }
 
 /** 0 if it is not set. */

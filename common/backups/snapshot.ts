@@ -27,6 +27,8 @@ export interface SnapshotSource {
   readonly name: string;
   readonly dataId: string;
   readonly generation: number;
+  /** Losing most of its files or bytes is no reason to keep its standby copy. */
+  readonly mayShrink?: boolean | undefined;
 }
 
 export interface SnapshotResult {

@@ -1,3 +1,5 @@
+import type { DataVersion } from '../../proto/gen/swarm/volumes.ts';
+
 /** What a repository records about a backup, besides its files. */
 export interface BackupTags {
   readonly clusterId: string;
@@ -9,6 +11,8 @@ export interface BackupTags {
   readonly stack: string;
   /** All volumes of the snapshot. An interrupted run may have stored only some of them. */
   readonly group: readonly string[];
+  /** Absent for the cluster's state, and for a backup of 0.3.0. */
+  readonly version?: DataVersion | undefined;
 }
 
 export interface StoredBackup extends BackupTags {

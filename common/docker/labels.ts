@@ -64,6 +64,7 @@ const ROWS: readonly Row[] = [
   [POLICY_LABELS.timezone, 'deployer', ['volume'], 'The time zone of that schedule'],
   [POLICY_LABELS.keep, 'deployer', ['volume'], 'The retention of the backups'],
   [POLICY_LABELS.maxPause, 'deployer', ['volume'], 'How long a snapshot may pause the writers'],
+  [POLICY_LABELS.mayShrink, 'deployer', ['volume'], 'Losing most of its files is normal'],
   [POLICY_LABELS.before, 'deployer', ['volume'], 'The hook before a snapshot'],
   [POLICY_LABELS.after, 'deployer', ['volume'], 'The hook after a snapshot'],
   [POLICY_LABELS.timeout, 'deployer', ['volume'], 'The timeout of each hook'],

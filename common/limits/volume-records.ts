@@ -11,6 +11,11 @@ export const VOLUME_RECORD_LIMITS = {
     max: 4_096,
   },
   perReport: { subject: 'volumes in one report of a node', max: 500 },
+  branches: {
+    subject: "the restarts, moves and restores between snapshots that a volume's lineage remembers",
+    max: 32,
+  },
+  keptBackups: { subject: 'the kept backups of a volume that findings name', max: 100 },
   stampBytes: {
     subject: 'a reported volume name or path with its stamp',
     max: 16_384,

@@ -18,6 +18,7 @@ import { runsOf } from '../cron/advance.ts';
 import { targetBackupProblems } from '../data/backups/problems.ts';
 import { backedUpVolumes } from '../findings/backup-findings.ts';
 import type { Context } from '../findings/context.ts';
+import { volumesWithCopies } from '../findings/copy-findings.ts';
 import { cronFindings } from '../findings/cron-findings.ts';
 import { nodeRef, serviceRef, slotName } from '../findings/describe.ts';
 import { leftDataProblems } from '../findings/left-data.ts';
@@ -77,6 +78,8 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'standby-overdue': 0,
   'standby-failed': 30_000,
   'standby-promotable': 30_000,
+  'volume-emptied': 30_000,
+  'volume-diverged': 30_000,
   'backup-failed': 0,
   'backup-missed': 0,
   'backup-prune-failed': 0,
@@ -95,7 +98,7 @@ export function allTargets(tx: ReadTx): Target[] {
   const stored = (['node', 'stack', 'service'] as const).flatMap((type) =>
     Array.from(tx.all(type), ({ id }) => ({ type, id })),
   );
-  const volumes = backedUpVolumes(tx).map((id) => ({
+  const volumes = [...new Set([...backedUpVolumes(tx), ...volumesWithCopies(tx)])].map((id) => ({
     type: 'volume' as const,
     id: volumeSubjectId(id),
   }));

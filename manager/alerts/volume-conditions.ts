@@ -2,8 +2,10 @@
 
 import { PAUSE_EXCEEDED } from '../../common/backups/snapshot.ts';
 import type { FindingKind } from '../../common/findings.ts';
+import { isStale } from '../../common/volume-stamp.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
 import { volumeBackupProblems } from '../data/backups/problems.ts';
+import { copyProblems } from '../findings/copy-findings.ts';
 import { reportedGroup, standbyProblems } from '../findings/standby-findings.ts';
 import { protectionsAffectedBy } from '../model/volumes/snapshot-group.ts';
 import { standbyOverdueAt } from '../model/volumes/standby.ts';
@@ -21,6 +23,8 @@ const STANDBY_ALERTS: Partial<Record<FindingKind, Pick<Found, 'kind' | 'causes'>
   'standby-failed': { kind: 'standby-failed', causes: after(STANDBY_MS) },
   'standby-no-node': { kind: 'standby-failed', causes: after(STANDBY_MS) },
   'standby-promotable': { kind: 'standby-promotable', causes: after(STANDBY_MS) },
+  'volume-emptied': { kind: 'volume-emptied', causes: after(0) },
+  'volume-diverged': { kind: 'volume-diverged', causes: after(STANDBY_MS) },
 };
 
 export function volumeSubjectId(volume: string): string {
@@ -36,11 +40,16 @@ export function volumeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
     change.kind === 'protection'
       ? [change.object.id, ...reportedGroup(tx, change.object.id)]
       : protectionsAffectedBy(change, tx);
-  return keysFor('protection', [...volumes, ...backupVolumesOf(change, tx)].map(volumeSubjectId));
+  return keysFor(
+    'protection',
+    [...volumes, ...setAsideBy(change), ...backupVolumesOf(change, tx)].map(volumeSubjectId),
+  );
 }
 
 export function volumeConditions(tx: ReadTx, volume: string, now: number): Found[] {
-  const ofStandby = standbyProblems({ tx, now }, volume).flatMap(({ kind, summary, advice }) => {
+  const problems = [...standbyProblems({ tx, now }, volume), ...copyProblems(tx, volume)];
+  const byKind = new Map(problems.map((problem) => [problem.kind, problem]));
+  const ofStandby = [...byKind.values()].flatMap(({ kind, summary, advice }) => {
     const alert = STANDBY_ALERTS[kind];
     if (!alert) return [];
     // An exceeded pause limit has stalled the writers, even if a retry succeeds.
@@ -58,5 +67,14 @@ export function volumeCheckAt(tx: ReadTx, volume: string, now: number): number {
   return Math.min(
     backupCheckAt(volumeBackupProblems(tx, volume), now),
     ...times.filter((time) => time > now),
+  );
+}
+
+/** The volume whose kept or superseded copy has changed. It may have no policy. */
+function setAsideBy(change: StoreChange): string[] {
+  if (change.kind !== 'claim') return [];
+  const stamps = [change.object.stamp, change.type === 'update' ? change.old.stamp : undefined];
+  return stamps.flatMap(
+    (stamp) => stamp?.kept?.volume ?? (stamp && isStale(stamp) ? change.object.volume : []),
   );
 }

@@ -6,9 +6,12 @@ import type { Tables } from '../store/table.ts';
 
 /** Volumes may have been created or moved since the backup, so only the nodes know where data is. */
 export function markVolumesUnreported(tables: Tables): void {
-  const { node: nodes, task: tasks } = tables;
+  const { node: nodes, task: tasks, claim: claims } = tables;
   endBackupRuns(tables);
-  for (const node of [...nodes.values()]) nodes.set({ ...node, volumesUnreported: true });
+  for (const node of [...nodes.values()])
+    nodes.set({ ...node, volumesUnreported: true, predatesRestore: true });
+  for (const claim of [...claims.values()])
+    if (claim.isVerified) claims.set({ ...claim, isVerified: undefined });
   for (const task of [...tasks.values()]) {
     const placement = task.volumePlacement;
     if (!placement || stateOf(task) >= TaskState.RUNNING) continue;

@@ -45,6 +45,7 @@ export function registerNode(tx: WriteTx, nodeId: string, registration: Registra
     description: isNew ? reported : node.description,
     status,
     volumesUnreported,
+    predatesRestore: volumesUnreported && node.predatesRestore,
   });
   // Not for every registration with a new leader: it scans all nodes.
   if (isNew) takeDataPath(tx, nodeId, reported);

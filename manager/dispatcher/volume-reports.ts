@@ -1,4 +1,5 @@
 // Records what nodes report about their volumes.
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../common/async/clock.ts';
 import { isVolumeName } from '../../common/docker/volume-name.ts';
@@ -22,7 +23,8 @@ import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
 import { claimId, includesOwner } from '../model/volumes/claims.ts';
 import { stampOf } from '../model/volumes/copy-state.ts';
-import { reconcileData } from '../model/volumes/reconcile-copy.ts';
+import { storesLineage } from '../model/volumes/lineage.ts';
+import { expectedAfter, reconcileData } from '../model/volumes/reconcile-copy.ts';
 import { noteRestoredHome } from '../model/volumes/replaced-home.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
@@ -69,7 +71,8 @@ export async function recordReport(
   await write(unlisted, (tx, name) => record(tx, nodeId, { name }, clock.now()));
   await write([nodeId], (tx) => {
     const node = tx.get('node', nodeId);
-    if (node?.volumesUnreported) tx.update('node', { ...node, volumesUnreported: undefined });
+    if (node?.volumesUnreported)
+      tx.update('node', { ...node, volumesUnreported: undefined, predatesRestore: undefined });
   });
   session.unlistedVolumes = undefined;
 }
@@ -105,7 +108,12 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
     if (stored && !stored.isMissing && isDeepStrictEqual(stored.stamp, stamp)) return;
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     if (stored) noteRestoredHome(tx, stored, stamp);
-    if (stored) tx.update('claim', withReported(stored, stamp));
+    const expected = stored && expectedAfter(stored, stamp);
+    if (stored)
+      tx.update('claim', {
+        ...withReported(stored, stamp),
+        expected: expected && storesLineage(tx) ? expected : undefined,
+      });
     else tx.create('claim', VolumeClaim.fromPartial({ id, volume: name, nodeId, stamp }));
   } else if (stored?.owners.length === 0) tx.remove('claim', id);
   // A record without a stamp may be that of a task that has yet to start.

@@ -7,6 +7,7 @@ import { stateOf } from '../model/tasks.ts';
 import { swarmBackupFindings } from './backup-findings.ts';
 import { rootFindings } from './certificate-findings.ts';
 import type { Context } from './context.ts';
+import { unusedCopyFindings } from './copy-findings.ts';
 import { SWARM, serviceRef } from './describe.ts';
 import { ingressFindings } from './ingress-findings.ts';
 import { leftDataProblems } from './left-data.ts';
@@ -68,6 +69,7 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   }
   findings.push(await pass.steps(ownerFindings));
   findings.push(await pass.step(unusedStandbyFindings));
+  findings.push(await pass.step(unusedCopyFindings));
   findings.push(await pass.steps(swarmBackupFindings));
   const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
   const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;

@@ -14,6 +14,7 @@ import { autoscaleFinding, frozenFinding } from './autoscale-findings.ts';
 import { serviceBackupFindings } from './backup-findings.ts';
 import { canaryFinding } from './canary-findings.ts';
 import type { Context } from './context.ts';
+import { serviceCopyFindings } from './copy-findings.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
 import { leftDataProblems } from './left-data.ts';
@@ -42,6 +43,7 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
   const all = [
     // First, since the other remedies for a lost volume give its data up.
     ...serviceStandbyFindings(context, service),
+    ...serviceCopyFindings(context, service),
     ...findings,
     ...ofRoutes.filter(({ kind }) => !namesPort || kind !== 'route-not-ready'),
     ...serviceBackupFindings(context, service),

@@ -13,7 +13,7 @@ import { isDraining } from '../model/nodes.ts';
 import { removedReferences } from '../model/references.ts';
 import { isRelevantNodeChange, isRelevantTaskChange } from '../model/relevance.ts';
 import { serviceIdsOf } from '../model/tasks.ts';
-import { copyState } from '../model/volumes/copy-state.ts';
+import { copyState, isRewound } from '../model/volumes/copy-state.ts';
 import { isHeld } from '../model/volumes/holds.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { applyAction } from './apply.ts';
@@ -68,10 +68,11 @@ export class Orchestrator implements Controller {
       case 'hold':
         return change.type === 'create' ? [{ kind: 'node', id: change.object.nodeId }] : [];
       case 'claim': {
-        // A task that loses its claim no longer blocks a drain, and must leave a stale copy.
+        // A task that loses its claim no longer blocks a drain, and must leave a stale or rewound copy.
         const { nodeId } = change.object;
         const isLost =
           copyState(change.object) === 'stale' ||
+          isRewound(change.object) ||
           (change.type === 'update' && change.object.owners.length < change.old.owners.length);
         return isLost || isDraining(tx.get('node', nodeId)) ? [{ kind: 'node', id: nodeId }] : [];
       }

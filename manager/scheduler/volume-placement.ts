@@ -1,9 +1,10 @@
 // What an assigned task tells its node, and its user, about its data.
 
+import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import { type Service, type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
 import { VolumeUse } from '../../proto/gen/swarm/volumes.ts';
-import { raiseRequiredLevel } from '../model/cluster-level.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { isJob } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
 import { isConfirmed } from '../model/volumes/claim-lifecycle.ts';
@@ -30,7 +31,7 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
     ? slotVolumesOf(service, task).map(({ name, target }) =>
         VolumeUse.fromPartial({ name, target }),
       )
-    : located.map((one) => volumeUse(one, nodeId));
+    : located.map((one) => volumeUse(tx, one, nodeId));
   // A job often borrows a database's image for its client, and would be pinned to an empty volume.
   const keepsImageVolumes =
     !isJob(parentOf(tx, service) ?? service) && slotVolumePolicy(service) !== 'any';
@@ -64,7 +65,7 @@ function mustExist({ volume, location }: LocatedVolume, nodeId: string): boolean
   return Boolean(claim?.stamp ?? claim?.owners.some((owner) => isConfirmed(claim, owner)));
 }
 
-function volumeUse({ volume, location }: LocatedVolume, nodeId: string): VolumeUse {
+function volumeUse(tx: ReadTx, { volume, location }: LocatedVolume, nodeId: string): VolumeUse {
   const { name, target, policy } = volume;
   const isPinned = policy === 'pin';
   const claim = location.copies.find((copy) => copy.nodeId === nodeId);
@@ -75,6 +76,7 @@ function volumeUse({ volume, location }: LocatedVolume, nodeId: string): VolumeU
     isPinned,
     id: stamp?.id,
     generation: stamp?.generation,
+    lineage: supportsLevel(tx, LINEAGE_FEATURE_LEVEL) ? stamp?.lineage : undefined,
   });
 }
 

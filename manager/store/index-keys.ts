@@ -16,6 +16,7 @@ import type {
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackPart } from '../../proto/gen/swarm/stacks.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { VolumeStamp_State } from '../../proto/gen/swarm/volumes.ts';
 import { type AnyObject, uniqueName } from './kinds.ts';
 import type { Kind, Selector } from './types.ts';
 
@@ -91,6 +92,8 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('volume' in by) return { key: `v${by.volume}` };
   if ('isTemplate' in by) return { key: '{' };
   if ('dataId' in by) return { key: `g${by.dataId}` };
+  if ('keptOf' in by) return { key: `=${by.keptOf}` };
+  if ('isSetAside' in by) return { key: '~' };
   if ('slotVolumesOf' in by) return { key: `t${by.slotVolumesOf}` };
   if ('stack' in by) return { key: `k${by.stack}` };
   if ('slot' in by) return { key: slotKey(by.slot.serviceId, by.slot.slot) };
@@ -162,6 +165,8 @@ function* claimKeys(claim: VolumeClaim): Iterable<string> {
   yield* copyKeys(claim);
   if (stamp) yield `g${stamp.id}`;
   if (desiredStamp && desiredStamp.id !== stamp?.id) yield `g${desiredStamp.id}`;
+  if (stamp?.kept) yield `=${stamp.kept.volume}`;
+  if (stamp?.kept || stamp?.state === VolumeStamp_State.SUPERSEDED) yield '~';
   // A slot volume's name has its last dot after the service's name.
   if (stamp?.target || isSlotVolumeName(volume))
     yield `t${volume.slice(0, volume.lastIndexOf('.'))}`;

@@ -66,6 +66,8 @@ export type Selector =
   | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
   | { readonly volume: string } // claims, holds, moves and backup runs
   | { readonly dataId: string } // claims, by their reported or desired stamp
+  | { readonly keptOf: string } // claims, by the volume of which they are a kept copy
+  | { readonly isSetAside: true } // claims of kept and superseded copies
   | { readonly slotVolumesOf: string } // claims, by service name
   | { readonly isTemplate: true } // volume access records
   | { readonly stack: string } // stack parts, and what has a stack's label

@@ -3,7 +3,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { BackupExecutor, KnownVolume } from '../../manager/index.ts';
+import type { BackupExecutor, KnownVolume, StandbyCopier } from '../../manager/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
@@ -40,6 +40,8 @@ export interface ApiComponents extends Pacing {
   readonly openRecovery?: OpenRecovery | undefined;
   /** Lists a target's backups on this manager. */
   readonly backupExecutor?: BackupExecutor | undefined;
+  /** Has a home measure its volume before a promotion. */
+  readonly standbyCopier?: StandbyCopier | undefined;
   readonly entryProxies?: FindProxies | undefined;
   /** The volumes of all nodes; undefined without the cluster API. */
   readonly clusterVolumes?:

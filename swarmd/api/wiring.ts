@@ -5,13 +5,13 @@ import type { StaleMounts } from '../supervision/stale-mounts.ts';
 import type { ApiComponents } from './components.ts';
 import { type ApiServer, createApiServer, type ListenAddress } from './index.ts';
 
-interface ApiParts extends Pick<ApiComponents, 'node' | 'backupExecutor'> {
+interface ApiParts extends Pick<ApiComponents, 'node' | 'backupExecutor' | 'standbyCopier'> {
   readonly staleMounts: StaleMounts;
 }
 
 export function createApi(
   context: DaemonContext,
-  { node, staleMounts, backupExecutor }: ApiParts,
+  { node, staleMounts, backupExecutor, standbyCopier }: ApiParts,
   listen: readonly ListenAddress[],
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
@@ -21,6 +21,7 @@ export function createApi(
       node,
       audit,
       backupExecutor,
+      standbyCopier,
       readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
       warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
       openRecovery: recoveryOpener(context),

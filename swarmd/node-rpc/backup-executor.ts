@@ -1,18 +1,19 @@
 import type { Clock } from '../../common/async/clock.ts';
+import { heartbeat } from '../../common/backups/heartbeat.ts';
 import type { BackupJob, Expiry, RepositoryKind, RestoreJob } from '../../common/backups/jobs.ts';
+import { safeVersion } from '../../common/backups/safe-version.ts';
 import type { JobOptions } from '../../common/backups/snapshot.ts';
 import type { StoredBackup } from '../../common/backups/stored-backup.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { safeCount } from '../../common/safe-count.ts';
 import type { BackupExecutor } from '../../manager/index.ts';
 import type { BackupTargetSpec as Target } from '../../proto/gen/swarm/backups.ts';
+import type { KeptCopy } from '../../proto/gen/swarm/volumes.ts';
 import { nodeAccess, type Restic } from '../../worker/index.ts';
 import { readJob } from './node-job.ts';
 import { type NodeAccess, withNodeSession } from './node-session.ts';
 import { BACKUP_PATH } from './protocol.ts';
 import type { BackupRequest } from './serve-backup.ts';
-
-const HEARTBEAT_MS = 5_000;
 
 export interface ResticExecutorComponents extends NodeAccess {
   readonly clock: Clock;
@@ -36,11 +37,11 @@ export class ResticExecutor implements BackupExecutor {
     return (await this.#restic.open(target, kind)).list(signal);
   }
 
-  async expire(target: Target, expiry: Expiry, options: JobOptions): Promise<void> {
+  async expire(target: Target, expiry: Expiry, options: JobOptions): Promise<KeptCopy[]> {
     const kind = expiry.volumes.length > 0 ? 'volumes' : 'cluster';
     const repository = await this.#restic.open(target, kind);
     const nowMs = this.#components.clock.now();
-    await this.#withHeartbeat(repository.expire(expiry, nowMs, options), options);
+    return this.#withHeartbeat(repository.expire(expiry, nowMs, options), options);
   }
 
   async verify(target: Target, readsData: boolean, options: JobOptions): Promise<void> {
@@ -69,6 +70,7 @@ export class ResticExecutor implements BackupExecutor {
       stack: owners.get(volume) ?? '',
       id: this.#checkedId(nodeId, stored?.[at]?.id),
       bytes: safeCount(stored?.[at]?.bytes),
+      ...(stored?.[at]?.version && { version: safeVersion(stored[at].version) }),
     }));
   }
 
@@ -117,13 +119,7 @@ export class ResticExecutor implements BackupExecutor {
   }
 
   /** The restic process has a stall timeout of its own. */
-  #withHeartbeat(work: Promise<void>, { onProgress }: JobOptions): Promise<void> {
-    const { clock } = this.#components;
-    const beat = (): void => {
-      timer = clock.setTimer(HEARTBEAT_MS, beat);
-      onProgress({ step: 'transfer', bytes: 0, totalBytes: 0 });
-    };
-    let timer = clock.setTimer(HEARTBEAT_MS, beat);
-    return work.finally(() => timer.cancel());
+  #withHeartbeat<T>(work: Promise<T>, { onProgress }: JobOptions): Promise<T> {
+    return work.finally(heartbeat(this.#components.clock, 'transfer', onProgress).stop);
   }
 }

@@ -1,9 +1,10 @@
 // A job is a request whose response is JSON lines: progress, then a result or an error.
+
 import type { ServerResponse } from 'node:http';
+import { systemClock } from '../../common/async/clock.ts';
+import { heartbeat } from '../../common/backups/heartbeat.ts';
 import type { JobOptions, JobProgress } from '../../common/backups/snapshot.ts';
 import { type ErrorBody, httpErrorOf } from '../api/http/errors.ts';
-
-const HEARTBEAT_MS = 5_000;
 
 export interface JobLine<T> {
   readonly progress?: JobProgress;
@@ -19,19 +20,16 @@ export async function serveJob(
   const closed = new AbortController();
   response.once('close', () => closed.abort(new Error('the manager closed the connection')));
   const encode = (line: JobLine<unknown>) => `${JSON.stringify(line)}\n`;
-  let last: JobProgress = { step: 'transfer', bytes: 0, totalBytes: 0 };
-  const onProgress = (progress: JobProgress) => {
-    last = progress;
+  const { onProgress, stop } = heartbeat(systemClock, 'transfer', (progress) => {
     if (!response.writableNeedDrain && !response.writableEnded)
       response.write(encode({ progress }));
-  };
-  const heartbeat = setInterval(() => onProgress(last), HEARTBEAT_MS);
+  });
   try {
     response.end(encode({ result: (await run({ signal: closed.signal, onProgress })) ?? null }));
   } catch (cause) {
     const { status: _, ...error } = httpErrorOf(cause);
     response.end(encode({ error }));
   } finally {
-    clearInterval(heartbeat);
+    stop();
   }
 }

@@ -3,8 +3,14 @@ import { readJsonLines } from '../../common/async/json-lines.ts';
 import type { JobOptions, SnapshotRequest } from '../../common/backups/snapshot.ts';
 import { invalid } from '../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../common/limits/engine.ts';
+import { dataVersionOf } from '../../common/lineage.ts';
 import type { Promotion, StoredStandby } from '../../manager/index.ts';
-import type { SnapshotOffer, SyncRef, VolumeStandbys } from '../../worker/index.ts';
+import type {
+  SnapshotOffer,
+  StandbySuccessor,
+  SyncRef,
+  VolumeStandbys,
+} from '../../worker/index.ts';
 import { serveJob } from './serve-job.ts';
 
 export type StandbyRequest =
@@ -15,7 +21,12 @@ export type StandbyRequest =
   | { readonly step: 'list' }
   | { readonly step: 'promote'; readonly promotion: Promotion }
   | { readonly step: 'keep'; readonly volume: string; readonly snapshotId: string }
-  | { readonly step: 'discard-standby' | 'discard-snapshot'; readonly volumes: readonly string[] };
+  | { readonly step: 'inspect'; readonly volume: string }
+  | {
+      readonly step: 'discard-standby' | 'discard-snapshot';
+      readonly volumes: readonly string[];
+      readonly successor?: StandbySuccessor | undefined;
+    };
 
 export interface ServeStandbyComponents {
   readonly standbys: VolumeStandbys;
@@ -59,8 +70,7 @@ async function runStep(
           volume: name,
           snapshotId,
           takenAtMs,
-          dataId: stamp.id,
-          generation: stamp.generation,
+          ...dataVersionOf(stamp),
           bytes,
         }),
       );
@@ -69,10 +79,15 @@ async function runStep(
       await flushVolumes();
       return result;
     }
+    case 'inspect': {
+      const version = await standbys.inspect(call.volume, signal);
+      await flushVolumes();
+      return version;
+    }
     case 'keep':
       return standbys.keep(call.volume, call.snapshotId, signal);
     case 'discard-standby':
-      return standbys.discard(call.volumes, signal);
+      return standbys.discard(call.volumes, signal, call.successor);
     case 'discard-snapshot':
       return standbys.source.discard(call.volumes);
     default:

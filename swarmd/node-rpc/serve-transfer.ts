@@ -35,6 +35,7 @@ export async function serveTransfer(
     volume: query.get('volume') ?? '',
     epoch: Number(query.get('epoch')),
     isStamped: query.get('stamped') === 'true',
+    mayShrink: query.get('may-shrink') === 'true',
   };
   const restore = { ...ref, force: query.get('force') === 'true' };
   const owner = query.get('owner') ?? undefined;
@@ -75,7 +76,11 @@ export async function serveTransfer(
     'backup-stopped': () => backups.backUp(ref.volume, true, { signal, write }, owner),
     unpack: () => backups.unpack(restore, false, io),
     'unpack-running': () => backups.unpack(restore, true, io),
-    replace: () => backups.replace(restore, signal).then(flushVolumes),
+    replace: async () => {
+      const keptAs = await backups.replace(restore, signal);
+      await flushVolumes();
+      if (keptAs) await write(Buffer.from(keptAs));
+    },
     abandon: () => backups.abandon(restore, signal),
     ...(query.get('standby') === 'true' && {
       index: () => standbys.target.index(ref, io),

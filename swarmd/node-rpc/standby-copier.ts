@@ -1,15 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { PassThrough } from 'node:stream';
+import { safeVersion } from '../../common/backups/safe-version.ts';
 import type { JobOptions, JobProgress, SnapshotResult } from '../../common/backups/snapshot.ts';
 import { safeCount } from '../../common/safe-count.ts';
 import type {
+  Discarded,
   KeepRequest,
   Promotion,
   StandbyCopier,
-  StandbyRef,
   StandbySync,
   StoredStandby,
 } from '../../manager/index.ts';
+import type { DataVersion } from '../../proto/gen/swarm/volumes.ts';
 import type { SnapshotOffer } from '../../worker/index.ts';
 import { readJob } from './node-job.ts';
 import { type NodeAccess, type NodeCall, withNodeSession } from './node-session.ts';
@@ -19,7 +21,6 @@ import type { StandbyRequest } from './serve-standby.ts';
 
 /** Bound what a node can make the leader store. */
 const NAME_LENGTH_MAX = 255;
-const UINT32_MAX = 2 ** 32 - 1;
 const TIMESTAMP_MAX = Date.UTC(9999, 0);
 
 type OnProgress = JobOptions['onProgress'];
@@ -53,7 +54,12 @@ export class NodeStandbyCopier implements StandbyCopier {
       const result = await this.#withSnapshot(call, held, report, async (offer) => {
         const volumes = snapshot.volumes
           .flatMap(({ name }) => offer.volumes.find((one) => one.name === name) ?? [])
-          .map((one) => ({ ...one, bytes: safeCount(one.bytes), files: safeCount(one.files) }));
+          .map((one) => ({
+            ...one,
+            stamp: { ...one.stamp, lineage: safeVersion(one.stamp).lineage },
+            bytes: safeCount(one.bytes),
+            files: safeCount(one.files),
+          }));
         const totalBytes = safeCount(volumes.reduce((sum, { bytes }) => sum + bytes, 0));
         let [done, sentBytes] = [0, 0];
         const onBytes = (bytes: number) =>
@@ -82,8 +88,7 @@ export class NodeStandbyCopier implements StandbyCopier {
         volume: safeName(copy.volume),
         snapshotId: safeName(copy.snapshotId),
         takenAtMs: Math.min(safeCount(Math.floor(copy.takenAtMs)), TIMESTAMP_MAX),
-        dataId: safeName(copy.dataId),
-        generation: Math.min(safeCount(copy.generation), UINT32_MAX),
+        ...safeVersion(copy),
         bytes: safeCount(copy.bytes),
       })),
     );
@@ -100,6 +105,16 @@ export class NodeStandbyCopier implements StandbyCopier {
     });
   }
 
+  inspect(nodeId: string, volume: string, signal: AbortSignal): Promise<DataVersion | undefined> {
+    return withNodeSession(this.#nodes, signal, async (call) => {
+      const version = await this.#job<DataVersion | null>(call, nodeId, {
+        step: 'inspect',
+        volume,
+      });
+      return version ? safeVersion(version) : undefined;
+    });
+  }
+
   async keep({ nodeId, volume, snapshotId }: KeepRequest, signal: AbortSignal): Promise<void> {
     await withNodeSession(this.#nodes, signal, (call) =>
       this.#job(call, nodeId, { step: 'keep', volume, snapshotId }),
@@ -107,12 +122,12 @@ export class NodeStandbyCopier implements StandbyCopier {
   }
 
   async discard(
-    { nodeId, volumes }: StandbyRef,
+    { nodeId, volumes, successor }: Discarded,
     what: 'standby' | 'snapshot',
     signal: AbortSignal,
   ): Promise<void> {
     await withNodeSession(this.#nodes, signal, (call) =>
-      this.#job(call, nodeId, { step: `discard-${what}`, volumes }),
+      this.#job(call, nodeId, { step: `discard-${what}`, volumes, successor }),
     );
   }
 

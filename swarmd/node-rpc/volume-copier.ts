@@ -78,7 +78,7 @@ export class NodeVolumeCopier implements VolumeCopier {
   }
 
   #session(
-    { epoch, id, isStamped = false, volume }: Transfer,
+    { epoch, id, isStamped = false, mayShrink, volume }: Transfer,
     signal: AbortSignal,
     work: (call: Call) => Promise<void>,
   ): Promise<void> {
@@ -90,6 +90,7 @@ export class NodeVolumeCopier implements VolumeCopier {
           volume,
           epoch: `${epoch}`,
           stamped: `${isStamped}`,
+          ...(mayShrink && { 'may-shrink': 'true' }),
           ...parameters,
         };
         return call(nodeId, `${TRANSFER_PATH}?${new URLSearchParams(query)}`, body);

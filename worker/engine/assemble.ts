@@ -186,7 +186,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     restic,
     backupJobs: new BackupJobs({ restic, snapshots, staging, volumes }),
     standbys,
-    volumeTransfers: new VolumeTransfers({ volumes, staging, seeds: standbys }),
+    volumeTransfers: new VolumeTransfers({ ...base, volumes, staging, seeds: standbys }),
     files,
     apiSockets,
     attachments,

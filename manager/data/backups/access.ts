@@ -15,7 +15,7 @@ import type { Actor } from '../../admission/policy/authorize.ts';
 import { lacksRight, refuseViolations, requireRight } from '../../admission/policy/refusals.ts';
 import { nameViolations, scopeOf } from '../../admission/policy/scope.ts';
 import { volumeViolations } from '../../admission/policy/volumes.ts';
-import { isInLineage } from '../../model/lineage.ts';
+import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { accessOf } from '../../model/volumes/access.ts';
 import { copyOwnership } from '../../model/volumes/ownership.ts';
 import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
@@ -23,7 +23,7 @@ import type { ReadTx } from '../../store/types.ts';
 
 /** Clusters may share a target, and equal names in two of them are unrelated. */
 export function isOwnBackup(tx: ReadTx, backup: StoredBackup): boolean {
-  return [...tx.all('cluster')].some((cluster) => isInLineage(cluster, backup));
+  return [...tx.all('cluster')].some((cluster) => isOwnOrInherited(cluster, backup));
 }
 
 /** The cluster's state and other clusters' backups are for admins. */

@@ -1,3 +1,4 @@
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { safeCount } from '../../../common/safe-count.ts';
@@ -13,7 +14,13 @@ import { currentSnapshot } from './backup-plan.ts';
 import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
 import { endRun, isBackup, namesOf } from './records.ts';
-import { dueExpiries, type GroupExpiry, recordExpiry } from './retention.ts';
+import {
+  dueExpiries,
+  type GroupExpiry,
+  recordBackup,
+  recordExpiry,
+  recordKept,
+} from './retention.ts';
 import type { RunSession } from './run-session.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 
@@ -29,9 +36,12 @@ export async function runBackup(session: RunSession): Promise<void> {
       return await session.end(Phase.COMPLETED);
     }
     if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
-    const result = await (type === Type.BACKUP ? backUpVolumes(session) : backUpCluster(session));
+    const { result, stored } = await (type === Type.BACKUP
+      ? backUpVolumes(session)
+      : backUpCluster(session));
     const expiry = await session.write((tx, run, now) => {
       recordSuccess(tx, run, now);
+      for (const backup of stored) recordBackup(tx, run.target, backup);
       return pruneOrEnd(tx, { ...run, bytes: run.totalBytes, ...result }, now);
     });
     await prune(session, expiry);
@@ -50,7 +60,12 @@ function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
   return true;
 }
 
-async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
+interface Outcome {
+  readonly result: Partial<BackupRun>;
+  readonly stored: readonly StoredBackup[];
+}
+
+async function backUpVolumes(session: RunSession): Promise<Outcome> {
   const { store, clock, random } = session.components;
   const { id, volumes } = session.record;
   const stacks = Object.fromEntries(volumes.map(({ name, stack }) => [name, stack]));
@@ -78,15 +93,15 @@ async function backUpVolumes(session: RunSession): Promise<Partial<BackupRun>> {
     throw new SwarmError('SWM_INTERNAL', `the node stored no backup of volume ${volume.name}`);
   };
   const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
-  return { volumes: volumes.map(withId), bytes, totalBytes: bytes };
+  return { result: { volumes: volumes.map(withId), bytes, totalBytes: bytes }, stored };
 }
 
-async function backUpCluster(session: RunSession): Promise<Partial<BackupRun>> {
+async function backUpCluster(session: RunSession): Promise<Outcome> {
   const archiver = requirePort(session.components.clusterArchiver);
   const { backupId, warnings } = await session.callTarget((target, options) =>
     archiver.backUp(target, session.record.id, options),
   );
-  return { clusterBackupId: backupId, warnings };
+  return { result: { clusterBackupId: backupId, warnings }, stored: [] };
 }
 
 function recordSuccess(tx: WriteTx, run: BackupRun, now: number): void {
@@ -109,15 +124,17 @@ function recordSuccess(tx: WriteTx, run: BackupRun, now: number): void {
 /** The backup is stored, so a failure here is only a warning. */
 async function prune(session: RunSession, first: GroupExpiry | undefined): Promise<void> {
   for (let next = first; next; ) {
-    const expiry: Expiry = { volumes: next.volumes, keep: next.keep, clusterId: session.clusterId };
-    const error = await session
+    const { since: _, ...due } = next;
+    const expiry: Expiry = { ...due, clusterId: session.clusterId };
+    const { kept, error } = await session
       .callTarget((target, options) => session.executor.expire(target, expiry, options))
       .then(
-        () => '',
-        (cause) => session.describe(cause),
+        (found) => ({ kept: found, error: '' }),
+        (cause) => ({ kept: undefined, error: session.describe(cause) }),
       );
     next = await session.write((tx, run, now) => {
       recordExpiry(tx, run.target, expiry, error);
+      if (kept) recordKept(tx, run.target, expiry.volumes, kept);
       if (!error) return pruneOrEnd(tx, run, now);
       const warnings = [...run.warnings, `old backups were not removed: ${error}`];
       endRun(tx, { ...run, warnings }, { phase: Phase.COMPLETED, error: '' }, now);

@@ -7,6 +7,7 @@ import type {
 import type { JobOptions } from '../../../common/backups/snapshot.ts';
 import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
 import type { BackupTargetSpec as Target } from '../../../proto/gen/swarm/backups.ts';
+import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 
 export type * from '../../../common/backups/jobs.ts';
 
@@ -25,8 +26,8 @@ export interface BackupExecutor {
   /** Newest first. */
   list(target: Target, kind: RepositoryKind, signal: AbortSignal): Promise<StoredBackup[]>;
   backUp(target: Target, job: BackupJob, options: JobOptions): Promise<StoredBackup[]>;
-  /** Applies a retention to complete snapshots, and frees the space. */
-  expire(target: Target, expiry: Expiry, options: JobOptions): Promise<void>;
+  /** Applies a retention, and frees the space. Resolves with the backups that stay in spite of it. */
+  expire(target: Target, expiry: Expiry, options: JobOptions): Promise<KeptCopy[]>;
   verify(target: Target, readsData: boolean, options: JobOptions): Promise<void>;
   /** Downloads beside the volumes, whose writers may still run. */
   stage(target: Target, job: RestoreJob, options: JobOptions): Promise<void>;

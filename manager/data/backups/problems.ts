@@ -1,5 +1,6 @@
 // Backups, restores and verifications that failed or are late. Findings and alerts both report these.
 
+import type { AlertKind } from '../../../common/alerts.ts';
 import type { Finding, FindingKind } from '../../../common/findings.ts';
 import {
   type BackupRun,
@@ -22,7 +23,7 @@ import { isForTarget, type Series, seriesAt, seriesOfGroup } from './schedules/s
 import { targetNamed } from './targets/calls.ts';
 
 export interface BackupProblem extends Omit<Finding, 'object' | 'kind'> {
-  readonly kind: Extract<FindingKind, `backup-${string}` | 'restore-failed'>;
+  readonly kind: Extract<FindingKind & AlertKind, `backup-${string}` | 'restore-failed'>;
   /** It holds from this time on, which may be ahead. */
   readonly from?: number;
   readonly until?: number;

@@ -1,10 +1,15 @@
 // Which backups await expiry. Pruning locks the repository, so the last backup to finish prunes for all.
 
+import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
+import { wasEmptiedSince } from '../../../common/lineage.ts';
 import {
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { Retention } from '../../../proto/gen/swarm/protection.ts';
+import { type KeptCopy, KeptCopy_Reason as Reason } from '../../../proto/gen/swarm/volumes.ts';
+import { mayShrink, storesLineage } from '../../model/volumes/lineage.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import type { Expiry } from './executor.ts';
 import { unfinishedRuns } from './records.ts';
@@ -13,13 +18,10 @@ import { type Series, seriesOfGroup, seriesOfTarget, updateStatus } from './sche
 /** After this, a target's backups run one at a time, so that one of them finds it idle. */
 const OVERDUE_MS = 6 * 3_600_000;
 
-export type GroupExpiry = Pick<Expiry, 'volumes' | 'keep'>;
+export type GroupExpiry = Omit<Expiry, 'clusterId'> & { readonly since: number };
 
 /** The groups to expire, except those from which a restore is going to read. */
-export function* dueExpiries(
-  tx: ReadTx,
-  target: string,
-): Generator<GroupExpiry & { readonly since: number }> {
+export function* dueExpiries(tx: ReadTx, target: string): Generator<GroupExpiry> {
   const needed = new Set(
     unfinishedRuns(tx)
       .filter((run) => run.type === Type.RESTORE && run.target === target)
@@ -28,8 +30,16 @@ export function* dueExpiries(
   for (const { status } of seriesOfTarget(tx, target)) {
     const { unprunedSince, group: volumes } = status;
     if (!unprunedSince || volumes.some((name) => needed.has(name))) continue;
-    const keep = widestRetention(seriesOfGroup(tx, target, volumes));
-    if (keep) yield { volumes, keep, since: unprunedSince.getTime() };
+    const members = seriesOfGroup(tx, target, volumes);
+    const keep = widestRetention(members);
+    if (!keep) continue;
+    yield {
+      volumes,
+      keep,
+      since: unprunedSince.getTime(),
+      mayShrink: volumes.filter((name) => mayShrink(tx, name)),
+      dismissed: members.flatMap((member) => member.status.dismissed),
+    };
   }
 }
 
@@ -51,11 +61,50 @@ export function isExpiring(tx: ReadTx, target: string, volume: string): boolean 
 export function recordExpiry(
   tx: WriteTx,
   target: string,
-  { volumes }: GroupExpiry,
+  { volumes }: Pick<Expiry, 'volumes'>,
   pruneError: string,
 ): void {
   for (const series of seriesOfGroup(tx, target, volumes))
     updateStatus(tx, series, { unprunedSince: undefined, pruneError });
+}
+
+/** If the volume was emptied since the backup before, that one is its last full one. */
+export function recordBackup(
+  tx: WriteTx,
+  target: string,
+  { id, volume, version }: StoredBackup,
+): void {
+  const [series] = seriesOfGroup(tx, target, [volume]);
+  if (!series || !version || !storesLineage(tx)) return;
+  const { kept, last } = series.status;
+  const isFirstLoss =
+    last?.version &&
+    wasEmptiedSince(version, last.version) &&
+    !mayShrink(tx, volume) &&
+    !kept.some(
+      (one) =>
+        one.reason === Reason.EMPTIED && one.version && wasEmptiedSince(version, one.version),
+    );
+  updateStatus(tx, series, {
+    last: { volume, version, backupId: id, reason: Reason.EMPTIED },
+    kept: (isFirstLoss ? [last, ...kept] : kept).slice(0, VOLUME_RECORD_LIMITS.keptBackups.max),
+  });
+}
+
+/** Stores what an expiry has left, for the findings. */
+export function recordKept(
+  tx: WriteTx,
+  target: string,
+  volumes: readonly string[],
+  all: readonly KeptCopy[],
+): void {
+  for (const series of seriesOfGroup(tx, target, volumes)) {
+    const kept = all
+      .filter(({ volume }) => volume === series.volume)
+      .sort((a, b) => b.reason - a.reason)
+      .slice(0, VOLUME_RECORD_LIMITS.keptBackups.max);
+    if (kept.length === 0 || storesLineage(tx)) updateStatus(tx, series, { kept });
+  }
 }
 
 /** A group is restored whole, so it keeps what any member keeps. Undefined to keep all. */

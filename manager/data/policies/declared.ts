@@ -47,15 +47,15 @@ export function wantedRecord(
   const stored = tx.get('protection', volume) ?? VolumeProtection.fromPartial({ id: volume });
   const current = groupPolicies(tx, volume, index);
   const kept = keepsPolicies(tx, stored, index) ? stored.declared : undefined;
-  const maxPauseMs = kept?.snapshot?.maxPauseMs;
+  const { maxPauseMs = 0, mayShrink } = kept?.snapshot ?? {};
   const declared = nonEmptyPolicies({
     standby: current.standby ?? kept?.standby,
     backup: current.backup ?? kept?.backup,
     // Hooks end with their declaration: their service may be gone.
     snapshot:
       current.snapshot ??
-      (maxPauseMs
-        ? { maxPauseMs, before: [], after: [], service: '', commandTimeoutMs: 0 }
+      (maxPauseMs || mayShrink
+        ? { maxPauseMs, mayShrink, before: [], after: [], service: '', commandTimeoutMs: 0 }
         : undefined),
   });
   const hasHistory = stored.backups && tx.find('claim', { volume }).length > 0;
@@ -86,7 +86,11 @@ function groupPolicies(
   return {
     standby: shortest(assigned) ?? shortest(declared),
     backup: [...assigned, ...declared].find(({ backup }) => backup)?.backup,
-    snapshot: snapshot && { ...snapshot, maxPauseMs },
+    snapshot: snapshot && {
+      ...snapshot,
+      maxPauseMs,
+      mayShrink: snapshots.find((one) => one.mayShrink)?.mayShrink,
+    },
   };
 }
 

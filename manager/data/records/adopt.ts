@@ -16,11 +16,14 @@ import {
 import {
   copyState,
   generationsOf,
+  highestGeneration,
+  isRewound,
   narrow,
   pinnedUsers,
   rivalsOf,
   stampOf,
 } from '../../model/volumes/copy-state.ts';
+import { storesLineage, unheardNodes } from '../../model/volumes/lineage.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
@@ -32,7 +35,19 @@ import { requireIdle } from '../operations/checks.ts';
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
   requireAdoptable(tx, chosen);
-  return replacingHome(tx, chosen, () => adopt(tx, chosen));
+  const superseded = replacingHome(tx, chosen, () => adopt(tx, chosen));
+  acceptAsItIs(tx, chosen);
+  return superseded;
+}
+
+/** Ends the wait for nodes that may have a newer copy, and the alert of a loss. */
+function acceptAsItIs(tx: WriteTx, chosen: VolumeClaim): void {
+  const protection = tx.get('protection', chosen.volume);
+  const acceptedLoss = chosen.stamp?.lineage?.lastFull;
+  if (unheardNodes(tx, chosen).length > 0 && storesLineage(tx))
+    updateClaim(tx, chosen.id, { isVerified: true });
+  if (protection && acceptedLoss && storesLineage(tx))
+    tx.update('protection', { ...protection, acceptedLoss });
 }
 
 function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
@@ -81,8 +96,9 @@ export function makeCurrent(
     claimVolume(tx, chosen, owners);
   const id = stampOf(origin)?.id;
   if (!chosen.stamp || !id) return [];
-  if (!replaced && superseded.length === 0 && stampOf(chosen)?.state === State.ACTIVE) return [];
-  const generation = 1 + Math.max(...all.map((one) => stampOf(one)?.generation ?? 0));
+  const isCurrent = stampOf(chosen)?.state === State.ACTIVE && !isRewound(chosen);
+  if (!replaced && superseded.length === 0 && isCurrent) return [];
+  const generation = 1 + Math.max(...all.map(highestGeneration));
   restamp(tx, chosen.id, { id, generation, state: State.ACTIVE, transfer: '' });
   for (const one of superseded) restamp(tx, one.id, { state: State.SUPERSEDED, transfer: '' });
   return superseded;

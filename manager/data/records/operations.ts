@@ -31,7 +31,12 @@ export async function releaseVolume(
     disown(tx, claim, claim.owners);
     if (claim.stamp) {
       releaseOldCopies(tx, claim);
-      updateClaim(tx, claim.id, { isReleased: true, isRestored: false, isReplaced: false });
+      updateClaim(tx, claim.id, {
+        isReleased: true,
+        isRestored: false,
+        isReplaced: false,
+        expected: undefined,
+      });
     }
     if (claim.isMissing) tx.remove('claim', claim.id);
     return claim.id;

@@ -4,7 +4,7 @@ import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { isInLineage } from '../../model/lineage.ts';
+import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { ownerName, usesOf } from '../../model/volumes/claims.ts';
 import { narrow, pinnedUsers, wasReleased } from '../../model/volumes/copy-state.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
@@ -66,7 +66,7 @@ function latestBackups(tx: ReadTx, listings: readonly Listing[]): ChosenBackup[]
   const [cluster] = tx.all('cluster');
   const own = listings
     .flatMap(({ target, backups }) => backups.map((backup) => ({ ...backup, target })))
-    .filter((backup) => isVolumeName(backup.volume) && cluster && isInLineage(cluster, backup))
+    .filter((backup) => isVolumeName(backup.volume) && cluster && isOwnOrInherited(cluster, backup))
     .sort((a, b) => a.takenAtMs - b.takenAtMs);
   const snapshots = groupBy(own, ({ target, snapshotId }) => `${target} ${snapshotId}`);
   const complete = [...snapshots.values()].filter((parts) =>

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { StandbyStatus } from '../../../proto/gen/swarm/protection.ts';
+import { isEmptiedSince } from '../../model/volumes/lineage.ts';
 import { membersOf } from '../../model/volumes/snapshot-group.ts';
 import {
   runningPromotion,
@@ -34,7 +35,8 @@ function nextStatus(tx: ReadTx, volume: string, now: number): StandbyStatus | un
   const exists = (nodeId: string) => tx.get('node', nodeId) !== undefined;
   let status = { ...(standbyOf(tx, volume) ?? StandbyStatus.fromPartial({})) };
   if (wantedMs === 0 && (!claim || (state === 'healthy' && !isGroupLost(tx, volume))))
-    status = withReleased(status);
+    status =
+      claim && isEmptiedSince(tx, claim, status.copy) ? withKept(status) : withReleased(status);
   status.placements = status.placements.filter(({ nodeId }) => exists(nodeId));
   status.snapshotNodeIds = status.snapshotNodeIds.filter(exists);
   const { copy, promotion } = status;
@@ -50,4 +52,13 @@ function nextStatus(tx: ReadTx, volume: string, now: number): StandbyStatus | un
   const isEmpty = status.placements.length + status.snapshotNodeIds.length === 0;
   if (isEmpty && !status.copy && !status.promotion) return undefined;
   return { ...status, ...NO_ERROR, targetNodeId: '' };
+}
+
+/** Turning the policy off does not give up the last full copy of an emptied volume. */
+function withKept(status: StandbyStatus): StandbyStatus {
+  return {
+    ...status,
+    copy: undefined,
+    placements: status.placements.map((one) => ({ ...one, mustKeep: true })),
+  };
 }

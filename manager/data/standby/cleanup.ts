@@ -1,12 +1,15 @@
 // Removes the standby copies and snapshots that a volume no longer needs.
 
 import { errorMessage } from '../../../common/errors.ts';
+import { dataVersionOf } from '../../../common/lineage.ts';
+import { stampOf } from '../../model/volumes/copy-state.ts';
+import { mayShrink } from '../../model/volumes/lineage.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
 import { hasReported, homeOf, succeeds } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { callCopier, type JobContext } from './components.ts';
-import type { StoredStandby } from './copier.ts';
+import type { Discarded, StoredStandby } from './copier.ts';
 import { isGroupLost } from './group.ts';
 import { listAfterKeeping, mustKeep } from './keep.ts';
 import { removePlacement, takenAtMs } from './status.ts';
@@ -56,23 +59,32 @@ async function remove(context: JobContext, volume: string, leftover: Leftover): 
   const stored =
     what === 'standby' && (await listAfterKeeping(context, nodeId, [volume])).get(volume);
   // Unlike a view, an update fails on a former leader.
-  if (stored && !(await context.store.update((tx) => isObsolete(tx, nodeId, stored)))) return false;
+  const reason = stored
+    ? await context.store.update((tx) => reasonToDiscard(tx, nodeId, stored))
+    : {};
+  if (!reason) return false;
   await callCopier(context, (copier, signal) =>
-    copier.discard({ nodeId, volumes: [volume] }, what, signal),
+    copier.discard({ nodeId, volumes: [volume], ...reason }, what, signal),
   );
   await context.store.update((tx) => forget(tx, volume, leftover));
   return true;
 }
 
 /** A complete copy goes only if a user gave it up, or the home is healthy and a newer copy exists. */
-function isObsolete(tx: ReadTx, nodeId: string, stored: StoredStandby): boolean {
-  if (mustKeep(tx, nodeId, stored)) return false;
+function reasonToDiscard(
+  tx: ReadTx,
+  nodeId: string,
+  stored: StoredStandby,
+): Pick<Discarded, 'successor'> | undefined {
+  if (mustKeep(tx, nodeId, stored)) return undefined;
   const { placements = [], copy } = standbyOf(tx, stored.volume) ?? {};
-  if (placements.some((one) => one.nodeId === nodeId && one.isReleased)) return true;
+  if (placements.some((one) => one.nodeId === nodeId && one.isReleased)) return {};
   const { state, claim } = homeOf(tx, stored.volume);
-  if (state !== 'healthy' || isGroupLost(tx, stored.volume) || !succeeds(claim, stored))
-    return false;
-  return nodeId === claim.nodeId || takenAtMs(copy) > stored.takenAtMs;
+  const stamp = claim && stampOf(claim);
+  if (state !== 'healthy' || !stamp || isGroupLost(tx, stored.volume) || !succeeds(claim, stored))
+    return undefined;
+  if (nodeId !== claim.nodeId && takenAtMs(copy) <= stored.takenAtMs) return undefined;
+  return { successor: { ...dataVersionOf(stamp), mayShrink: mayShrink(tx, stored.volume) } };
 }
 
 function forget(tx: WriteTx, volume: string, { nodeId, what }: Leftover): void {

@@ -19,7 +19,7 @@ import { isStatusCurrent, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping
 import { cleanUp, leftoversOf } from './cleanup.ts';
 import type { JobContext, StandbyComponents } from './components.ts';
 import { isGroupLost } from './group.ts';
-import { survey, surveyKey, takeInventory } from './inventory.ts';
+import { checkHome, survey, surveyKey, suspectHome, takeInventory } from './inventory.ts';
 import type { VolumeMemory } from './memory.ts';
 import { isStillWanted, nextSync, type Sync, type Wait } from './schedule.ts';
 import { errorText } from './status.ts';
@@ -141,6 +141,8 @@ export class StandbyController implements Controller {
     const status = standbyOf(tx, volume);
     if (!status) return void this.#memory.delete(volume);
     if (status.promotion) wakeIn(PROMOTION_KEPT_MS);
+    const suspect = suspectHome(tx, volume);
+    if (suspect) return single(volume, (context) => checkHome(context, suspect));
     const job = this.#surveyJob(tx, volume, enqueue) ?? this.#cleanupJob(tx, volume, wakeIn);
     if (job) return job;
     const next = nextSync(tx, volume, this.#memoryOf(volume), clock);

@@ -2,11 +2,18 @@ import type {
   JobOptions,
   SnapshotRequest,
   SnapshotResult,
+  SnapshotSource,
 } from '../../../common/backups/snapshot.ts';
+import type { CopyVersion } from '../../../common/lineage.ts';
 
 export interface StandbyRef {
   readonly nodeId: string;
   readonly volumes: readonly string[];
+}
+
+export interface Discarded extends StandbyRef {
+  /** What has taken their place. The node keeps a copy as a volume unless this contains it. Absent if a user gave them up. */
+  readonly successor?: (CopyVersion & Pick<SnapshotSource, 'mayShrink'>) | undefined;
 }
 
 export interface StandbySync {
@@ -18,12 +25,11 @@ export interface StandbySync {
 }
 
 /** A complete standby copy, as its node's disk has it. */
-export interface StoredStandby {
+export interface StoredStandby extends CopyVersion {
   readonly volume: string;
   readonly snapshotId: string;
   readonly takenAtMs: number;
-  readonly dataId: string;
-  readonly generation: number;
+
   readonly bytes: number;
 }
 
@@ -53,8 +59,10 @@ export interface StandbyCopier {
    * A volume in the way that may have unique writes is kept under another name, which is returned.
    */
   promote(promotion: Promotion, signal: AbortSignal): Promise<{ kept: string[] }>;
+  /** Has a node of level 4 measure its volume, and report the stamp. Undefined if it has no such data. */
+  inspect(nodeId: string, volume: string, signal: AbortSignal): Promise<CopyVersion | undefined>;
   /** Turns the copy into the volume `NAME.replaced-ID`. Does nothing if it is gone, or of another snapshot. */
   keep(request: KeepRequest, signal: AbortSignal): Promise<void>;
   /** Removes standby copies, or the source's snapshots from which they are updated. */
-  discard(ref: StandbyRef, what: 'standby' | 'snapshot', signal: AbortSignal): Promise<void>;
+  discard(ref: Discarded, what: 'standby' | 'snapshot', signal: AbortSignal): Promise<void>;
 }

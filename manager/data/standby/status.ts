@@ -4,6 +4,7 @@ import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import { STANDBY_LIMITS } from '../../../common/limits/standby.ts';
 import { elide } from '../../../common/text.ts';
 import { StandbyCopy, type StandbyPlacement } from '../../../proto/gen/swarm/protection.ts';
+import { storesLineage } from '../../model/volumes/lineage.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import type { StoredStandby } from './copier.ts';
@@ -15,8 +16,14 @@ export function errorText(error: unknown): string {
   return elide([errorMessage(error), hint].filter(Boolean).join('\n'), STANDBY_LIMITS.error.max);
 }
 
-export function copyFrom(nodeId: string, stored: StoredStandby): StandbyCopy {
-  return StandbyCopy.fromPartial({ ...stored, nodeId, takenAt: new Date(stored.takenAtMs) });
+export function copyFrom(tx: WriteTx, nodeId: string, stored: StoredStandby): StandbyCopy {
+  const lineage = stored.lineage && storesLineage(tx) ? stored.lineage : undefined;
+  return StandbyCopy.fromPartial({
+    ...stored,
+    lineage,
+    nodeId,
+    takenAt: new Date(stored.takenAtMs),
+  });
 }
 
 export function takenAtMs(copy: StandbyCopy | undefined): number {

@@ -5,11 +5,13 @@ import { isSwarmError } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { STANDBY_LIMITS } from '../../../common/limits/standby.ts';
 import { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
+import { storesLineage } from '../../model/volumes/lineage.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
 import { homeOf, succeeds } from '../../model/volumes/standby-home.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { callCopier, type JobContext } from './components.ts';
 import type { StandbyCopier, StandbyRef, StoredStandby } from './copier.ts';
+import { noteNewerCopy, suspectHome } from './inventory.ts';
 import { listAfterKeeping, mustKeep } from './keep.ts';
 import { isStillWanted, type Sync } from './schedule.ts';
 import { addPlacement, copyFrom, errorText, NO_ERROR, placementOf } from './status.ts';
@@ -93,9 +95,11 @@ function begin(tx: WriteTx, sync: Sync, stored: Stored): boolean {
     const { volume, dataId } = found;
     // The home now counts as replaced, and a user chooses.
     addPlacement(tx, volume, toNodeId, dataId);
-    updateStandby(tx, volume, { copy: copyFrom(toNodeId, found) });
+    updateStandby(tx, volume, { copy: copyFrom(tx, toNodeId, found) });
   }
   if (foreign.length > 0) return false;
+  for (const found of copies) noteNewerCopy(tx, toNodeId, found);
+  if (copies.some(({ volume }) => suspectHome(tx, volume))) return false;
   for (const { name, dataId } of request.volumes) {
     addPlacement(tx, name, toNodeId, dataId);
     const { snapshotNodeIds = [], copy } = standbyOf(tx, name) ?? {};
@@ -117,13 +121,15 @@ function complete(
   for (const { name, dataId, generation } of request.volumes) {
     const placement = placementOf(tx, name, nodeId);
     if (!placement || placement.isReleased || placement.mustKeep) continue;
+    const { bytes, stamp } = result.volumes.find((one) => one.name === name) ?? {};
     const copy = StandbyCopy.fromPartial({
       nodeId,
       snapshotId: result.id,
       takenAt: new Date(takenAtMs),
       dataId,
       generation,
-      bytes: result.volumes.find((one) => one.name === name)?.bytes,
+      bytes,
+      lineage: stamp?.lineage && storesLineage(tx) ? stamp.lineage : undefined,
       sentBytes: result.sentBytes,
       pausedMs: Math.round(result.pausedMs),
     });

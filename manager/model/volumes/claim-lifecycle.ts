@@ -16,9 +16,10 @@ import {
   without,
 } from './claims.ts';
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
+import { fullBackupOf, isEmptiedSince } from './lineage.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
 import { endPolicies } from './protection.ts';
-import { releaseStandby } from './standby.ts';
+import { releaseStandby, standbyOf } from './standby.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
 
@@ -141,7 +142,10 @@ export function forgetVolume(tx: WriteTx, copy: Pick<VolumeClaim, 'volume' | 'no
   // A restored store may take an old copy for the current one.
   const isCurrent =
     copyState(claim) === 'current' && !tx.get('node', copy.nodeId)?.volumesUnreported;
-  if (isCurrent && !tx.get('hold', id)) {
+  const hasFullerCopy =
+    isEmptiedSince(tx, claim, standbyOf(tx, copy.volume)?.copy) || fullBackupOf(tx, claim);
+  // Removing an emptied home is a step towards getting the data back.
+  if (isCurrent && !hasFullerCopy && !tx.get('hold', id)) {
     releaseStandby(tx, claim);
     if (isLast) endPolicies(tx, copy.volume);
   }

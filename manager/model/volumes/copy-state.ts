@@ -1,6 +1,7 @@
 // What a record says about its copy of a volume.
 
 import { levelOf } from '../../../common/feature-level.ts';
+import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
 import { isStale, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -22,10 +23,25 @@ export function stampOf({ desiredStamp, stamp }: VolumeClaim): VolumeStamp | und
 
 /** A copy without a stamp is current, since nothing proves otherwise. */
 export function copyState(claim: VolumeClaim): CopyState {
-  if (claim.isMissing || claim.isReplaced) return 'missing';
+  if (claim.isMissing || claim.isReplaced || isRewound(claim)) return 'missing';
   const stamp = stampOf(claim);
   if (!stamp || stamp.state === State.ACTIVE) return 'current';
   return isStale(stamp) ? 'stale' : 'moving';
+}
+
+/** Whether the node has gone back to an earlier state of the data, as after booting from an old disk image. */
+export function isRewound(claim: VolumeClaim): boolean {
+  const stamp = claim.expected && stampOf(claim);
+  return (
+    stamp?.state === State.ACTIVE &&
+    claim.expected !== undefined &&
+    isBehind(dataVersionOf(stamp), claim.expected)
+  );
+}
+
+/** A successor must be above this. */
+export function highestGeneration({ stamp, desiredStamp, expected }: VolumeClaim): number {
+  return Math.max(...[desiredStamp ?? stamp, expected].map((one) => one?.generation ?? 0));
 }
 
 /** All copies of the same data, this one included. */

@@ -2,7 +2,7 @@ import type { Task, VolumeHold, VolumeOwner } from '../../../proto/gen/swarm/obj
 import type { ReadTx } from '../../store/types.ts';
 import { taskName } from '../task-name.ts';
 import { claimId, includesOwner, pinningClaims } from './claims.ts';
-import { copyState } from './copy-state.ts';
+import { copyState, isRewound } from './copy-state.ts';
 import {
   dataMounts,
   expandSource,
@@ -19,7 +19,7 @@ export function holdAgainst(tx: ReadTx, task: Task, nodeId: string): VolumeHold 
     .find((hold) => hold.nodeId === nodeId || includesOwner(hold.slots, slotOf(task)));
 }
 
-/** Whether the task must stop: a volume is held or stale on its node, or its slot's data is elsewhere. */
+/** Whether the task must stop: a volume is held or stale on its node, or its slot's data is elsewhere or rewound. */
 export function isHeld(tx: ReadTx, task: Task): boolean {
   if (!mountsData(tx, task)) return false;
   const isUnusable = (volume: string) => {
@@ -29,7 +29,9 @@ export function isHeld(tx: ReadTx, task: Task): boolean {
   };
   return (
     volumeNames(tx, task).some(isUnusable) ||
-    pinningClaims(tx, task).some(({ nodeId, stamp }) => stamp && nodeId !== task.nodeId)
+    pinningClaims(tx, task).some(
+      (claim) => (claim.stamp && claim.nodeId !== task.nodeId) || isRewound(claim),
+    )
   );
 }
 

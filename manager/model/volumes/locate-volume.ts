@@ -18,9 +18,10 @@ import {
   rivalsOf,
   wasReleased,
 } from './copy-state.ts';
+import { unheardNodes } from './lineage.ts';
 import type { SlotTask } from './local-volumes.ts';
 import { isLostData, lostDataObstacle } from './lost-data.ts';
-import { severalCopies, unreportedNode, unusableCopy } from './obstacles.ts';
+import { severalCopies, unheardNode, unreportedNode, unusableCopy } from './obstacles.ts';
 
 type Copies = readonly VolumeClaim[];
 
@@ -97,6 +98,8 @@ function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): V
   }
   const rivals = rivalsOf(tx, claim);
   if (state !== 'current') return blocked(copies, unusableCopy(tx, claim, rivals));
+  const [unheard] = unheardNodes(tx, claim);
+  if (unheard) return blocked(copies, unheardNode(tx, claim, unheard));
   if (rivals.length === 0) return { kind: 'at', copies };
   return blocked([claim, ...rivals], severalCopies(tx, name, [claim, ...rivals]));
 }

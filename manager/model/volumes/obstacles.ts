@@ -6,7 +6,7 @@ import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
-import { copyState } from './copy-state.ts';
+import { copyState, isRewound } from './copy-state.ts';
 import { claimName } from './resolve-claim.ts';
 
 const NODES_SHOWN = 10;
@@ -28,6 +28,13 @@ export function unreportedNode(tx: ReadTx, name: string, { id, status }: Node): 
   if (status?.state !== NodeState.DOWN) return `${problem}: wait for the node`;
   const create = isBindName(name) ? '' : `, or start empty with "swarmctl volume create ${name}"`;
   return `${problem} and is down: start the node, or run "swarmctl node rm ${id}"${create}`;
+}
+
+export function unheardNode(tx: ReadTx, claim: VolumeClaim, node: Node): string {
+  const name = nodeName(tx, node.id);
+  const problem = `${describeData(claim.volume)} may have a newer copy on ${name}, which has not reported since the cluster's state was restored`;
+  if (node.status?.state !== NodeState.DOWN) return `${problem}: wait for the node`;
+  return `${problem}: start the node, run "swarmctl node rm ${node.id}" if it is gone, or continue from this copy with "swarmctl volume adopt ${claimName(tx, claim)}"`;
 }
 
 /** The remedy for a lost volume that has a standby copy or a backup. */
@@ -52,6 +59,10 @@ export function unusableCopy(
   if (claim.isMissing) {
     const other = rival ? `use another copy with ${adopt}, or ` : '';
     return `${data} is missing on ${node}: ${other}${restore}, ${release}`;
+  }
+  if (isRewound(claim)) {
+    const newer = recoveryRemedy(tx, claim.volume) ?? 'bring back the newer disk';
+    return `${data} on ${node} is behind its latest state, as after a boot from an older disk image: ${newer}, or continue from the older data with ${adopt}`;
   }
   if (claim.isReplaced) {
     return `${data} on ${node} was replaced by other data: ${restore}, or run ${adopt}`;

@@ -36,5 +36,6 @@ export function endPolicies(tx: WriteTx, volume: string): void {
       assigned: undefined,
       declared: undefined,
       backups: undefined,
+      acceptedLoss: undefined,
     });
 }

@@ -1,4 +1,5 @@
 // Which volumes share a snapshot, and what their node is asked to do.
+
 import { hasHooks } from '../../../common/backups/policy.ts';
 import {
   DEFAULT_HOOK_TIMEOUT_MS,
@@ -16,6 +17,7 @@ import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
 import { claimId, includesOwner, useOf, usesOf } from './claims.ts';
 import { copyState, hasStamps, isOnLostNode, narrow, pinnedUsers, rivalsOf } from './copy-state.ts';
+import { mayShrink } from './lineage.ts';
 import { isActive } from './moves.ts';
 import { severalCopies, unusableCopy } from './obstacles.ts';
 import { policiesOf } from './protection.ts';
@@ -94,7 +96,13 @@ export function snapshotPlan(
     if (obstacle) return blocked(obstacle);
     // A volume that its task has yet to create must not block the snapshots of the others.
     const { volume: name, stamp } = claim;
-    if (stamp) volumes.push({ name, dataId: stamp.id, generation: stamp.generation });
+    if (stamp)
+      volumes.push({
+        name,
+        dataId: stamp.id,
+        generation: stamp.generation,
+        ...(mayShrink(tx, name) && { mayShrink: true }),
+      });
     else if (name === volume)
       return { obstacle: `volume ${name} has not been created yet`, hasData: false };
   }

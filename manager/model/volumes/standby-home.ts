@@ -5,7 +5,7 @@ import type { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
-import { copyState, isOnLostNode, narrow, rivalsOf, stampOf } from './copy-state.ts';
+import { copyState, isOnLostNode, isRewound, narrow, rivalsOf, stampOf } from './copy-state.ts';
 import { severalCopies } from './obstacles.ts';
 import { homeCopies } from './snapshot-group.ts';
 import { standbyOf } from './standby.ts';
@@ -35,6 +35,7 @@ export function homeOf(tx: ReadTx, volume: string): Home {
   const state = copyState(claim);
   if (!hasReported(tx, claim.nodeId) || state === 'moving') return { state: 'unknown', claim };
   if (claim.isMissing) return lost(`is missing on ${node}`);
+  if (isRewound(claim)) return lost(`on ${node} is behind its latest state`);
   if (state === 'stale') return lost(`is stale on ${node}`);
   if (claim.isReplaced || (copy && claim.stamp && !succeeds(claim, copy)))
     return lost(`on ${node} was replaced by other data`);

@@ -12,6 +12,7 @@ import { waitForSlot } from './wait-for-slot.ts';
 interface PromoteFlags {
   readonly cancel?: boolean;
   readonly detach?: boolean;
+  readonly force?: boolean;
   readonly yes?: boolean;
 }
 
@@ -22,6 +23,7 @@ export function register(volume: Command, context: Context): void {
     .argument('<volume>', 'NAME')
     .option('--cancel', 'cancel a promotion that cannot complete')
     .option('-d, --detach', 'exit once the promotion has begun')
+    .option('-f, --force', 'promote although the volume looks intact; its files are kept')
     .option('-y, --yes', 'do not prompt for confirmation')
     .action((name: string, flags: PromoteFlags) => {
       if (!/^\w[^/]*$/.test(name))
@@ -32,12 +34,14 @@ export function register(volume: Command, context: Context): void {
 }
 
 async function promote(context: Context, path: string, flags: PromoteFlags): Promise<void> {
-  const plan = await context.api.get<VolumePromotion>(`${path}/plan`);
+  const plan = await context.api.get<VolumePromotion>(`${path}/plan`, { force: flags.force });
   let begun = plan;
   if (plan.Phase === 'planned') {
     printPlan(context, plan);
     if (!flags.yes) await confirm(context);
-    begun = await context.api.post(`${path}/start`, { body: { NotBefore: plan.TakenAt } });
+    begun = await context.api.post(`${path}/start`, {
+      body: { NotBefore: plan.TakenAt, Force: flags.force },
+    });
   }
   if (flags.detach) return;
   const {
@@ -76,6 +80,11 @@ function printPlan(context: Context, plan: VolumePromotion): void {
     context,
     `Promoting it loses all writes of the last ${formatDuration(AgeSeconds * 1_000)}.`,
   );
+  if (plan.HomeIsDown && plan.From)
+    print(
+      context,
+      `Power ${plan.From.Name} off first. If it is only cut off, it still accepts writes from its own clients, and they are lost too.`,
+    );
   for (const warning of Warnings) context.err.write(`Warning: ${warning}\n`);
 }
 

@@ -80,6 +80,9 @@ export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
 
   app.delete<ByName>('/volumes/:name', async (request, reply) => {
     await removeTaskHistory(node.engine, request.params.name);
+    // The standby copy goes with its home, unless the managers know that the home was emptied.
+    await volumes.stamps.checkFiles(request.params.name);
+    await node.flushVolumes();
     await volumes.remove(request.params.name, new Query(request).flag('force'));
     await node.flushVolumes();
     return reply.code(204).send();

@@ -57,7 +57,7 @@ export class SimRestic {
       prepare: async () => ({ repositoryId: REPOSITORY_ID, wasInitialized: true }),
       probe: async () => REPOSITORY_ID,
       list: async () => this.#backups.toReversed(),
-      expire: async () => undefined,
+      expire: async () => [],
       verify: async () => undefined,
       backUp: (_target, job) =>
         this.#call(caller, 'back up', job, (worker) => this.#backUp(worker, job)),

@@ -1,6 +1,7 @@
 import { keptName } from '../../../common/backups/kept-name.ts';
 import type { SnapshotVolume } from '../../../common/backups/snapshot.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { dataVersionOf } from '../../../common/lineage.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type {
   Promotion,
@@ -8,7 +9,7 @@ import type {
   StandbySync,
   StoredStandby,
 } from '../../../manager/data/standby/copier.ts';
-import { checkSuccessor, isRedundant } from '../../../worker/engine/data/standby/rules.ts';
+import { checkSuccessor, isContained } from '../../../worker/engine/data/install-rules.ts';
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
@@ -59,6 +60,11 @@ export class SimStandbys {
       },
       list: (nodeId) =>
         this.#call(caller, 'list', nodeId, (worker) => [...this.on(worker).values()]),
+      inspect: (nodeId, name) =>
+        this.#call(caller, 'inspect', nodeId, ({ engine }) => {
+          const stamp = engine.volumes.disk.stampOf(name);
+          return stamp && dataVersionOf(stamp);
+        }),
       promote: (promotion) =>
         this.#call(caller, 'promote', promotion.nodeId, (worker) =>
           this.#promote(worker, promotion),
@@ -104,7 +110,15 @@ export class SimStandbys {
     const kept: string[] = [];
     for (const { name, stamp, data, labels } of standbys) {
       const own = disk.contents.get(name) ?? [];
-      if (own.length > 0 && !isRedundant(disk.stamps.get(name), stamp)) {
+      if (
+        own.length > 0 &&
+        !isContained(name, disk.stamps.get(name), {
+          kind: 'standby',
+          stamp,
+          generation: 0,
+          sharesFiles: false,
+        })
+      ) {
         const keptAs = keptName(name, snapshotId);
         disk.contents.set(keptAs, own);
         kept.push(keptAs);

@@ -39,6 +39,7 @@ export class FakeVolumes implements VolumesApi {
         this.stored.set(name, entry);
       },
       remove: async (name) => void this.stored.delete(name),
+      countFiles: async (name, limit) => Math.min(limit, this.contents.get(name)?.length ?? 0),
       probe: async (name) => {
         if (!this.contents.has(name)) return 'missing';
         const isRemote = isBindName(name)

@@ -3,6 +3,7 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
 import { canaryVolumeText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isBindName, isSameSlot } from '../../../common/volume-stamp.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -53,7 +54,7 @@ export class TaskVolumes {
     const { required = [], volumes = [] } = volumePlacement ?? {};
     const stamps = this.#stamps;
     for (const name of new Set([...required, ...volumes.map((use) => use.name)])) {
-      const { id = '', generation = 0 } = volumes.find((use) => use.name === name) ?? {};
+      const { id = '', generation = 0, lineage } = volumes.find((use) => use.name === name) ?? {};
       await stamps.settle(name, this.#components.clock, signal);
       if (!(await stamps.verify(name))) {
         if (id || required.includes(name)) throw this.#missing(name);
@@ -61,7 +62,13 @@ export class TaskVolumes {
       }
       const stamp = stamps.get(name);
       checkActive(name, stamp);
-      if (!id || (stamp?.id === id && stamp.generation >= generation)) continue;
+      if (
+        !id ||
+        (stamp?.id === id && !isBehind(dataVersionOf(stamp), { dataId: id, generation, lineage }))
+      ) {
+        await stamps.checkFiles(name);
+        continue;
+      }
       const host = this.#host();
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { open, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { open, opendir, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { hasRemoteOptions } from '../../../common/docker/volume-policy.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
@@ -22,7 +22,14 @@ import {
 } from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
-import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import {
+  type DataSize,
+  type KeptCopy,
+  type Lineage,
+  KeptCopy_Reason as Reason,
+  VolumeStamp_State as State,
+  type VolumeStamp,
+} from '../../../proto/gen/swarm/volumes.ts';
 import { syncFilesystemAsync } from '../../runtime/file-syscalls.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
@@ -48,6 +55,19 @@ const KERNEL_TYPES = Object.values({
   tracefs: 0x74726163,
 });
 
+const SIZE_SHAPE = optional(object<DataSize>({ files: number, bytes: number }));
+
+export const LINEAGE_SHAPE = optional(
+  object<Lineage>({
+    snapshots: number,
+    branches: listOf(object({ id: string, first: number })),
+    size: SIZE_SHAPE,
+    peak: SIZE_SHAPE,
+    lastFull: number,
+    takenAtMs: number,
+  }),
+);
+
 export const STAMP_SHAPE = object<VolumeStamp>({
   id: string,
   generation: number,
@@ -57,6 +77,16 @@ export const STAMP_SHAPE = object<VolumeStamp>({
   target: string,
   isRemote: boolean,
   origin: optional(object({ stack: string, sharedWith: listOf(string), hasOptions: boolean })),
+  lineage: LINEAGE_SHAPE,
+  kept: optional(
+    object<KeptCopy>({
+      volume: string,
+      reason: oneOf(Reason.DIVERGED, Reason.UNKNOWN, Reason.EMPTIED),
+      version: optional(object({ dataId: string, generation: number, lineage: LINEAGE_SHAPE })),
+      backupId: string,
+    }),
+  ),
+  lastWriteMs: optional(number),
 });
 
 type StoredStamp = StampEntry & { readonly name: string };
@@ -153,6 +183,21 @@ export class StampFiles implements StampStorage {
     const files = await readdir(join(this.#dir, name)).catch((): string[] => []);
     if (!files.includes('_data')) return 'missing';
     return hasRemoteOptions(options) ? 'remote' : 'local';
+  }
+
+  /** Looks at no more than `limit` entries, and follows no link. */
+  async countFiles(name: string, limit: number): Promise<number> {
+    const root = join(this.#dir, name, '_data');
+    if (new RemoteMounts().alongOrBelow(root)) return limit;
+    const pending = [root];
+    let count = 0;
+    for (let dir = pending.pop(); dir !== undefined; dir = pending.pop()) {
+      for await (const entry of await opendir(dir)) {
+        if (++count >= limit) return limit;
+        if (entry.isDirectory()) pending.push(join(dir, entry.name));
+      }
+    }
+    return count;
   }
 
   async #write(path: string, stored: StoredStamp): Promise<void> {

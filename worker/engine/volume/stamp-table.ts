@@ -5,10 +5,14 @@ import { Listeners } from '../../../common/async/listeners.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
+import { withMeasured, withSnapshot } from '../../../common/lineage.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
 import { changedStamp, isBindName, withUser } from '../../../common/volume-stamp.ts';
 import {
+  type DataSize,
+  type KeptCopy,
+  type Lineage,
   type StampChange,
   type StampedVolume,
   VolumeStamp_State as State,
@@ -27,6 +31,9 @@ import {
 } from './stamp-rules.ts';
 
 const SETTLE_TIMEOUT_MS = 5_000;
+/** Bounds the delay of a task's start. A snapshot counts all files. */
+const COUNTED_FILES_MAX = 2_000;
+const BRANCH_ID_LENGTH = 10;
 
 export type Presence = 'local' | 'remote' | 'missing';
 
@@ -39,6 +46,8 @@ export interface StampStorage {
   remove(name: string): Promise<void>;
   /** Looks for the data. Never waits for a server. */
   probe(name: string): Promise<Presence>;
+  /** The entries of a local volume, up to `limit`. */
+  countFiles(name: string, limit: number): Promise<number>;
 }
 
 export interface StampTableComponents {
@@ -76,6 +85,8 @@ export class StampTable {
   readonly #missing = new Set<string>();
   /** Entries that differ from what is stored. */
   readonly #unsaved = new Set<string>();
+  /** The lineages that this table has extended. Any other may be that of a rewound disk. */
+  readonly #ownSnapshots = new Map<string, string>();
   readonly #locks = new KeyedLock();
   readonly #listeners = new Listeners<Parameters<Listener>>();
 
@@ -141,11 +152,55 @@ export class StampTable {
         if (entry) await this.#noteMissing(name, entry);
         return false;
       }
-      if (this.#missing.has(name)) await this.#open(name, false);
+      if (this.#missing.has(name) || (await this.#wasRewound(name))) await this.#open(name, false);
       else if (entry && entry.stamp.isRemote !== isRemote)
         await this.#saveOrKeep(name, { ...entry, stamp: { ...entry.stamp, isRemote } });
       return true;
     });
+  }
+
+  /** Durably counts a snapshot before it leaves the node. Returns the stamp that it carries. */
+  async countSnapshot(
+    name: string,
+    size: DataSize | undefined,
+    takenAtMs: number,
+  ): Promise<VolumeStamp | undefined> {
+    let counted: VolumeStamp | undefined;
+    await this.#update(name, (stamp) => {
+      const isOwn = stamp.lineage && this.#ownSnapshots.get(name) === tipOf(stamp.lineage);
+      const branchId =
+        (isOwn && stamp.lineage?.branches.at(-1)?.id) ||
+        newId(this.#components.random).slice(0, BRANCH_ID_LENGTH);
+      const lineage = withSnapshot(stamp.lineage, { branchId, size, takenAtMs });
+      this.#ownSnapshots.set(name, tipOf(lineage));
+      counted = { ...stamp, lineage };
+      return counted;
+    });
+    return counted;
+  }
+
+  /** Notes if the volume has lost most of its files, before an application fills it again. */
+  async checkFiles(name: string): Promise<void> {
+    const peak = this.get(name)?.lineage?.peak?.files ?? 0;
+    const limit = Math.min(Math.ceil(peak / 2), COUNTED_FILES_MAX);
+    if (limit === 0) return;
+    const files = await this.#storage.countFiles(name, limit).catch(() => limit);
+    if (files < limit) await this.noteSize(name, { files });
+  }
+
+  /** Notes if the volume has lost most of its files or bytes. Never fails. */
+  noteSize(name: string, size: Parameters<typeof withMeasured>[1]): Promise<void> {
+    return this.#note(name, (stamp) => {
+      const lineage = stamp.lineage && withMeasured(stamp.lineage, size);
+      return lineage === stamp.lineage ? stamp : { ...stamp, lineage };
+    });
+  }
+
+  /** Notes when a superseded copy last changed. Never fails. */
+  noteLastWrite(name: string, lastWriteMs: number): Promise<void> {
+    return this.#note(name, (stamp) =>
+      stamp.state === State.SUPERSEDED ? { ...stamp, lastWriteMs } : stamp,
+    );
   }
 
   /** Records a use that has happened. Never fails, since the container runs either way. */
@@ -195,9 +250,12 @@ export class StampTable {
   }
 
   /** Makes a copy separate data, which no slot uses and no prune removes. */
-  separate(name: string): Promise<void> {
+  separate(name: string, kept?: KeptCopy): Promise<void> {
     return this.#locks.run(name, () =>
-      this.#save(name, { stamp: this.#newStamp(this.get(name)?.origin), isRebuilt: true }),
+      this.#save(name, {
+        stamp: { ...this.#newStamp(this.get(name)?.origin), kept },
+        isRebuilt: true,
+      }),
     );
   }
 
@@ -246,11 +304,12 @@ export class StampTable {
     );
   }
 
-  restore(name: string, swap: Swap): Promise<void> {
+  /** The restored data continues the `lineage` of its backup. An archive has none. */
+  restore(name: string, swap: Swap, lineage?: Lineage): Promise<void> {
     return this.#replace(name, swap, (own) =>
       own?.state === State.ACTIVE && !this.isProvisional(name)
-        ? { ...own, generation: own.generation + 1 }
-        : this.#newStamp(own?.origin),
+        ? { ...own, generation: own.generation + 1, lineage, kept: undefined }
+        : { ...this.#newStamp(own?.origin), lineage },
     );
   }
 
@@ -319,10 +378,33 @@ export class StampTable {
   async #remove(name: string): Promise<void> {
     if (!this.#entries.has(name) && !isBindName(name)) return;
     const wasKnown = this.#entries.has(name) && !this.isProvisional(name);
-    for (const names of [this.#entries, this.#binds, this.#missing, this.#unsaved])
+    for (const names of [
+      this.#entries,
+      this.#binds,
+      this.#missing,
+      this.#unsaved,
+      this.#ownSnapshots,
+    ])
       names.delete(name);
     if (wasKnown) this.#listeners.emit(name, !isBindName(name));
     await this.#storage.remove(name).catch((error) => this.#warn(name, error));
+  }
+
+  /** Whether the volume's directory, with its stamp, was replaced under this daemon. */
+  async #wasRewound(name: string): Promise<boolean> {
+    const lineage = this.get(name)?.lineage;
+    if (!lineage || this.#unsaved.has(name)) return false;
+    const stored = await this.#storage.read(name).catch(() => undefined);
+    return stored !== undefined && tipOf(stored.stamp.lineage) !== tipOf(lineage);
+  }
+
+  #note(name: string, next: (stamp: VolumeStamp) => VolumeStamp): Promise<void> {
+    return this.#locks.run(name, async () => {
+      const entry = this.#entries.get(name);
+      if (!entry || this.#missing.has(name)) return;
+      const stamp = next(entry.stamp);
+      if (stamp !== entry.stamp) await this.#saveOrKeep(name, { ...entry, stamp });
+    });
   }
 
   /** Returns whether the stamp changed. */
@@ -388,6 +470,10 @@ export class StampTable {
   #warn(volume: string, error: unknown, message = 'failed to store a volume stamp'): void {
     this.#components.logger.warn({ volume, err: errorMessage(error) }, message);
   }
+}
+
+function tipOf(lineage: Lineage | undefined): string {
+  return `${lineage?.branches.at(-1)?.id}/${lineage?.snapshots}`;
 }
 
 /** The stored owner stays. The rest follows the volume, whose directory may be older than its options. */

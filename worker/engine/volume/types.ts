@@ -17,6 +17,9 @@ export interface VolumeInfo {
   readonly options: Readonly<Record<string, string>>;
 }
 
+/** A user named the volume or its container; its stamp shows that nothing needs it; or another copy has its files. */
+export type DeleteReason = 'named' | 'unused' | 'replaced';
+
 export interface VolumesApi {
   readonly stamps: StampTable;
   /** Undefined for an anonymous or provisional volume. */
@@ -35,7 +38,7 @@ export interface VolumesApi {
   rename(from: string, to: Pick<VolumeInfo, 'name' | 'labels'>): Promise<void>;
   list(): readonly VolumeInfo[];
   inspect(name: string): VolumeInfo;
-  remove(name: string, force: boolean): Promise<void>;
+  remove(name: string, force: boolean, reason?: DeleteReason): Promise<void>;
   /** Ids of the containers that mount it. */
   users(name: string): readonly string[];
   /** Bytes of its files, found by walking over them; -1 for what is mounted from somewhere else. */

@@ -1,8 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { mkdir, opendir, rename } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
+import { Listeners } from '../../../common/async/listeners.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { checkConfigSize } from '../../../common/docker/config-size.ts';
 import { SwarmError } from '../../../common/errors.ts';
@@ -13,22 +14,23 @@ import { syncDirectory } from '../../../common/storage/atomic-file.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import { originFrom } from '../../../common/volume-origin.ts';
 import type { VolumeOrigin, VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
-import { exchangePaths } from '../../runtime/file-syscalls.ts';
-import { HeldFile } from '../../runtime/held-file.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
+import type { VolumeTable } from '../data/install.ts';
+import { deleteVolume } from '../data/install.ts';
 import type { EngineDatabase } from '../database.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import { diskUsage } from '../disk-usage.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { checkVolumeName } from '../names.ts';
-import { removeTree } from '../tree/remove-tree.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../types.ts';
 import { DeviceMounts } from './device-mounts.ts';
 import type { Source } from './source.ts';
 import { StampFiles } from './stamp-files.ts';
+import type { StampEntry } from './stamp-rules.ts';
 import { checkActive } from './stamp-rules.ts';
-import { StampTable, type Swap } from './stamp-table.ts';
+import { StampTable } from './stamp-table.ts';
+import type { DeleteReason } from './types.ts';
 import { volumeMount } from './volume-mount.ts';
 
 /** Set on anonymous volumes; by default, prune removes only these. */
@@ -53,11 +55,13 @@ export interface VolumesComponents {
 /**
  * The local driver: each volume is a directory, with a device mounted on it if its options say so.
  */
-export class Volumes implements VolumesApi {
+export class Volumes implements VolumeTable {
   readonly stamps: StampTable;
+  /** Emits a volume's name when its last container has stopped. */
+  readonly unmounted = new Listeners<[string]>();
   readonly #stampFiles: StampFiles;
   readonly #components: VolumesComponents;
-  readonly #dir: string;
+  readonly dir: string;
   readonly #volumes = new Map<string, VolumeInfo>();
   readonly #devices: DeviceMounts;
   readonly #filling = new Map<string, Mutex>();
@@ -70,7 +74,7 @@ export class Volumes implements VolumesApi {
 
   constructor(components: VolumesComponents, init: { dir: string }) {
     this.#components = components;
-    this.#dir = init.dir;
+    this.dir = init.dir;
     const optionsOf = (name: string) => this.#volumes.get(name)?.options;
     this.#stampFiles = new StampFiles({ ...components, optionsOf }, init);
     this.stamps = new StampTable({ ...components, storage: this.#stampFiles });
@@ -78,7 +82,7 @@ export class Volumes implements VolumesApi {
   }
 
   async load(): Promise<void> {
-    await mkdir(this.#dir, { recursive: true, mode: 0o700 });
+    await mkdir(this.dir, { recursive: true, mode: 0o700 });
     for (const volume of await this.#components.database.volumes()) {
       this.#volumes.set(volume.name, volume);
     }
@@ -110,7 +114,7 @@ export class Volumes implements VolumesApi {
     if (existing && !isAnonymous(existing)) await this.stamps.ensure(name, spec);
     if (existing) return existing;
     checkVolumeName(name);
-    const mountpoint = join(this.#dir, name, '_data');
+    const mountpoint = join(this.dir, name, '_data');
     const volume: VolumeInfo = {
       name,
       driver,
@@ -164,7 +168,7 @@ export class Volumes implements VolumesApi {
   /** The parent of a volume's `_data`. */
   directoryOf(name: string): string {
     checkVolumeName(name);
-    return join(this.#dir, name);
+    return join(this.dir, name);
   }
 
   isMounted(name: string): boolean {
@@ -196,20 +200,10 @@ export class Volumes implements VolumesApi {
     return result;
   }
 
-  /**
-   * Within `whileUnused`: creates the volume if necessary, and returns the function that atomically
-   * swaps its directory with `dir`.
-   */
-  async prepareSwap(name: string, dir: string, labels: VolumeInfo['labels']): Promise<Swap> {
-    const volume = { ...(await this.create({ name, labels, isProvisional: true })), labels };
-    return async (entry) => {
-      await this.#stampFiles.stage(dir, name, entry);
-      await this.#components.database.putVolume(volume);
-      this.#volumes.set(name, volume);
-      await mkdir(this.directoryOf(name), { recursive: true });
-      exchangePaths(dir, this.directoryOf(name));
-      await Promise.all([syncDirectory(this.#dir), syncDirectory(dirname(dir))]);
-    };
+  async prepare(volume: VolumeInfo, dir: string, entry: StampEntry): Promise<void> {
+    await this.#stampFiles.stage(dir, volume.name, entry);
+    await this.#components.database.putVolume(volume);
+    this.#volumes.set(volume.name, volume);
   }
 
   /** A bind mount follows its renamed source. rename(2) refuses a target that has files. */
@@ -227,7 +221,7 @@ export class Volumes implements VolumesApi {
       this.#mountedBy.delete(from);
       await this.#components.repoint(source, target);
     });
-    await this.remove(from, true);
+    await this.remove(from, true, 'replaced');
   }
 
   /** Throws unless the copy is active, after waiting briefly for a move to end. */
@@ -236,7 +230,7 @@ export class Volumes implements VolumesApi {
     checkActive(name, this.stamps.get(name));
   }
 
-  async remove(name: string, force: boolean): Promise<void> {
+  async remove(name: string, force: boolean, reason: DeleteReason = 'named'): Promise<void> {
     await this.#components.reserve.freeSpace({ spared: 0 });
     if (force && !this.#volumes.has(name)) return;
     const volume = this.inspect(name);
@@ -245,16 +239,19 @@ export class Volumes implements VolumesApi {
       const message = `remove ${name}: volume is in use - [${users.join(', ')}]`;
       throw new SwarmError('SWM_CONFLICT', message);
     }
-    const removal = this.#delete(volume).finally(() => this.#removals.delete(name));
+    const removal = deleteVolume(this, volume, reason, () => this.#forget(volume)).finally(() =>
+      this.#removals.delete(name),
+    );
     this.#removals.set(
       name,
       removal.catch(() => undefined),
     );
     await removal;
+    this.#components.events.emit('volume', 'destroy', name, { driver: volume.driver });
   }
 
-  async #delete(volume: VolumeInfo): Promise<void> {
-    const { driver, name } = volume;
+  async #forget(volume: VolumeInfo): Promise<void> {
+    const { name } = volume;
     this.#volumes.delete(name);
     this.#filling.delete(name);
     await this.#components.database.deleteVolume(name).catch((error: unknown) => {
@@ -264,9 +261,6 @@ export class Volumes implements VolumesApi {
     await this.stamps.remove(name);
     // Otherwise the removal would delete the mounted filesystem's contents.
     await this.#devices.clear(volume);
-    const volumes = HeldFile.at(this.#dir);
-    await removeTree(volumes, name).finally(() => volumes.close());
-    this.#components.events.emit('volume', 'destroy', name, { driver });
   }
 
   users(name: string): readonly string[] {
@@ -302,7 +296,7 @@ export class Volumes implements VolumesApi {
       const size = isPlainDirectory(volume) ? await diskUsage(volume.mountpoint) : 0;
       // A container may have started using it in the meantime.
       if (isNeeded()) continue;
-      await this.remove(name, true);
+      await this.remove(name, true, 'unused');
       reclaimed += size;
       deleted.push(name);
     }
@@ -341,7 +335,10 @@ export class Volumes implements VolumesApi {
   async release(names: readonly string[], user: string): Promise<void> {
     for (const name of names) {
       this.#mountedBy.get(name)?.delete(user);
-      if (this.#mountedBy.get(name)?.size === 0) this.#mountedBy.delete(name);
+      if (this.#mountedBy.get(name)?.size === 0) {
+        this.#mountedBy.delete(name);
+        this.unmounted.emit(name);
+      }
       const volume = this.#volumes.get(name);
       if (volume) await this.#devices.release(volume, user);
     }

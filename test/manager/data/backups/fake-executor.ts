@@ -103,8 +103,9 @@ export class FakeExecutor implements BackupExecutor {
     return stored;
   }
 
-  expire(_target: unknown, expiry: Expiry, options: JobOptions): Promise<void> {
-    return this.#call({ step: 'expire', expiry }, options);
+  async expire(_target: unknown, expiry: Expiry, options: JobOptions) {
+    await this.#call({ step: 'expire', expiry }, options);
+    return [];
   }
 
   verify(_target: unknown, _readsData: boolean, options: JobOptions): Promise<void> {

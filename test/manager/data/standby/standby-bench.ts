@@ -1,4 +1,5 @@
 import type { TestContext } from 'node:test';
+import { dataVersionOf } from '../../../../common/lineage.ts';
 import { silentLogger } from '../../../../common/logger.ts';
 import { VolumePromoter } from '../../../../manager/data/operations/sources/promotion/promoter.ts';
 import { ProtectionKeeper } from '../../../../manager/data/policies/keeper.ts';
@@ -33,6 +34,8 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
     calls.push(`${name} ${nodeId}`);
     return faults[name]?.(nodeId);
   };
+  const stampOn = (nodeId: string, volume: string) =>
+    store.view((tx) => tx.get('claim', `${nodeId}/${volume}`)?.stamp);
   const standbyCopier: StandbyCopier = {
     async sync({ snapshot, fromNodeId, toNodeId, takenAtMs }, { onProgress }) {
       await step('snapshot', fromNodeId);
@@ -41,14 +44,30 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
       for (const { name: volume, ...stamp } of snapshot.volumes)
         disks.set(`${toNodeId}/${volume}`, {
           ...stamp,
+          lineage: stampOn(fromNodeId, volume)?.lineage,
           volume,
           snapshotId: snapshot.id,
           takenAtMs,
           bytes: 1,
         });
-      return { id: snapshot.id, pausedMs: 1, sentBytes: 1, volumes: [] };
+      return {
+        id: snapshot.id,
+        pausedMs: 1,
+        sentBytes: 1,
+        volumes: snapshot.volumes.map(({ name }) => ({
+          name,
+          stamp: stampOn(fromNodeId, name)!,
+          labels: {},
+          bytes: 1,
+          files: 1,
+        })),
+      };
     },
     list: async (nodeId) => [...disks].flatMap(([key, one]) => (key.startsWith(nodeId) ? one : [])),
+    inspect: async (nodeId, volume) => {
+      const stamp = stampOn(nodeId, volume);
+      return stamp && dataVersionOf(stamp);
+    },
     async promote({ nodeId, volumes: names, generations }) {
       await step('promote', nodeId);
       const volumes = names.map((name) => ({

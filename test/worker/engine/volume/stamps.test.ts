@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
 import { silentLogger as logger } from '../../../../common/logger.ts';
 import { systemRandom as random } from '../../../../common/random.ts';
-import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
+import { VolumeStamp_State as State, VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
 import { DiskReserve } from '../../../../worker/engine/disk-reserve.ts';
 import { StampFiles } from '../../../../worker/engine/volume/stamp-files.ts';
 import { StampTable } from '../../../../worker/engine/volume/stamp-table.ts';
@@ -49,7 +49,7 @@ describe('stamps on disk', { skip: skipReason }, () => {
     await writeFile(stampFile('damaged'), '{');
     await rm(stampFile('older'));
     await lab.restartEngine();
-    assert.deepEqual(volumes().stampOf('used'), used);
+    assert.deepEqual(VolumeStamp.fromPartial({ ...volumes().stampOf('used') }), used);
     assert.equal(volumes().stampOf('provisional'), undefined);
     assert.ok(
       (await readFile(stampFile('older'), 'utf8')).includes(`${volumes().stampOf('older')?.id}`),

@@ -1,6 +1,7 @@
 import type { BackupJob } from '../../../../common/backups/jobs.ts';
 import type { JobOptions } from '../../../../common/backups/snapshot.ts';
 import type { StoredBackup } from '../../../../common/backups/stored-backup.ts';
+import { dataVersionOf } from '../../../../common/lineage.ts';
 import type { VolumeSnapshots } from '../snapshot/snapshots.ts';
 import { newAttempt } from './catalog.ts';
 import { BACKUP_NAMES, writeManifest } from './manifest.ts';
@@ -23,10 +24,15 @@ export async function backUpGroup(
     const attempt = newAttempt();
     const progress = new GroupProgress(volumes, options.onProgress);
     const stored: StoredBackup[] = [];
-    for (const [at, { bytes, labels, name }] of volumes.entries()) {
+    for (const [at, { bytes, labels, name, stamp }] of volumes.entries()) {
       const dir = dirOf(name);
       await writeManifest(dir, { labels });
-      const tags = { ...shared, volume: name, stack: owners.get(name) ?? '' };
+      const tags = {
+        ...shared,
+        volume: name,
+        stack: owners.get(name) ?? '',
+        version: dataVersionOf(stamp),
+      };
       const source = { dir, names: BACKUP_NAMES, tags, takenAtMs, attempt, diskBytes: bytes };
       stored.push(await repository.backUp(source, { signal, onProgress: progress.of(at) }));
     }

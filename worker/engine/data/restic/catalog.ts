@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
+import { safeVersion } from '../../../../common/backups/safe-version.ts';
 import type { BackupTags, StoredBackup } from '../../../../common/backups/stored-backup.ts';
 import { groupBy } from '../../../../common/group-by.ts';
 import { safeCount } from '../../../../common/safe-count.ts';
+import { DataVersion } from '../../../../proto/gen/swarm/volumes.ts';
 
 /** The version of the tags and of the layout of the files. Other versions are left alone. */
 const FORMAT_TAG = 'swarm-ts=1';
@@ -48,6 +50,13 @@ export function formatTags(tags: SnapshotTags): string[] {
     ['attempt', tags.attempt],
     ['entries', tags.entries],
     ['disk-bytes', tags.diskBytes],
+    ['data', tags.version?.dataId ?? ''],
+    [
+      'version',
+      tags.version
+        ? Buffer.from(DataVersion.encode(tags.version).finish()).toString('base64url')
+        : '',
+    ],
   ];
   // restic splits tags at commas.
   const given = pairs.filter(([, value]) => value !== '');
@@ -68,6 +77,7 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
     volume: text('volume'),
     stack: text('stack'),
     group: values.getAll('group'),
+    ...versionIn(text('version')),
     attempt: text('attempt'),
     entries,
     diskBytes: safeCount(Number(text('disk-bytes'))),
@@ -96,6 +106,25 @@ export function usableGroups(entries: readonly CatalogEntry[]): CatalogEntry[][]
 }
 
 export function storedBackup(entry: CatalogEntry): StoredBackup {
-  const { bytes, clusterId, group, id, snapshotId, stack, takenAtMs, volume } = entry;
-  return { id, clusterId, snapshotId, volume, stack, group, takenAtMs, bytes };
+  const { bytes, clusterId, group, id, snapshotId, stack, takenAtMs, version, volume } = entry;
+  return {
+    id,
+    clusterId,
+    snapshotId,
+    volume,
+    stack,
+    group,
+    takenAtMs,
+    bytes,
+    ...(version && { version }),
+  };
+}
+
+/** An unreadable version counts as none, which permits no expiry. */
+function versionIn(tag: string): Pick<BackupTags, 'version'> {
+  try {
+    return tag ? { version: safeVersion(DataVersion.decode(Buffer.from(tag, 'base64url'))) } : {};
+  } catch {
+    return {};
+  }
 }

@@ -6,6 +6,7 @@ import type { Expiry } from '../../../../common/backups/jobs.ts';
 import type { BackupTags, StoredBackup } from '../../../../common/backups/stored-backup.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
+import type { KeptCopy } from '../../../../proto/gen/swarm/volumes.ts';
 import type { RepositoryAccess } from './access.ts';
 import {
   type CatalogEntry,
@@ -25,7 +26,7 @@ import {
 import { countEntries } from './count-entries.ts';
 import { errorOf, isFailure, omissionIn, ResticError } from './failure.ts';
 import { INPUT_COMMAND } from './process.ts';
-import { expiredBackups } from './retention.ts';
+import { reviewBackups } from './retention.ts';
 import type { Command, ResticRunner } from './runner.ts';
 
 export interface BackupSource {
@@ -181,16 +182,18 @@ export class Repository {
     }
   }
 
-  async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<void> {
+  /** Resolves with the backups that stay in spite of the retention. */
+  async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<KeptCopy[]> {
     const catalog = await this.catalog(options.signal, { isStrict: true });
-    const expired = expiredBackups(catalog, expiry, nowMs);
+    const { expired, kept } = reviewBackups(catalog, expiry, nowMs);
     const ids = expired.slice(0, RESTIC_LIMITS.expired.max).map(({ id }) => id);
-    if (ids.length === 0) return;
+    if (ids.length === 0) return kept;
     // Not `forget --prune`, which also deletes the data of a snapshot that it failed to remove.
     const warnings = await this.run(transfer(['forget', ...ids], options));
     if (warnings.some((warning) => warning.startsWith('unable to remove')))
       throw errorOf(this.#access, warnings);
     await this.run(transfer(['prune'], options));
+    return kept;
   }
 
   async verify(readsData: boolean, options: TransferOptions): Promise<void> {

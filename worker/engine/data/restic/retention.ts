@@ -1,6 +1,9 @@
 import type { Expiry } from '../../../../common/backups/jobs.ts';
 import { groupBy } from '../../../../common/group-by.ts';
+import type { CopyVersion } from '../../../../common/lineage.ts';
+import { descends, isAsFull, wasEmptiedSince } from '../../../../common/lineage.ts';
 import type { Retention } from '../../../../proto/gen/swarm/protection.ts';
+import { type KeptCopy, KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { type CatalogEntry, isComplete, usableGroups } from './catalog.ts';
 
 const HOUR_MS = 3_600_000;
@@ -21,8 +24,101 @@ const RULES = Object.keys(PERIODS) as (keyof Retention)[];
 /** A new owner of a name must not expire the backups of the previous one. */
 const seriesOf = ({ stack, volume }: CatalogEntry) => `${stack}/${volume}`;
 
-/** The backups to remove. restic's own policies would count incomplete groups, and split others. */
-export function expiredBackups(
+export interface Review {
+  readonly expired: CatalogEntry[];
+  /** What stays whatever the retention says. */
+  readonly kept: KeptCopy[];
+}
+
+const UNKNOWN: CopyVersion = { dataId: '', generation: 0 };
+const versionIn = ({ version }: CatalogEntry): CopyVersion => version ?? UNKNOWN;
+
+/**
+ * The only code that chooses backups to remove. One goes if a user named it, or if the retention has
+ * passed it and a backup that stays descends from it. See docs/internals/lineage.md.
+ */
+export function reviewBackups(
+  entries: readonly CatalogEntry[],
+  expiry: Expiry,
+  nowMs: number,
+): Review {
+  const { clusterId, volumes, named = [] } = expiry;
+  const others = entries.filter(({ id }) => !named.includes(id));
+  const due = new Set(pastRetention(others, expiry, nowMs));
+  const own = others
+    .filter(
+      (entry) => entry.isWhole && entry.clusterId === clusterId && volumes.includes(entry.volume),
+    )
+    .sort((a, b) => b.takenAtMs - a.takenAtMs || b.storedAtMs - a.storedAtMs);
+  const reasons = new Map(
+    [...groupBy(own, seriesOf).values()].flatMap((series) => [
+      ...irreplaceable(series, due, expiry),
+    ]),
+  );
+  // A group is restored whole.
+  const attemptOf = ({ snapshotId, attempt }: CatalogEntry) => `${snapshotId}/${attempt}`;
+  const needed = new Set([...reasons.keys()].map(attemptOf));
+  const isNeeded = (entry: CatalogEntry) => entry.isWhole && needed.has(attemptOf(entry));
+  return {
+    expired: entries.filter(
+      (entry) => named.includes(entry.id) || (due.has(entry) && !isNeeded(entry)),
+    ),
+    kept: [...reasons].map(([{ volume, version, id }, reason]) => ({
+      volume,
+      reason,
+      version,
+      backupId: id,
+    })),
+  };
+}
+
+/** The backups of one series, newest first, that no other can stand in for. */
+function* irreplaceable(
+  series: readonly CatalogEntry[],
+  due: ReadonlySet<CatalogEntry>,
+  { dismissed = [], mayShrink = [] }: Expiry,
+): Generator<[CatalogEntry, Reason]> {
+  const volume = series[0]?.volume ?? '';
+  const removed = (isEmptied: boolean) =>
+    dismissed
+      .filter((one) => one.volume === volume && (one.reason === Reason.EMPTIED) === isEmptied)
+      .flatMap(({ version }) => version ?? []);
+  const full = mayShrink.includes(volume) ? [] : lastFull(series, removed(true));
+  const staying = [...removed(false), ...series.filter((one) => !due.has(one)).map(versionIn)];
+  for (const entry of series) {
+    if (full.includes(entry)) yield [entry, Reason.EMPTIED];
+    else if (!due.has(entry) || isCovered(entry, staying)) continue;
+    else yield [entry, entry.version?.lineage ? Reason.DIVERGED : Reason.UNKNOWN];
+    staying.push(versionIn(entry));
+  }
+}
+
+/** For each data ID, the fullest backup after which the volume was emptied. */
+function lastFull(
+  series: readonly CatalogEntry[],
+  dismissed: readonly CopyVersion[],
+): CatalogEntry[] {
+  const fullest = new Map<string, CatalogEntry>();
+  for (let at = series.length - 1; at > 0; at--) {
+    const entry = series[at] as CatalogEntry;
+    const version = versionIn(entry);
+    const next = series.findLast(
+      (one, index) => index < at && version.lineage && descends(versionIn(one), version) === 'yes',
+    );
+    if (!next || !wasEmptiedSince(versionIn(next), version) || isCovered(entry, dismissed))
+      continue;
+    const rival = fullest.get(version.dataId);
+    if (!rival || isAsFull(version, versionIn(rival))) fullest.set(version.dataId, entry);
+  }
+  return [...fullest.values()];
+}
+
+function isCovered(entry: CatalogEntry, versions: readonly CopyVersion[]): boolean {
+  return versions.some((version) => descends(version, versionIn(entry)) === 'yes');
+}
+
+/** restic's own policies would count incomplete groups, and split others. */
+function pastRetention(
   entries: readonly CatalogEntry[],
   { clusterId, keep, volumes }: Expiry,
   nowMs: number,

@@ -4,12 +4,13 @@ import { onAbort } from '../../../../common/async/abort.ts';
 import type { RestoredVolume, RestoreJob } from '../../../../common/backups/jobs.ts';
 import type { JobOptions } from '../../../../common/backups/snapshot.ts';
 import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { conflict, failedPrecondition, SwarmError } from '../../../../common/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../../common/errors.ts';
+import type { Lineage } from '../../../../proto/gen/swarm/volumes.ts';
 import { syncFilesystemAsync } from '../../../runtime/file-syscalls.ts';
-import { checkVolumeName } from '../../names.ts';
-import { hasFiles, keepData } from '../../volume/keep-data.ts';
 import type { Volumes } from '../../volume/volumes.ts';
-import { readLineage, writeLineage } from '../transfer/lineage.ts';
+import type { StagedCopy } from '../install.ts';
+import { checkInstallable, hasFiles, install, whileAllUnused } from '../install.ts';
+import { readProvenance, writeProvenance } from '../transfer/provenance.ts';
 import { checkSpace } from '../transfer/space.ts';
 import { type Staging, transferKey } from '../transfer/staging.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
@@ -29,7 +30,7 @@ interface Member extends RestoredVolume {
 }
 
 /**
- * One restore on this node. It needs no journal: the run's ID in a lineage marks a complete
+ * One restore on this node. It needs no journal: the run's ID in a provenance marks a complete
  * download, and the swap carries that mark into the volume.
  */
 export class StagedRestore {
@@ -62,7 +63,7 @@ export class StagedRestore {
     const pending = await this.#pending();
     const wanted: Member[] = [];
     for (const member of pending) {
-      await this.#checkReplaceable(member);
+      await checkInstallable(this.#volumes, { ...member, source: { kind: 'backup' } });
       if (!(await this.#isMarked(member.dir))) wanted.push(member);
     }
     if (wanted.length > 0) await this.#downloadAll(repository, wanted, options);
@@ -73,21 +74,12 @@ export class StagedRestore {
   /** Checks all volumes before it changes the first, and then ignores `signal`. */
   async install(signal: AbortSignal): Promise<{ kept: string[] }> {
     const pending = await this.#pending();
-    const swapAll = async () => {
-      for (const member of pending) {
-        await this.#checkReplaceable(member);
-        if (!(await this.#isMarked(member.dir)))
-          throw failedPrecondition(`no backup of volume ${member.name} is staged`);
-      }
+    await whileAllUnused(this.#volumes, pending, async () => {
+      const copies: StagedCopy[] = [];
+      for (const member of pending) copies.push(await this.#stagedCopy(member));
       signal.throwIfAborted();
-      for (const member of pending) await this.#swapIn(member);
-    };
-    await pending.reduce(
-      (inner, { name }) =>
-        () =>
-          this.#volumes.whileUnused(name, inner),
-      swapAll,
-    )();
+      await install(this.#volumes, copies);
+    });
     await this.abandon();
     const kept: string[] = [];
     for (const { keptAs } of this.#members) {
@@ -133,7 +125,7 @@ export class StagedRestore {
     });
     try {
       for (const [at, member] of members.entries())
-        await this.#download(repository, member, {
+        await this.#download(repository, member, backups[at]?.version?.lineage, {
           signal: stop.signal,
           onProgress: progress.of(at),
         });
@@ -142,7 +134,12 @@ export class StagedRestore {
     }
   }
 
-  async #download(repository: Repository, member: Member, options: JobOptions): Promise<void> {
+  async #download(
+    repository: Repository,
+    member: Member,
+    lineage: Lineage | undefined,
+    options: JobOptions,
+  ): Promise<void> {
     const { backupId, dir, key, stack } = member;
     try {
       await this.#staging.create(key);
@@ -152,27 +149,20 @@ export class StagedRestore {
       const labels = stack ? { ...others, [STACK_LABEL]: stack } : others;
       const handle = await open(dir);
       await syncFilesystemAsync(handle.fd).finally(() => handle.close());
-      await writeLineage(dir, { labels, transfers: [this.#id] });
+      await writeProvenance(dir, { labels, lineage, transfers: [this.#id] });
     } catch (error) {
       await this.#staging.remove(key);
       throw error;
     }
   }
 
-  async #swapIn({ dir, keptAs, name, stack }: Member): Promise<void> {
-    const volumes = this.#volumes;
-    const { labels } = volumes.has(name) ? volumes.inspect(name) : await readLineage(dir);
-    const swap = await volumes.prepareSwap(name, dir, labels);
-    if (keptAs) await keepData(volumes, name, keptAs, stack);
-    await volumes.stamps.restore(name, swap);
-  }
-
-  async #checkReplaceable({ keptAs, name }: Member): Promise<void> {
-    if (!(await hasFiles(this.#volumes, name))) return;
-    if (!keptAs) throw conflict(`volume ${name} is not empty`, 'Restore it under another name.');
-    checkVolumeName(keptAs);
-    if (await hasFiles(this.#volumes, keptAs))
-      throw conflict(`cannot keep the data of volume ${name}: volume ${keptAs} already exists`);
+  async #stagedCopy(member: Member): Promise<StagedCopy> {
+    const { name, dir } = member;
+    const { labels, lineage, transfers } = await readProvenance(dir);
+    if (!transfers.includes(this.#id))
+      throw failedPrecondition(`no backup of volume ${name} is staged`);
+    const own = this.#volumes.has(name) ? this.#volumes.inspect(name) : undefined;
+    return { ...member, labels: own?.labels ?? labels, source: { kind: 'backup', lineage } };
   }
 
   async #checkSpace(growth: TreeSize): Promise<void> {
@@ -190,7 +180,7 @@ export class StagedRestore {
   }
 
   async #isMarked(dir: string): Promise<boolean> {
-    return (await readLineage(dir)).transfers.includes(this.#id);
+    return (await readProvenance(dir)).transfers.includes(this.#id);
   }
 }
 

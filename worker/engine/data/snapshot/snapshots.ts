@@ -1,12 +1,12 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
-import type { Clock } from '../../../../common/async/clock.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
+import { heartbeat } from '../../../../common/backups/heartbeat.ts';
 import type {
   JobOptions,
-  JobProgress,
   SnapshotRequest,
   SnapshotResult,
   SnapshotSource,
+  SnapshotVolume,
 } from '../../../../common/backups/snapshot.ts';
 import { SwarmError } from '../../../../common/errors.ts';
 import { errorCode } from '../../../../common/system-errors.ts';
@@ -18,7 +18,6 @@ import { Journal } from './journal.ts';
 import { SnapshotStore, type SnapshotStoreComponents, temporaryKey } from './store.ts';
 import { type TakeComponents, takeSnapshot } from './take.ts';
 
-const HEARTBEAT_MS = 5_000;
 /** After these the copy is a valid start for the next attempt. Any other error may be the copy's fault. */
 const HARMLESS_ERRORS = ['SWM_CONFLICT', 'SWM_FAILED_PRECONDITION'];
 
@@ -87,7 +86,13 @@ export class VolumeSnapshots implements Startable {
       if (key === undefined) throw new Error(`volume ${volume} is not in the snapshot`);
       return store.pathOf(key);
     };
-    const { onProgress, stop } = heartbeat(this.#parts.clock, options.onProgress);
+    // A hook can be silent for hours.
+    const { onProgress: report, stop } = heartbeat(
+      this.#parts.clock,
+      'snapshot',
+      options.onProgress,
+    );
+    const onProgress = monotonic(report);
     const run = async (signal: AbortSignal): Promise<T> => {
       let result: SnapshotResult | undefined;
       let isKept = purpose === 'standby';
@@ -119,6 +124,7 @@ export class VolumeSnapshots implements Startable {
   ): Promise<SnapshotResult> {
     const sources = request.volumes.map((source) => this.#inspect(source));
     const names = sources.map(({ name }) => name);
+    const takenAtMs = this.#parts.clock.now();
     const { pausedMs, sizes } = await takeSnapshot(this.#parts, request, {
       ...options,
       dir: this.#store.dir,
@@ -127,10 +133,13 @@ export class VolumeSnapshots implements Startable {
         request.hooks.length > 0 ? this.#exclusively(names, options.signal, action) : action(),
     });
     // Inspected again, because a restore, move or removal may have replaced the files.
-    const volumes = request.volumes.map((source, at) => {
-      const { labels, name, stamp } = this.#inspect(source);
-      return { name, labels, stamp, ...(sizes[at] as TreeSize) };
-    });
+    const volumes: SnapshotVolume[] = [];
+    for (const [at, source] of request.volumes.entries()) {
+      const { labels, name } = this.#inspect(source);
+      const size = sizes[at] as TreeSize;
+      const stamp = await this.#parts.volumes.stamps.countSnapshot(name, size, takenAtMs);
+      volumes.push({ name, labels, stamp: stamp ?? this.#inspect(source).stamp, ...size });
+    }
     return { id: request.id, pausedMs, volumes };
   }
 
@@ -177,21 +186,11 @@ export class VolumeSnapshots implements Startable {
   }
 }
 
-/** Repeats the last progress, because a hook can be silent for hours. */
-function heartbeat(clock: Clock, report: JobOptions['onProgress']) {
-  let last: JobProgress = { step: 'snapshot', bytes: 0, totalBytes: 0 };
-  const beat = (): void => {
-    timer = clock.setTimer(HEARTBEAT_MS, beat);
-    report(last);
+/** Each pass counts from 0. */
+function monotonic(report: JobOptions['onProgress']): JobOptions['onProgress'] {
+  let bytes = 0;
+  return (progress) => {
+    bytes = Math.min(Math.max(bytes, progress.bytes), progress.totalBytes);
+    report({ ...progress, bytes });
   };
-  let timer = clock.setTimer(HEARTBEAT_MS, beat);
-  const onProgress = (progress: JobProgress): void => {
-    // Each pass counts from 0.
-    last = {
-      ...progress,
-      bytes: Math.min(Math.max(last.bytes, progress.bytes), progress.totalBytes),
-    };
-    report(last);
-  };
-  return { onProgress, stop: () => timer.cancel() };
 }

@@ -2,11 +2,11 @@ import { rm } from 'node:fs/promises';
 import { keptName } from '../../../../common/backups/kept-name.ts';
 import { SwarmError } from '../../../../common/errors.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
-import { hasFiles, keepData } from '../../volume/keep-data.ts';
-import { readLineage, writeLineage } from '../transfer/lineage.ts';
+import type { StagedCopy } from '../install.ts';
+import { hasFiles, install, whileAllUnused } from '../install.ts';
+import { readProvenance, writeProvenance } from '../transfer/provenance.ts';
 import { indexPath } from '../transfer/staged-index.ts';
 import type { StandbyRecord } from './catalog.ts';
-import { isRedundant } from './rules.ts';
 import type { StandbyStore, StandbyStoreComponents } from './store.ts';
 
 export interface PromoteRequest {
@@ -41,13 +41,13 @@ export async function promote(
     await store.replay(record, signal);
     records.push({ ...record, promotedAs: request.generations[name] });
   }
-  await whileUnused(components, records, async () => {
+  await whileAllUnused(volumes, records, async () => {
     for (const record of records) await checkPromotable(components, record);
     for (const { dir, labels } of records) {
-      await writeLineage(store.pathOf(dir), { labels, transfers: [transferOf(snapshotId)] });
+      await writeProvenance(store.pathOf(dir), { labels, transfers: [transferOf(snapshotId)] });
     }
     if (records.length > 0) await store.catalog.commit(records, signal);
-    for (const record of records) await install(components, record);
+    await installAll(components, records);
   });
   const kept: string[] = [];
   for (const name of request.volumes.map((one) => keptName(one, snapshotId))) {
@@ -61,14 +61,16 @@ export async function completePromotions(
   components: PromoteComponents,
   names: readonly string[],
 ): Promise<void> {
-  const { store } = components;
-  for (const name of names) {
+  const { store, volumes } = components;
+  const records: StandbyRecord[] = [];
+  for (const name of new Set(names)) {
     const record = store.catalog.get(name);
     if (record?.promotedAs === undefined) continue;
     // After the swap, the record's directory is the replaced volume's.
-    if (!(await isPromoted(store.pathOf(record.dir), record.snapshotId))) await store.drop(name);
-    else await whileUnused(components, [record], () => install(components, record));
+    if (await isPromoted(store.pathOf(record.dir), record.snapshotId)) records.push(record);
+    else await store.drop(name);
   }
+  await whileAllUnused(volumes, records, () => installAll(components, records));
 }
 
 async function checkPromotable(
@@ -88,33 +90,32 @@ async function checkPromotable(
   throw new SwarmError('SWM_CONFLICT', `this node has a newer generation of volume ${name}`);
 }
 
-async function install(
+async function installAll(
   { logger, store, volumes }: PromoteComponents,
-  record: StandbyRecord,
+  records: readonly StandbyRecord[],
 ): Promise<void> {
-  const { dir, labels, name, promotedAs = 0, snapshotId, stamp } = record;
-  // A volume that shares files was discarded by its move, and could not be kept apart.
-  const isObsolete =
-    isRedundant(volumes.stamps.get(name), stamp) || (await store.sharesFiles(record));
-  await rm(indexPath(store.pathOf(dir)), { force: true });
-  const swap = await volumes.prepareSwap(name, store.pathOf(dir), labels);
-  if (!isObsolete) await keepData(volumes, name, keptName(name, snapshotId));
-  await volumes.stamps.promote(name, stamp, promotedAs, swap);
-  logger.info({ volume: name, generation: promotedAs }, 'promoted a standby copy');
-  await store.drop(name);
-}
-
-function whileUnused(
-  components: PromoteComponents,
-  [first, ...rest]: readonly StandbyRecord[],
-  action: () => Promise<void>,
-): Promise<void> {
-  if (!first) return action();
-  return components.volumes.whileUnused(first.name, () => whileUnused(components, rest, action));
+  const copies: StagedCopy[] = [];
+  for (const record of records) {
+    const { labels, name, promotedAs: generation = 0, snapshotId, stamp } = record;
+    const dir = store.pathOf(record.dir);
+    const source = {
+      kind: 'standby',
+      stamp,
+      generation,
+      sharesFiles: await store.sharesFiles(record),
+    } as const;
+    await rm(indexPath(dir), { force: true });
+    copies.push({ name, dir, labels, source, keptAs: keptName(name, snapshotId) });
+  }
+  await install(volumes, copies);
+  for (const { name, promotedAs } of records) {
+    logger.info({ volume: name, generation: promotedAs }, 'promoted a standby copy');
+    await store.drop(name);
+  }
 }
 
 const transferOf = (snapshotId: string): string => `promote-${snapshotId}`;
 
 async function isPromoted(dir: string, snapshotId: string): Promise<boolean> {
-  return (await readLineage(dir)).transfers.at(-1) === transferOf(snapshotId);
+  return (await readProvenance(dir)).transfers.at(-1) === transferOf(snapshotId);
 }

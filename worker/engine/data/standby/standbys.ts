@@ -1,9 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { rename, writeFile } from 'node:fs/promises';
-import { keptName } from '../../../../common/backups/kept-name.ts';
+import { dataVersionOf } from '../../../../common/lineage.ts';
+import { machineFiles } from '../../../../common/storage/files.ts';
+import {
+  type DataVersion,
+  KeptCopy_Reason as Reason,
+  VolumeStamp_State as State,
+} from '../../../../proto/gen/swarm/volumes.ts';
 import type { DiskReserve } from '../../disk-reserve.ts';
-import { hasEntries, keepDirectory } from '../../volume/keep-data.ts';
-import { dataPath } from '../transfer/staged-index.ts';
+import type { StandbySuccessor } from '../install-rules.ts';
+import { standbyReason } from '../install-rules.ts';
 import type { Seeds } from '../transfer/transfers.ts';
 import type { StandbyRecord } from './catalog.ts';
 import {
@@ -44,6 +50,22 @@ export class VolumeStandbys implements Seeds {
       const record = store.catalog.get(name);
       if (record && !record.promotedAs) this.#dropIfVoid(record).catch(warn);
     });
+    const noteLastWrite = (name: string): void => {
+      const { state, lastWriteMs, isRemote } = volumes.stampOf(name) ?? {};
+      if (
+        state !== State.SUPERSEDED ||
+        lastWriteMs ||
+        isRemote ||
+        !volumes.has(name) ||
+        volumes.isMounted(name)
+      )
+        return;
+      this.#measure(name, new AbortController().signal).catch((err: unknown) =>
+        logger.warn({ volume: name, err }, 'failed to measure a superseded volume'),
+      );
+    };
+    volumes.stamps.onChange(noteLastWrite);
+    volumes.unmounted.add(noteLastWrite);
   }
 
   async list(): Promise<StandbyRecord[]> {
@@ -63,54 +85,73 @@ export class VolumeStandbys implements Seeds {
     });
   }
 
-  /** Turns the copy into a volume. One rename fills that and voids the record, so a crash loses nothing. */
+  /** Turns the copy into a volume. */
   keep(name: string, snapshotId: string, signal: AbortSignal): Promise<void> {
-    const { logger, reserve, store, volumes } = this.#parts;
+    const { reserve, store } = this.#parts;
     return store.exclusive([name], signal, async () => {
       await completePromotions(this.#parts, [name]);
       const record = store.catalog.get(name);
       if (!record || record.snapshotId !== snapshotId) return;
       await this.#abandonUpdates([name]);
       await reserve.freeSpace();
-      await store.replay(record, signal);
-      const path = dataPath(store.pathOf(record.dir));
-      if (await hasEntries(path)) {
-        const keptAs = keptName(name, snapshotId);
-        await keepDirectory(volumes, { name, path, stack: record.stamp.origin?.stack }, keptAs);
-        logger.info({ volume: name, keptAs }, 'kept the standby copy of replaced data');
-      }
+      await store.keep(record, Reason.DIVERGED, signal);
       await store.drop(name);
     });
   }
 
-  discard(volumes: readonly string[], signal: AbortSignal): Promise<void> {
+  /** Without a `successor`, a user has given the copies up. */
+  discard(
+    volumes: readonly string[],
+    signal: AbortSignal,
+    successor?: StandbySuccessor,
+  ): Promise<void> {
     const { logger, store } = this.#parts;
     return store.exclusive(volumes, signal, async () => {
       await this.#abandonUpdates(volumes);
       await completePromotions(this.#parts, volumes);
       for (const volume of volumes) {
-        if (store.catalog.get(volume)) logger.info({ volume }, 'removing a standby copy');
+        const record = store.catalog.get(volume);
+        if (!record) continue;
+        const reason = successor && standbyReason(this.#parts.volumes, record, successor);
+        if (reason === undefined) logger.info({ volume }, 'removing a standby copy');
+        else await store.keep(record, reason, signal);
         await store.drop(volume);
       }
     });
   }
 
-  find(volume: string, dataId: string): StandbyRecord | undefined {
+  /** Measures this node's volume, so that its stamp shows a loss or late writes. */
+  async inspect(name: string, signal: AbortSignal): Promise<DataVersion | undefined> {
+    const { volumes } = this.#parts;
+    if (volumes.has(name) && (await volumes.stamps.verify(name))) await this.#measure(name, signal);
+    const stamp = volumes.stampOf(name);
+    return stamp && dataVersionOf(stamp);
+  }
+
+  find(volume: string, successor: StandbySuccessor): StandbyRecord | undefined {
+    const { store, volumes } = this.#parts;
+    const record = store.catalog.get(volume);
+    const isFree =
+      record && !record.promotedAs && standbyReason(volumes, record, successor) === undefined;
+    return isFree ? record : undefined;
+  }
+
+  async isSeeded(volume: string, dir: string): Promise<boolean> {
     const record = this.#parts.store.catalog.get(volume);
-    return record?.stamp.id === dataId && !record.promotedAs ? record : undefined;
+    return record !== undefined && machineFiles.exists(seedMarker(dir, record));
   }
 
   async seed(
     volume: string,
-    dataId: string,
+    successor: StandbySuccessor,
     destination: string,
     signal: AbortSignal,
   ): Promise<void> {
     const { logger, staging, store } = this.#parts;
-    if (!this.find(volume, dataId)) return;
+    if (!this.find(volume, successor)) return;
     const key = `seed-${randomUUID()}`;
     const link = async () => {
-      const record = this.find(volume, dataId);
+      const record = this.find(volume, successor);
       if (!record) return;
       const to = staging.pathOf(key);
       await store.replay(record, signal);
@@ -125,6 +166,17 @@ export class VolumeStandbys implements Seeds {
         logger.warn({ volume, err }, 'cannot start the move from the standby copy');
       }),
     );
+  }
+
+  async #measure(name: string, signal: AbortSignal): Promise<void> {
+    const { run, volumes } = this.#parts;
+    const { bytes, files, changedAtMs } = await run(
+      'summarize',
+      { dir: volumes.inspectPlain(name).mountpoint },
+      { signal },
+    );
+    await volumes.stamps.noteSize(name, { bytes, files });
+    if (!volumes.isMounted(name)) await volumes.stamps.noteLastWrite(name, changedAtMs);
   }
 
   async #abandonUpdates(volumes: readonly string[]): Promise<void> {

@@ -1,11 +1,16 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { keptName } from '../../../../common/backups/kept-name.ts';
 import type { Logger } from '../../../../common/logger.ts';
 import { syncDirectory } from '../../../../common/storage/atomic-file.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
-import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
+import {
+  type KeptCopy_Reason,
+  VolumeStamp_State as State,
+} from '../../../../proto/gen/swarm/volumes.ts';
 import type { Volumes } from '../../volume/volumes.ts';
+import { keepStandby } from '../install.ts';
 import { dataPath } from '../transfer/staged-index.ts';
 import { type Staging, transferKey } from '../transfer/staging.ts';
 import type { RunOperation } from '../transfer/transfer-process.ts';
@@ -106,6 +111,19 @@ export class StandbyStore {
     await rm(journal);
   }
 
+  /** Within `exclusive`: turns the copy into a volume. One rename fills that and voids the record, so a crash loses nothing. */
+  async keep(record: StandbyRecord, reason: KeptCopy_Reason, signal: AbortSignal): Promise<void> {
+    const { logger, volumes } = this.#components;
+    await this.replay(record, signal);
+    const path = dataPath(this.pathOf(record.dir));
+    if (await keepStandby(volumes, { ...record, path }, reason))
+      logger.info(
+        { volume: record.name, keptAs: keptName(record.name, record.snapshotId) },
+        'kept a standby copy',
+      );
+  }
+
+  /** For a copy that is void, promoted or kept, or that `standbyReason` or a user gives up. */
   async drop(volume: string): Promise<void> {
     const record = this.catalog.get(volume);
     if (!record) return;

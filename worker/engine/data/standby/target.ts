@@ -4,7 +4,9 @@ import type { SnapshotSource } from '../../../../common/backups/snapshot.ts';
 import { invalid } from '../../../../common/errors.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
 import { errorCode } from '../../../../common/system-errors.ts';
+import type { KeptCopy_Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
+import { checkSuccessor, standbyReason } from '../install-rules.ts';
 import { interrupted } from '../transfer/frames.ts';
 import { sendIndex } from '../transfer/send-index.ts';
 import { BACKGROUND_HEADROOM, checkSpace } from '../transfer/space.ts';
@@ -13,7 +15,6 @@ import type { Streaming } from '../transfer/transfers.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import { checkOffered, type OfferedVolume, type StandbyRecord } from './catalog.ts';
 import { completePromotions, type PromoteComponents } from './promote.ts';
-import { checkSuccessor } from './rules.ts';
 import { stagingKey } from './store.ts';
 
 const DISK_FULL = ['SWM_RESOURCE_EXHAUSTED', 'ENOSPC', 'EDQUOT'];
@@ -39,7 +40,9 @@ interface Update {
   /** The record at `begin`. */
   readonly previous: StandbyRecord | undefined;
   /** The copy that the changes apply to; none for a first copy. */
-  readonly base: StandbyRecord | undefined;
+  base: StandbyRecord | undefined;
+  /** Set if the previous copy is to become a volume. It can be promoted until its successor is complete. */
+  keeps?: KeptCopy_Reason | undefined;
   offer?: OfferedVolume;
   /** Set once the changes are on disk: the space that applying them needs. */
   growth?: TreeSize | undefined;
@@ -80,10 +83,11 @@ export class StandbyTarget {
         if (offer.stamp.id !== dataId || offer.stamp.generation !== generation)
           throw invalid(`the snapshot of volume ${name} is not of the requested data`);
         update.offer = offer;
+        this.#judge(update, offer);
         if (isUnchanged(update)) update.growth = NOTHING;
         else needed.push(await this.#estimate(offer, update.base, stop));
       }
-      await this.#checkSpace(sync, needed);
+      await this.#checkSpace(sync, needed, updates);
       return updates.filter((update) => !isUnchanged(update)).map(({ source }) => source.name);
     });
   }
@@ -116,6 +120,8 @@ export class StandbyTarget {
       const records: StandbyRecord[] = [];
       try {
         for (const update of updates) records.push(await this.#prepare(sync, update));
+        for (const { previous, keeps } of updates)
+          if (previous && keeps !== undefined) await store.keep(previous, keeps, stop);
         await store.catalog.commit(records, stop);
       } catch (error) {
         await store.removeUnused(records.flatMap(({ dir, journal }) => [dir, journal]));
@@ -135,6 +141,17 @@ export class StandbyTarget {
 
   cancel(volumes: readonly string[]): void {
     for (const volume of volumes) this.#updates.delete(volume);
+  }
+
+  /** Only a snapshot that descends from the copy, or has the same files, may change it in place. */
+  #judge(update: Update, offer: OfferedVolume): void {
+    const { volumes } = this.#components;
+    const { previous, source } = update;
+    const successor = { ...source, lineage: offer.stamp.lineage };
+    checkSuccessor(successor, previous?.stamp, volumes.stamps.get(source.name));
+    if (!previous || isUnchanged(update)) return;
+    update.keeps = standbyReason(volumes, previous, successor);
+    if (update.keeps !== undefined) update.base = undefined;
   }
 
   async #prepare({ id, snapshotId, takenAtMs }: SyncRef, update: Update): Promise<StandbyRecord> {
@@ -179,14 +196,18 @@ export class StandbyTarget {
     };
   }
 
-  async #checkSpace(sync: SyncRef, sizes: readonly TreeSize[]): Promise<void> {
+  async #checkSpace(
+    sync: SyncRef,
+    sizes: readonly TreeSize[],
+    updates: readonly Update[] = [],
+  ): Promise<void> {
     const sum = (key: keyof TreeSize) => sizes.reduce((total, size) => total + size[key], 0);
     const growth = { bytes: sum('bytes'), files: sum('files') };
     if (growth.bytes + growth.files === 0) return;
     const disk = await statfs(dirname(this.#components.staging.dir));
     checkSpace(
       disk,
-      `the standby copy of ${namesOf(sync).join(', ')}`,
+      `the standby copy of ${namesOf(sync).join(', ')}${updates.some(({ keeps }) => keeps !== undefined) ? ' beside the previous one, which must be kept' : ''}`,
       growth,
       BACKGROUND_HEADROOM,
     );

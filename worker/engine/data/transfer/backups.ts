@@ -1,9 +1,12 @@
+import type { Clock } from '../../../../common/async/clock.ts';
+import { keptName } from '../../../../common/backups/kept-name.ts';
 import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../../common/errors.ts';
-import { HeldFile } from '../../../runtime/held-file.ts';
+import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
 import type { Volumes } from '../../volume/volumes.ts';
-import { readLineage, writeLineage } from './lineage.ts';
+import { hasFiles, install } from '../install.ts';
+import { readProvenance, writeProvenance } from './provenance.ts';
 import { dataPath } from './staged-index.ts';
 import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
@@ -19,8 +22,14 @@ export interface RestoreRef {
 export class VolumeBackups {
   readonly #volumes: Volumes;
   readonly #staging: Staging;
+  readonly #clock: Clock;
 
-  constructor(components: { readonly volumes: Volumes; readonly staging: Staging }) {
+  constructor(components: {
+    readonly volumes: Volumes;
+    readonly staging: Staging;
+    readonly clock: Clock;
+  }) {
+    this.#clock = components.clock;
     this.#volumes = components.volumes;
     this.#staging = components.staging;
   }
@@ -42,6 +51,11 @@ export class VolumeBackups {
     const stack = owner ?? (this.#volumes.stampOf(volume)?.origin?.stack || labelled);
     const labels = stack ? { ...own, [STACK_LABEL]: stack } : others;
     const pack = () => runOperation('pack', { dir, labels }, io);
+    // The count shows that a copy may exist elsewhere. A full disk must not prevent the export.
+    if (this.#volumes.stampOf(volume)?.state === State.ACTIVE)
+      await this.#volumes.stamps
+        .countSnapshot(volume, undefined, this.#clock.now())
+        .catch(() => undefined);
     await (isStopped ? this.#volumes.whileUnused(volume, pack) : pack());
   }
 
@@ -57,7 +71,7 @@ export class VolumeBackups {
         await this.#staging.create(key);
         const args = { dir: dataPath(staging), replaced };
         const labels = await runOperation('unpack', args, { ...io, signal });
-        await writeLineage(staging, { labels, transfers: [ref.id] });
+        await writeProvenance(staging, { labels, transfers: [ref.id] });
       } catch (error) {
         await this.#staging.discard(key);
         throw error;
@@ -65,14 +79,15 @@ export class VolumeBackups {
     });
   }
 
-  /** Atomically replaces or creates the volume. An existing one keeps its labels. */
-  async replace(ref: RestoreRef, signal: AbortSignal): Promise<void> {
+  /** Replaces or creates the volume. An existing one keeps its labels. Returns the volume with its old files, if it had any. */
+  async replace(ref: RestoreRef, signal: AbortSignal): Promise<string> {
+    const keptAs = keptName(ref.volume, ref.id);
     const { id, volume } = ref;
     const volumes = this.#volumes;
     const key = transferKey(id);
     await this.#staging.exclusive(key, signal, async () => {
       const staging = this.#staging.pathOf(key);
-      const staged = await readLineage(staging);
+      const staged = await readProvenance(staging);
       if (staged.transfers.at(-1) !== id) {
         throw new SwarmError(
           'SWM_FAILED_PRECONDITION',
@@ -82,10 +97,13 @@ export class VolumeBackups {
       await volumes.whileUnused(volume, async () => {
         await this.#checkReplaceable(ref);
         const { labels } = volumes.has(volume) ? volumes.inspect(volume) : staged;
-        await volumes.stamps.restore(volume, await volumes.prepareSwap(volume, staging, labels));
+        await install(volumes, [
+          { name: volume, dir: staging, labels, keptAs, source: { kind: 'backup' } },
+        ]);
       });
       await this.#staging.discard(key);
     });
+    return (await hasFiles(volumes, keptAs)) ? keptAs : '';
   }
 
   /** Removes a staged archive. */
@@ -98,10 +116,9 @@ export class VolumeBackups {
   async #checkReplaceable({ force, volume }: RestoreRef): Promise<string | undefined> {
     if (!(await this.#volumes.stamps.verify(volume))) return undefined;
     const { mountpoint } = this.#volumes.inspectPlain(volume);
-    const dir = HeldFile.at(mountpoint);
-    if ((await dir.isEmpty().finally(() => dir.close())) || force) return mountpoint;
+    if (force || !(await hasFiles(this.#volumes, volume))) return mountpoint;
     throw new SwarmError('SWM_CONFLICT', `volume ${volume} is not empty`, {
-      hint: 'Use --force to replace its contents.',
+      hint: 'Use --force to replace its files, which are kept as another volume.',
     });
   }
 }

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { unlessAborted } from '../../../../common/async/abort.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
-import { lineagePath } from './lineage.ts';
+import { provenancePath } from './provenance.ts';
 import { indexPath } from './staged-index.ts';
 import type { OperationIo, RunOperation } from './transfer-process.ts';
 
@@ -14,7 +14,7 @@ export async function sendIndex(
   { signal, write }: Required<OperationIo>,
 ): Promise<void> {
   if (!(await machineFiles.exists(indexPath(staging)))) {
-    await rm(lineagePath(staging), { force: true });
+    await rm(provenancePath(staging), { force: true });
     await run('rebuildIndex', { staging, hasProbes }, { signal });
   }
   for await (const chunk of createReadStream(indexPath(staging))) {

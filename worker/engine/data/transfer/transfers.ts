@@ -1,16 +1,20 @@
 import { rm, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { SwarmError } from '../../../../common/errors.ts';
+import type { Clock } from '../../../../common/async/clock.ts';
+import { conflict, SwarmError } from '../../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
+import { withMeasured } from '../../../../common/lineage.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
 import { isStale } from '../../../../common/volume-stamp.ts';
 import type { VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkReplaceable, checkSendable, type TargetContent } from '../../volume/stamp-rules.ts';
 import type { Volumes } from '../../volume/volumes.ts';
+import { install } from '../install.ts';
+import type { StandbySuccessor } from '../install-rules.ts';
 import { VolumeBackups } from './backups.ts';
 import { EpochFence } from './epoch-fence.ts';
 import { interrupted } from './frames.ts';
-import { lineagePath, readLineage, writeLineage } from './lineage.ts';
+import { provenancePath, readProvenance, writeProvenance } from './provenance.ts';
 import { sendIndex } from './send-index.ts';
 import { checkSpace } from './space.ts';
 import { dataPath, indexPath } from './staged-index.ts';
@@ -25,6 +29,8 @@ export interface TransferRef {
   readonly epoch: number;
   /** The copy continues the source's stamp, and passes use probes. Leaders before 0.3.0 never ask for that. */
   readonly isStamped?: boolean;
+  /** See `SnapshotSource`. */
+  readonly mayShrink?: boolean;
 }
 
 /** What the target must know of the source to accept it. */
@@ -35,9 +41,17 @@ export interface VolumeOffer extends TreeSize {
 
 /** The standby copies from which a move can start. */
 export interface Seeds {
-  find(volume: string, dataId: string): TreeSize | undefined;
+  /** The copy that `successor` may consume, since it has all its writes. */
+  find(volume: string, successor: StandbySuccessor): TreeSize | undefined;
+  /** Whether the tree `dir` started as the standby copy. */
+  isSeeded(volume: string, dir: string): Promise<boolean>;
   /** Creates the staged copy `staging`, if there is a usable standby copy. */
-  seed(volume: string, dataId: string, staging: string, signal: AbortSignal): Promise<void>;
+  seed(
+    volume: string,
+    successor: StandbySuccessor,
+    staging: string,
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
 export type Streaming = Required<OperationIo>;
@@ -49,11 +63,14 @@ export class VolumeTransfers {
   readonly #staging: Staging;
   readonly #seeds: Seeds;
   readonly #epochs = new EpochFence();
+  /** By volume: the last source that was admitted. After a restart, a move does without the standby copy. */
+  readonly #admitted = new Map<string, StandbySuccessor>();
 
   constructor(components: {
     readonly volumes: Volumes;
     readonly staging: Staging;
     readonly seeds: Seeds;
+    readonly clock: Clock;
   }) {
     this.#seeds = components.seeds;
     this.backups = new VolumeBackups(components);
@@ -64,9 +81,16 @@ export class VolumeTransfers {
   /** On the source. */
   async offer(ref: TransferRef, signal: AbortSignal): Promise<VolumeOffer> {
     const { mountpoint } = this.#volumes.inspectPlain(ref.volume);
-    const stamp = this.#stampToSend(ref);
+    this.#stampToSend(ref);
     const { bytes, files } = await runOperation('summarize', { dir: mountpoint }, { signal });
-    return { bytes, files, stamp, transfers: (await readLineage(dirname(mountpoint))).transfers };
+    await this.#volumes.stamps.noteSize(ref.volume, { bytes, files });
+    const stamp = this.#stampToSend(ref);
+    return {
+      bytes,
+      files,
+      stamp,
+      transfers: (await readProvenance(dirname(mountpoint))).transfers,
+    };
   }
 
   /** On the source: reads the target's index, and writes the changes. */
@@ -81,8 +105,8 @@ export class VolumeTransfers {
         await this.#volumes.stamps.seal(volume, id);
       }
       const stamp = this.#stampToSend(ref);
-      const lineage = await readLineage(dirname(dir));
-      const transfers = [...lineage.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
+      const provenance = await readProvenance(dirname(dir));
+      const transfers = [...provenance.transfers, id].slice(-TRANSFER_LIMITS.lineage.max);
       const options = {
         dir,
         isFinal,
@@ -93,7 +117,7 @@ export class VolumeTransfers {
       if (!isFinal || !summary) return;
       const sent = { transfer: id, fingerprint: summary.fingerprint };
       // Best effort: a full disk is a common reason for a move.
-      await writeLineage(dirname(dir), { ...lineage, sent }).catch(() => undefined);
+      await writeProvenance(dirname(dir), { ...provenance, sent }).catch(() => undefined);
     };
     await this.#staging.exclusive(`send-${id}`, io.signal, (signal) =>
       isFinal ? this.#volumes.whileUnused(volume, () => pass(signal)) : pass(signal),
@@ -107,10 +131,13 @@ export class VolumeTransfers {
       const content = await this.#contentOf(ref.volume, offer.transfers, signal);
       checkReplaceable(ref.volume, this.#volumes.stamps.get(ref.volume), offer.stamp, content);
     }
+    const successor = successorOf(ref, offer.stamp, offer);
+    if (this.#seeds.find(ref.volume, successor)) this.#admitted.set(ref.volume, successor);
+    else this.#admitted.delete(ref.volume);
     const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
-      : this.#seeds.find(ref.volume, offer.stamp?.id ?? '');
+      : this.#seeds.find(ref.volume, successor);
     checkSpace(await statfs(dirname(this.#staging.dir)), `volume ${ref.volume}`, {
       bytes: offer.bytes - (staged?.bytes ?? 0),
       files: offer.files - (staged?.files ?? 0),
@@ -125,8 +152,9 @@ export class VolumeTransfers {
   /** On the target: writes the index of what is staged, which starts as the standby copy of `dataId`. */
   async index(ref: TransferRef, io: Streaming, dataId = ''): Promise<void> {
     await this.#withStaging(ref, io.signal, async (staging, signal) => {
-      if (!(await machineFiles.exists(staging)))
-        await this.#seeds.seed(ref.volume, dataId, staging, signal);
+      const successor = this.#admitted.get(ref.volume);
+      if (successor?.dataId === dataId && !(await machineFiles.exists(staging)))
+        await this.#seeds.seed(ref.volume, successor, staging, signal);
       await this.#staging.create(transferKey(ref.id));
       await sendIndex(runOperation, staging, ref.isStamped === true, { ...io, signal });
     });
@@ -136,9 +164,9 @@ export class VolumeTransfers {
   async receive(ref: TransferRef, io: Streaming): Promise<void> {
     await this.#withStaging(ref, io.signal, async (staging, signal) => {
       if (!(await machineFiles.exists(indexPath(staging)))) throw interrupted();
-      await rm(lineagePath(staging), { force: true });
+      await rm(provenancePath(staging), { force: true });
       const { isFinal, origin } = await runOperation('receive', { staging }, { ...io, signal });
-      if (isFinal) await writeLineage(staging, origin);
+      if (isFinal) await writeProvenance(staging, origin);
     });
   }
 
@@ -161,15 +189,14 @@ export class VolumeTransfers {
       if (ref.isStamped) return this.#discardIncoming(ref);
       if (!(await this.#isInstalled(ref))) return;
       await this.#checkUnmodified(volume, stop);
-      if (this.#volumes.users(volume).length === 0) return this.#volumes.remove(volume, true);
+      if (this.#volumes.users(volume).length === 0)
+        return this.#volumes.remove(volume, true, 'replaced');
       // Stopped containers keep the volume from being removed, so it is emptied.
       await this.#staging.create(transferKey(id));
       const { labels } = this.#volumes.inspect(volume);
-      await this.#volumes.whileUnused(volume, async () =>
-        this.#volumes.stamps.restore(
-          volume,
-          await this.#volumes.prepareSwap(volume, staging, labels),
-        ),
+      const source = { kind: 'move', stamp: undefined, content: 'unchanged-ancestor' } as const;
+      await this.#volumes.whileUnused(volume, () =>
+        install(this.#volumes, [{ name: volume, dir: staging, labels, source, keptAs: '' }]),
       );
       await this.#staging.discard(transferKey(id));
     });
@@ -177,7 +204,8 @@ export class VolumeTransfers {
 
   async #discardIncoming({ id, volume }: TransferRef): Promise<void> {
     if (!(await this.#volumes.stamps.abandon(volume, id))) return;
-    if (this.#volumes.users(volume).length === 0) await this.#volumes.remove(volume, true);
+    if (this.#volumes.users(volume).length === 0)
+      await this.#volumes.remove(volume, true, 'unused');
   }
 
   /** Throws for a stale copy, and for one that belongs to another move. */
@@ -189,29 +217,46 @@ export class VolumeTransfers {
 
   async #swapIn(ref: TransferRef, staging: string, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
-    const { labels, stamp, transfers } = await readLineage(staging);
+    const { labels, stamp, transfers } = await readProvenance(staging);
     const isFinal = transfers.at(-1) === id && (!ref.isStamped || stamp?.transfer === id);
     if (!isFinal || !(await machineFiles.exists(indexPath(staging)))) {
       const message = `no complete copy of volume ${volume} is staged`;
       throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
     }
+    await this.#checkSeed(ref, staging, stamp, signal);
     const dir = this.#volumes.directoryOf(volume);
     await this.#volumes.whileUnused(volume, async () => {
       const content = await this.#contentOf(volume, transfers, signal);
       // Without an index, the replaced directory cannot pass for a staged copy after a crash.
       await rm(indexPath(dir), { force: true });
-      const swap = await this.#volumes.prepareSwap(volume, staging, labels);
-      await this.#volumes.stamps.install(volume, stamp, content, swap);
+      const source = { kind: 'move', stamp, content } as const;
+      await install(this.#volumes, [{ name: volume, dir: staging, labels, source, keptAs: '' }]);
       await rm(indexPath(dir), { force: true });
     });
   }
 
-  /** The lineage is written after the last file of a transfer, and again only when the copy is sent on. */
+  /** A copy that started as the standby copy consumes it, so the volume must not have been emptied since. */
+  async #checkSeed(
+    ref: TransferRef,
+    staging: string,
+    stamp: VolumeStamp | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (!(await this.#seeds.isSeeded(ref.volume, staging))) return;
+    const size = await runOperation('summarize', { dir: dataPath(staging) }, { signal });
+    if (this.#seeds.find(ref.volume, successorOf(ref, stamp, size))) return;
+    throw conflict(
+      `volume ${ref.volume} lost most of its files during the move, which would consume its standby copy`,
+      'If that was meant, repeat the move: it then keeps that copy.',
+    );
+  }
+
+  /** The provenance is written after the last file of a transfer, and again only when the copy is sent on. */
   async #checkUnmodified(volume: string, signal: AbortSignal): Promise<void> {
     const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
     const { changedAtMs } = await runOperation('summarize', { dir }, { signal });
-    const { mtimeMs } = await stat(lineagePath(dirname(dir)));
-    if (changedAtMs <= mtimeMs && !(await readLineage(dirname(dir))).sent) return;
+    const { mtimeMs } = await stat(provenancePath(dirname(dir)));
+    if (changedAtMs <= mtimeMs && !(await readProvenance(dirname(dir))).sent) return;
     const message = `volume ${volume} was modified after it was copied here, so it is kept`;
     throw new SwarmError('SWM_CONFLICT', message);
   }
@@ -233,10 +278,10 @@ export class VolumeTransfers {
   async #isInstalled({ id, volume }: TransferRef): Promise<boolean> {
     const stamp = this.#volumes.stamps.get(volume);
     if (!this.#volumes.has(volume) || (stamp && isStale(stamp))) return false;
-    return (await readLineage(this.#volumes.directoryOf(volume))).transfers.at(-1) === id;
+    return (await readProvenance(this.#volumes.directoryOf(volume))).transfers.at(-1) === id;
   }
 
-  /** `incoming` is the lineage of the copy that would replace the volume. */
+  /** `incoming` is the provenance of the copy that would replace the volume. */
   async #contentOf(
     volume: string,
     incoming: readonly string[],
@@ -245,9 +290,18 @@ export class VolumeTransfers {
     if (!this.#volumes.has(volume)) return 'empty';
     const { mountpoint: dir } = this.#volumes.inspectPlain(volume);
     const { files, fingerprint } = await runOperation('summarize', { dir }, { signal });
-    const { sent } = await readLineage(dirname(dir));
+    const { sent } = await readProvenance(dirname(dir));
     if (files === 0) return 'empty';
     const isAncestor = sent?.fingerprint === fingerprint && incoming.includes(sent.transfer);
     return isAncestor ? 'unchanged-ancestor' : 'other';
   }
+}
+
+function successorOf(
+  { mayShrink }: TransferRef,
+  stamp: VolumeStamp | undefined,
+  size: TreeSize,
+): StandbySuccessor {
+  const { id = '', generation = 0, lineage } = stamp ?? {};
+  return { dataId: id, generation, mayShrink, lineage: lineage && withMeasured(lineage, size) };
 }

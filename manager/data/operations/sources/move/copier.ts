@@ -14,6 +14,8 @@ export interface Transfer {
    * incoming. Otherwise the source stays active, and the target's copy gets an ID of its own.
    */
   readonly isStamped?: boolean;
+  /** See `SnapshotSource`. */
+  readonly mayShrink?: boolean;
 }
 
 export interface CopyProgress {

@@ -10,9 +10,10 @@ import { NodeSpec_Availability as Availability } from '../../../../../proto/gen/
 import { isGlobal } from '../../../../model/modes.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { claimId, ownerName } from '../../../../model/volumes/claims.ts';
-import { copyState, hasStamps } from '../../../../model/volumes/copy-state.ts';
+import { copyState, hasStamps, isRewound } from '../../../../model/volumes/copy-state.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
 import { localVolumesOf } from '../../../../model/volumes/local-volumes.ts';
+import { unusableCopy } from '../../../../model/volumes/obstacles.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../../../model/volumes/slot-group.ts';
 import { standbyOf } from '../../../../model/volumes/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
@@ -89,6 +90,7 @@ export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGrou
 
 function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolumeRequest): void {
   const claim = tx.get('claim', claimId(fromNodeId, volume));
+  if (claim && isRewound(claim)) throw failedPrecondition(unusableCopy(tx, claim, []));
   if (claim && ['stale', 'missing'].includes(copyState(claim))) {
     const hint = '"swarmctl volume ls --cluster" shows the current copy.';
     throw failedPrecondition(`volume ${copyName(tx, claim)} is ${copyState(claim)}`, hint);

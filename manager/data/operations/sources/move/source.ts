@@ -8,6 +8,7 @@ import {
 } from '../../../../../proto/gen/swarm/objects.ts';
 import type { ControllerComponents } from '../../../../controller/controller.ts';
 import { nodeName } from '../../../../model/node-name.ts';
+import { mayShrink } from '../../../../model/volumes/lineage.ts';
 import { transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import type { Copy } from '../../holds/holds.ts';
@@ -164,8 +165,18 @@ export class MoveSource implements Source {
     const copier = requirePort(this.#session.components.volumeCopier);
     for (const at of this.#move.volumes.keys()) {
       await this.#session.call(
-        (signal, progressed) =>
-          call(copier, transfersOf(this.#move)[at] as Transfer, signal, progressed),
+        (signal, progressed) => {
+          const transfer = transfersOf(this.#move)[at] as Transfer;
+          const isQueue = this.#session.components.store.view((tx) =>
+            mayShrink(tx, transfer.volume),
+          );
+          return call(
+            copier,
+            isQueue ? { ...transfer, mayShrink: true } : transfer,
+            signal,
+            progressed,
+          );
+        },
         { attempts },
       );
     }

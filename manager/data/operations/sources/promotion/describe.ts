@@ -7,25 +7,35 @@ import { nodeName } from '../../../../model/node-name.ts';
 import { isDown } from '../../../../model/nodes.ts';
 import { ownerName } from '../../../../model/volumes/claims.ts';
 import { runningPromotion, standbyOf } from '../../../../model/volumes/standby.ts';
-import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { takenAtMs } from '../../../standby/status.ts';
-import { oldestSnapshotMs, planPromotion, promotionWarnings, slotsOfVolumes } from './plan.ts';
+import {
+  lossOf,
+  oldestSnapshotMs,
+  planPromotion,
+  promotionWarnings,
+  slotsOfVolumes,
+} from './plan.ts';
 
 /** The running promotion, or else what a new one would do. Throws as `planPromotion`. */
-export function previewPromotion(tx: ReadTx, volume: string, now: number): VolumePromotion {
+export function previewPromotion(
+  tx: ReadTx,
+  volume: string,
+  now: number,
+  isForced = false,
+): VolumePromotion {
   if (runningPromotion(tx.get('protection', volume))) return describePromotion(tx, volume, now);
-  const plan = planPromotion(tx, volume);
+  const plan = planPromotion(tx, volume, isForced);
   const { volumes, fromNodeId, copy } = plan;
-  const [Reason = ''] = volumes.flatMap((name) => {
-    const home = homeOf(tx, name);
-    return home.state === 'lost' ? home.problem : [];
-  });
+  const from = nodeName(tx, fromNodeId);
+  const [Reason = `volume ${volume} is in place on ${from}, and its tasks will stop there`] =
+    volumes.flatMap((name) => lossOf(tx, name) ?? []);
   return {
     Phase: 'planned',
     ...subject(tx, volumes, fromNodeId, copy.nodeId),
     ...age(oldestSnapshotMs(tx, volumes), now),
     Reason,
+    HomeIsDown: fromNodeId !== '' && isDown(tx.get('node', fromNodeId)),
     Warnings: promotionWarnings(tx, plan),
     Kept: [],
     Error: '',

@@ -8,6 +8,7 @@ import { nodeName } from '../../../../model/node-name.ts';
 import { isDown } from '../../../../model/nodes.ts';
 import { includesOwner, ownerName, usesOf } from '../../../../model/volumes/claims.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
+import { fullVolumesOf, importCommand, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { describeData } from '../../../../model/volumes/obstacles.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
 import { standbyOf } from '../../../../model/volumes/standby.ts';
@@ -29,7 +30,7 @@ export interface PromotionPlan {
 }
 
 /** Throws a SwarmError for the user if the store rules the promotion out. */
-export function planPromotion(tx: ReadTx, volume: string): PromotionPlan {
+export function planPromotion(tx: ReadTx, volume: string, isForced = false): PromotionPlan {
   const copy = standbyOf(tx, volume)?.copy;
   if (!copy) {
     const message = `volume ${abbreviate(volume, NAME_SHOWN)} has no standby copy`;
@@ -37,7 +38,7 @@ export function planPromotion(tx: ReadTx, volume: string): PromotionPlan {
     throw new SwarmError('SWM_NOT_FOUND', message, { hint });
   }
   const volumes = promotedWith(tx, volume);
-  requireLostHome(tx, volumes);
+  requireLostHome(tx, volumes, isForced);
   if (isDown(tx.get('node', copy.nodeId))) {
     const message = `the standby copy of volume ${volume} is on ${nodeName(tx, copy.nodeId)}, which is down`;
     throw failedPrecondition(message, 'Start that node.');
@@ -63,14 +64,30 @@ export function oldestSnapshotMs(tx: ReadTx, volumes: readonly string[]): number
   return Math.min(...volumes.map((name) => takenAtMs(standbyOf(tx, name)?.copy)));
 }
 
-export function requireLostHome(tx: ReadTx, volumes: readonly string[]): void {
+/** What has happened to the home; undefined if its data is in place. */
+export function lossOf(tx: ReadTx, volume: string): string | undefined {
+  const home = homeOf(tx, volume);
+  if (home.state === 'lost') return home.problem;
+  if (home.state !== 'healthy' || !isEmptiedSince(tx, home.claim, standbyOf(tx, volume)?.copy))
+    return undefined;
+  return `volume ${volume} on ${nodeName(tx, home.claim.nodeId)} has lost most of its files`;
+}
+
+export function requireLostHome(tx: ReadTx, volumes: readonly string[], isForced = false): void {
   const homes = volumes.map((name) => homeOf(tx, name));
-  if (homes.some(({ state }) => state === 'lost')) return;
+  if (volumes.some((name) => lossOf(tx, name))) return;
+  if (isForced && homes.every(({ state }) => state === 'healthy')) return;
   const [[home], [volume]] = [homes, volumes];
   const node = nodeName(tx, home?.claim?.nodeId ?? '');
   if (home?.state !== 'unknown') {
+    const [full] = home?.claim ? fullVolumesOf(tx, home.claim) : [];
+    if (home?.claim && full)
+      throw failedPrecondition(
+        `the standby copy of volume ${volume} is from after it lost most of its files`,
+        `To get them back: ${importCommand(tx, full, home.claim)}`,
+      );
     const message = `volume ${volume} is intact on ${node}, and a promotion would lose its latest writes`;
-    const hint = `To switch nodes without loss: swarmctl volume move ${volume}. If ${node} has just failed, wait until "swarmctl node ls" shows it as down.`;
+    const hint = `To switch nodes without loss: swarmctl volume move ${volume}. If ${node} has just failed, wait until "swarmctl node ls" shows it as down. If its files are damaged, add --force: they are kept.`;
     throw failedPrecondition(message, hint);
   }
   if (home.problem) throw failedPrecondition(home.problem);

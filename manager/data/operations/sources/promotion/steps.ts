@@ -1,16 +1,15 @@
 // The transactions of a promotion. Each volume's record has its own copy, home and generation.
 
 import { failedPrecondition } from '../../../../../common/errors.ts';
-import { LINEAGE_FEATURE_LEVEL } from '../../../../../common/lineage.ts';
 import {
   StandbyPromotion_Phase as Phase,
   StandbyPromotion,
 } from '../../../../../proto/gen/swarm/protection.ts';
 import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
-import { raiseRequiredLevel, supportsLevel } from '../../../../model/cluster-level.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { claimId, claimVolume, restamp, updateClaim } from '../../../../model/volumes/claims.ts';
-import { copyState, stampOf } from '../../../../model/volumes/copy-state.ts';
+import { copyState, highestGeneration, stampOf } from '../../../../model/volumes/copy-state.ts';
+import { storesLineage } from '../../../../model/volumes/lineage.ts';
 import { reconcileData } from '../../../../model/volumes/reconcile-copy.ts';
 import { runningPromotion, standbyOf, updateStandby } from '../../../../model/volumes/standby.ts';
 import { homeOf } from '../../../../model/volumes/standby-home.ts';
@@ -43,7 +42,7 @@ export function updateParts(tx: WriteTx, ref: Ref, change: Partial<StandbyPromot
   for (const part of partsOf(tx, ref)) updatePart(tx, part, change);
 }
 
-export function beginPromotion(tx: WriteTx, ref: Ref): void {
+export function beginPromotion(tx: WriteTx, ref: Ref & Pick<StandbyPromotion, 'isForced'>): void {
   for (const volume of ref.volumes) {
     const [copy, fromNodeId] = [standbyOf(tx, volume)?.copy, homeOf(tx, volume).claim?.nodeId];
     updateStandby(tx, volume, {
@@ -59,7 +58,7 @@ export function commitPromotion(
   stored: ReadonlyMap<string, StoredStandby>,
 ): void {
   const parts = partsOf(tx, ref);
-  if (parts.length > 0) requireLostHome(tx, ref.volumes);
+  if (parts.length > 0) requireLostHome(tx, ref.volumes, parts[0]?.isForced);
   for (const part of parts) {
     const { volume, fromNodeId, toNodeId, copy } = part;
     const [found, node] = [stored.get(volume), nodeName(tx, toNodeId)];
@@ -70,17 +69,14 @@ export function commitPromotion(
     requireVacant(tx, volume, toNodeId);
     const generations = tx
       .find('claim', { volume })
-      .flatMap(({ stamp, desiredStamp }) => [
-        stamp?.generation ?? 0,
-        desiredStamp?.generation ?? 0,
-      ]);
+      .flatMap((claim) => [claim.stamp?.generation ?? 0, highestGeneration(claim)]);
     const generation = Math.max(found.generation, ...generations) + GENERATION_STEP;
     const reason = `the promotion of its standby copy on ${node}`;
     for (const nodeId of endsOf(part))
       createHold(tx, { volume, nodeId, holder: ref.id, reason, isLeased: false });
     updatePart(tx, part, {
       phase: Phase.PROMOTING,
-      copy: copyFrom(toNodeId, found),
+      copy: copyFrom(tx, toNodeId, found),
       generation,
       error: '',
     });
@@ -144,8 +140,7 @@ function end(tx: WriteTx, part: Part, change: Partial<StandbyPromotion>): void {
 function updatePart(tx: WriteTx, part: Part, change: Partial<StandbyPromotion>): void {
   const promotion = StandbyPromotion.fromPartial({ ...part, ...change });
   // An older manager would drop the epoch. The generation fences a deposed leader either way.
-  const epoch = supportsLevel(tx, LINEAGE_FEATURE_LEVEL) ? promotion.epoch : 0;
-  if (epoch > 0) raiseRequiredLevel(tx, LINEAGE_FEATURE_LEVEL);
+  const epoch = storesLineage(tx) ? promotion.epoch : 0;
   updateStandby(tx, part.volume, { promotion: { ...promotion, epoch } });
 }
 

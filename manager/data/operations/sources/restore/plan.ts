@@ -17,10 +17,11 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { isDown } from '../../../../model/nodes.ts';
+import { fullBackupOf, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
-import { isPlain, snapshotGroup } from '../../../../model/volumes/snapshot-group.ts';
+import { homeCopies, isPlain, snapshotGroup } from '../../../../model/volumes/snapshot-group.ts';
 import { standbyOf } from '../../../../model/volumes/standby.ts';
 import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
@@ -143,6 +144,10 @@ function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<
   const standbyAt = standbyOf(tx, name)?.copy?.takenAt?.getTime() ?? 0;
   if (standbyAt > backup.takenAtMs && homeOf(tx, name).state === 'lost')
     yield `the standby copy of ${name} is newer than this backup, and its node will keep it as volume ${name}.replaced-ID: to continue from it instead of restoring, run "swarmctl volume promote ${name}"`;
+  const [home] = homeCopies(tx, backup.volume);
+  const full = home && fullBackupOf(tx, home);
+  if (full && !isEmptiedSince(tx, home, backup.version))
+    yield `this backup of ${backup.volume} is from after it lost most of its files: the last full one is --backup ${full.slice(0, 8)}`;
   const owner = currentOwner(tx, name) ?? backup.stack;
   if (owner !== backup.stack)
     yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;

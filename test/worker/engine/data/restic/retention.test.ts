@@ -1,20 +1,38 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Expiry } from '../../../../../common/backups/jobs.ts';
 import { Retention } from '../../../../../proto/gen/swarm/protection.ts';
+import {
+  type DataVersion,
+  KeptCopy_Reason,
+  type Lineage,
+} from '../../../../../proto/gen/swarm/volumes.ts';
 import {
   type CatalogEntry,
   entryOf,
   formatTags,
   usableGroups,
 } from '../../../../../worker/engine/data/restic/catalog.ts';
-import { expiredBackups } from '../../../../../worker/engine/data/restic/retention.ts';
+import { reviewBackups } from '../../../../../worker/engine/data/restic/retention.ts';
+
+/** One branch, on which the count of snapshots is the time in minutes. */
+function versionAt(time: string, changes: Partial<Lineage> = {}, dataId = 'x'): DataVersion {
+  const size = { files: 10, bytes: 10 };
+  const lineage = {
+    snapshots: Date.parse(time) / 60_000,
+    branches: [{ id: 'b', first: 1 }],
+    size,
+    peak: size,
+  };
+  return { dataId, generation: 1, lineage: { ...lineage, lastFull: 0, takenAtMs: 0, ...changes } };
+}
 
 function backup(time: string, changes: Partial<CatalogEntry> = {}): CatalogEntry {
   const takenAtMs = Date.parse(time);
   return {
     ...{ id: time, clusterId: 'c', snapshotId: time, volume: 'db', stack: '', group: ['db'] },
     ...{ attempt: 'a', entries: 2, diskBytes: 3, bytes: 4, isWhole: true },
-    ...{ takenAtMs, storedAtMs: takenAtMs, ...changes },
+    ...{ takenAtMs, storedAtMs: takenAtMs, version: versionAt(time), ...changes },
   };
 }
 
@@ -25,7 +43,7 @@ function pair(time: string, changes: Partial<CatalogEntry> = {}): CatalogEntry[]
 
 function expired(entries: CatalogEntry[], keep: Partial<Retention>, volumes = ['db']): string[] {
   const expiry = { clusterId: 'c', volumes, keep: Retention.fromPartial(keep) };
-  return expiredBackups(entries, expiry, Date.parse('2030')).map(({ id }) => id);
+  return reviewBackups(entries, expiry, Date.parse('2030')).expired.map(({ id }) => id);
 }
 
 test('tags round-trip, and a short count marks a backup as partial', () => {
@@ -95,4 +113,86 @@ test('other clusters, owners and volumes are left alone', () => {
 test("the cluster's state expires without a volume", () => {
   const entries = ['2020', '2021'].map((time) => backup(time, { volume: '', group: [] }));
   assert.deepEqual(expired(entries, { last: 1 }, []), ['2020']);
+});
+
+/** With `keep last=1`: what is left, each with the reason why it is kept. */
+function remaining(entries: CatalogEntry[], more: Partial<Expiry> = {}): string {
+  const expiry = {
+    clusterId: 'c',
+    volumes: ['db', 'wal'],
+    keep: Retention.fromPartial({ last: 1 }),
+    ...more,
+  };
+  const { expired, kept } = reviewBackups(entries, expiry, Date.parse('2030'));
+  const reasonOf = ({ id, volume }: CatalogEntry) =>
+    kept.find((one) => one.backupId === id && one.volume === volume)?.reason;
+  return entries
+    .filter((entry) => !expired.includes(entry))
+    .map((entry) => [entry.id, KeptCopy_Reason[reasonOf(entry) as number]].join(' ').trim())
+    .join(', ');
+}
+
+const emptiedAfter = (time: string, full: string, files = 0) =>
+  backup(time, {
+    version: versionAt(time, {
+      lastFull: Date.parse(full) / 60_000,
+      size: { files, bytes: files },
+    }),
+  });
+
+test('the series of another data ID keeps its last backup', () => {
+  const next = (time: string) => backup(time, { version: versionAt(time, {}, 'y') });
+  assert.equal(
+    remaining([backup('2021'), backup('2022'), next('2023'), next('2024')]),
+    '2022 DIVERGED, 2024',
+  );
+});
+
+test('a rewound home whose count has overtaken the last backup does not expire it', () => {
+  const branches = [
+    { id: 'b', first: 1 },
+    { id: 'c', first: Date.parse('2021') / 60_000 + 1 },
+  ];
+  const rewound = backup('2023', { version: versionAt('2023', { branches }) });
+  assert.equal(remaining([backup('2021'), backup('2022'), rewound]), '2022 DIVERGED, 2023');
+});
+
+test('backups without a lineage go only by name', () => {
+  const old = ['2021', '2022'].map((time) => backup(time, { version: undefined }));
+  assert.equal(remaining([...old, backup('2023')]), '2021 UNKNOWN, 2022 UNKNOWN, 2023');
+  assert.equal(remaining([...old, backup('2023')], { named: ['2021'] }), '2022 UNKNOWN, 2023');
+});
+
+test('the last full backup of an emptied volume stays, unless the volume may shrink', () => {
+  const entries = [
+    backup('2021'),
+    backup('2022'),
+    emptiedAfter('2023', '2022'),
+    emptiedAfter('2024', '2022'),
+  ];
+  assert.equal(remaining(entries), '2022 EMPTIED, 2024');
+  assert.equal(remaining(entries, { mayShrink: ['db'] }), '2024');
+  const dismissed = [
+    { volume: 'db', reason: KeptCopy_Reason.EMPTIED, version: versionAt('2022'), backupId: '2022' },
+  ];
+  assert.equal(remaining(entries, { named: ['2022'], dismissed }), '2024');
+});
+
+test('a volume that is emptied again keeps one backup, the fullest', () => {
+  const twice = (files: number) => [
+    backup('2021'),
+    emptiedAfter('2022', '2021', files),
+    emptiedAfter('2023', '2022'),
+  ];
+  assert.equal(remaining(twice(10)), '2022 EMPTIED, 2023');
+  assert.equal(remaining(twice(9)), '2021 EMPTIED, 2023');
+});
+
+test('a kept backup keeps its group', () => {
+  const [db, wal] = pair('2022') as [CatalogEntry, CatalogEntry];
+  const { version } = emptiedAfter('2022', '2021');
+  assert.equal(
+    remaining([...pair('2021'), { ...db, version }, wal]),
+    '2021 EMPTIED, 2021, 2022, 2022',
+  );
 });

@@ -28,6 +28,7 @@ async function install(t: TestContext) {
   writeAt(pathOn(a, 'data', 'written'), MIB, 'changed');
   fs.chmodSync(pathOn(a, 'data', 'private'), 0o400);
   const mover = copierOf({ a, b });
+  await mover.check(move, signal);
   await mover.copy(move, { isFinal: true, signal, onProgress: () => {} });
   await mover.install(move, signal);
   assert.deepEqual(trees(b), trees(a));
@@ -55,3 +56,34 @@ test('a completed move ends the standby copy whose files it took', AS_ROOT, asyn
   assert.deepEqual(await b.standbys.list(), []);
   assert.deepEqual(trees(b), trees(a));
 });
+
+for (const moment of ['before', 'during']) {
+  test(
+    `a volume that is emptied ${moment} its move does not consume its standby copy`,
+    AS_ROOT,
+    async (t) => {
+      const { a, b, standbyTrees, sync, trees } = await standbyPair(t, ['data']);
+      fs.writeFileSync(pathOn(a, 'data', 'file'), 'good');
+      await sync('1');
+      const full = trees(a);
+      const mover = copierOf({ a, b });
+      const empty = () => fs.rmSync(pathOn(a, 'data', 'file'));
+      if (moment === 'before') empty();
+      await mover.check(move, signal);
+      if (moment === 'during') empty();
+      await mover.copy(move, { isFinal: true, signal, onProgress: () => {} });
+      if (moment === 'during')
+        await assert.rejects(mover.install(move, signal), /lost most of its files during the move/);
+      else {
+        await mover.install(move, signal);
+        const expected = b.volumes.stampOf('data') ?? assert.fail();
+        await b.volumes.stamps.change({
+          name: 'data',
+          expected,
+          desired: { ...expected, state: State.ACTIVE, transfer: '' },
+        });
+      }
+      assert.deepEqual(await standbyTrees(), full);
+    },
+  );
+}

@@ -4,6 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../../../common/async/clock.ts';
+import { dataVersionOf } from '../../../../../common/lineage.ts';
 import { punchHole } from '../../../../../worker/runtime/file-syscalls.ts';
 import fc from '../../../../support/fast-check.ts';
 import { applyEdits, someEdits } from '../transfer/edits.ts';
@@ -24,6 +25,7 @@ test('a standby copy is no volume until it is promoted, with all metadata', AS_R
       snapshotId: 'full',
       takenAtMs: 1,
       dataId: stamp?.id,
+      lineage: a.volumes.stampOf('data')?.lineage,
       generation: 1,
       bytes: volumes[0]?.bytes,
     },
@@ -144,7 +146,7 @@ test(
     const property = fc.asyncProperty(
       fc.array(round, { minLength: 3, maxLength: 5 }),
       async (rounds) => {
-        const { a, b, faults, sources, standbyTrees, sync, trees } = await standbyPair(t, ['data']);
+        const { a, b, faults, standbyTrees, sync, trees } = await standbyPair(t, ['data']);
         fs.mkdirSync(pathOn(a, 'data', 'd'));
         fs.writeFileSync(pathOn(a, 'data', 'b'), Buffer.alloc(1.2 * MIB, 'text'));
         let complete: unknown[] = [];
@@ -156,7 +158,7 @@ test(
           if (isShared && complete.length > 0) {
             await b.standbys.seed(
               'data',
-              sources()[0]?.dataId ?? '',
+              dataVersionOf(a.volumes.stampOf('data') ?? assert.fail()),
               join(b.dir, `seed${i}`),
               signal,
             );

@@ -39,7 +39,8 @@ export function idleSnapshots(volumes: Volumes): Snapshots {
     await writeIndex(dirOf(name), { rows });
     awaitNextCtime(dirOf(name));
     const { bytes, files } = summarize(mountpoint);
-    return { name, labels, bytes, files, stamp: volumes.stampOf(name) ?? assert.fail() };
+    const stamp = await volumes.stamps.countSnapshot(name, { bytes, files }, Date.now());
+    return { name, labels, bytes, files, stamp: stamp ?? assert.fail() };
   };
   return {
     async use({ id, volumes: sources }, _purpose, { signal }, action) {

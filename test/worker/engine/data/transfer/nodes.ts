@@ -70,7 +70,7 @@ export async function volumeNode(
     staging,
     logger,
     flushVolumes: nothing,
-    transfers: new VolumeTransfers({ volumes, staging, seeds: standbys }),
+    transfers: new VolumeTransfers({ clock, volumes, staging, seeds: standbys }),
   };
 }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import type { Transfer } from '../../../../../manager/index.ts';
-import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
+import { VolumeStamp_State as State, VolumeStamp } from '../../../../../proto/gen/swarm/volumes.ts';
 import { copierOf, type VolumeNode, volumeNode } from './nodes.ts';
 import { AS_ROOT } from './trees.ts';
 
@@ -60,7 +60,7 @@ test(
       state: State.OUTGOING,
       transfer: 'there',
     });
-    assert.deepEqual(b.volumes.stampOf(name), {
+    assert.deepEqual(VolumeStamp.fromPartial({ ...b.volumes.stampOf(name) }), {
       ...stamp,
       generation: 2,
       state: State.INCOMING,

@@ -2,7 +2,7 @@ import type { StoredBackup } from '../../common/backups/stored-backup.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 
 /** Whether a backup is the cluster's own, or an ancestor's from before the recovery. */
-export function isInLineage(
+export function isOwnOrInherited(
   { id, ancestors }: Pick<Cluster, 'id' | 'ancestors'>,
   { clusterId, takenAtMs }: Pick<StoredBackup, 'clusterId' | 'takenAtMs'>,
 ): boolean {

@@ -3,30 +3,34 @@ import { SwarmError } from '../../../../common/errors.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
 import { listOf, mapOf, object, optional, string } from '../../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../../common/storage/stored-format.ts';
-import { STAMP_SHAPE } from '../../volume/stamp-files.ts';
+import type { Lineage } from '../../../../proto/gen/swarm/volumes.ts';
+import { LINEAGE_SHAPE, STAMP_SHAPE } from '../../volume/stamp-files.ts';
 import type { Origin } from './frames.ts';
 
 /** Where a copy of a volume came from and went to. It tells a superseded copy from unrelated data. */
-export interface Lineage extends Origin {
+export interface Provenance extends Origin {
+  /** Of the backup that was downloaded. */
+  readonly lineage?: Lineage | undefined;
   /** The last final pass that read this copy, and the copy's fingerprint at that time. */
   readonly sent?: { readonly transfer: string; readonly fingerprint: string } | undefined;
 }
 
-const FORMAT = new StoredFormat<Lineage>({
-  shape: object<Lineage>({
+const FORMAT = new StoredFormat<Provenance>({
+  shape: object<Provenance>({
     labels: mapOf(string),
     stamp: optional(STAMP_SHAPE),
     transfers: listOf(string),
+    lineage: LINEAGE_SHAPE,
     sent: optional(object({ transfer: string, fingerprint: string })),
   }),
 });
 
 /** Beside `_data`, so that one rename replaces both. */
-export const lineagePath = (dir: string): string => join(dir, 'lineage.json');
+export const provenancePath = (dir: string): string => join(dir, 'lineage.json');
 
-/** A missing or unreadable file gives an empty lineage, which permits no overwrite. */
-export async function readLineage(dir: string): Promise<Lineage> {
-  const name = lineagePath(dir);
+/** A missing or unreadable file gives an empty provenance, which permits no overwrite. */
+export async function readProvenance(dir: string): Promise<Provenance> {
+  const name = provenancePath(dir);
   const text = await machineFiles.read(name);
   try {
     const damaged = (what: string) => new SwarmError('SWM_DAMAGED', what);
@@ -36,6 +40,6 @@ export async function readLineage(dir: string): Promise<Lineage> {
   }
 }
 
-export function writeLineage(dir: string, lineage: Lineage): Promise<void> {
-  return machineFiles.write(lineagePath(dir), JSON.stringify(FORMAT.stamp(lineage)), 0o600);
+export function writeProvenance(dir: string, provenance: Provenance): Promise<void> {
+  return machineFiles.write(provenancePath(dir), JSON.stringify(FORMAT.stamp(provenance)), 0o600);
 }

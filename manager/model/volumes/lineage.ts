@@ -1,0 +1,92 @@
+// What a home's lineage says about its standby copy and its backups. See docs/internals/lineage.md.
+
+import type { CopyVersion } from '../../../common/lineage.ts';
+import {
+  dataVersionOf,
+  descends,
+  LINEAGE_FEATURE_LEVEL,
+  wasEmptiedSince,
+} from '../../../common/lineage.ts';
+import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import {
+  KeptCopy_Reason as Reason,
+  VolumeStamp_State as State,
+} from '../../../proto/gen/swarm/volumes.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { raiseRequiredLevel, supportsLevel } from '../cluster-level.ts';
+import { stampOf } from './copy-state.ts';
+import { claimName } from './resolve-claim.ts';
+
+/** Whether this transaction may store lineages, which an older manager would drop. */
+export function storesLineage(tx: WriteTx): boolean {
+  if (!supportsLevel(tx, LINEAGE_FEATURE_LEVEL)) return false;
+  raiseRequiredLevel(tx, LINEAGE_FEATURE_LEVEL);
+  return true;
+}
+
+export function mayShrink(tx: ReadTx, volume: string): boolean {
+  const { assigned, declared } = tx.get('protection', volume) ?? {};
+  return Boolean(assigned?.snapshot?.mayShrink || declared?.snapshot?.mayShrink);
+}
+
+/** Whether the home has lost most of its files or bytes since `copy`, and no policy says that it may. */
+export function isEmptiedSince(
+  tx: ReadTx,
+  home: VolumeClaim,
+  copy: CopyVersion | undefined,
+): boolean {
+  const stamp = stampOf(home);
+  return (
+    Boolean(stamp && copy && wasEmptiedSince(dataVersionOf(stamp), copy)) &&
+    !mayShrink(tx, home.volume)
+  );
+}
+
+/** The volumes `NAME.replaced-ID` of a volume, unless a service has put them to use. */
+export function keptVolumesOf(tx: ReadTx, volume: string): VolumeClaim[] {
+  return tx
+    .find('claim', { keptOf: volume })
+    .filter(
+      ({ owners, isReleased, nodeId }) =>
+        owners.length === 0 && !isReleased && tx.get('node', nodeId),
+    );
+}
+
+/** Those of them that are the last full copy of what `home` has lost. */
+export function fullVolumesOf(tx: ReadTx, home: VolumeClaim): VolumeClaim[] {
+  return keptVolumesOf(tx, home.volume).filter(
+    ({ stamp }) =>
+      stamp?.kept?.reason === Reason.EMPTIED && isEmptiedSince(tx, home, stamp.kept.version),
+  );
+}
+
+/** The ID of the last full backup of what `home` has lost. */
+export function fullBackupOf(tx: ReadTx, home: VolumeClaim): string | undefined {
+  const { kept = [], last } = tx.get('protection', home.volume)?.backups ?? {};
+  return [...kept.filter(({ reason }) => reason === Reason.EMPTIED), last].find((one) =>
+    isEmptiedSince(tx, home, one?.version),
+  )?.backupId;
+}
+
+/** Whether a superseded copy has writes that `current` may lack. Until its node has looked, it may. */
+export function hasOwnWrites(claim: VolumeClaim, current: VolumeClaim): boolean {
+  const [stamp, successor] = [stampOf(claim), stampOf(current)];
+  if (stamp?.state !== State.SUPERSEDED || !successor || claim.isReleased || claim.isMissing)
+    return false;
+  const { lastWriteMs = Infinity, lineage } = stamp;
+  return (
+    lastWriteMs > (lineage?.takenAtMs ?? 0) ||
+    descends(dataVersionOf(successor), dataVersionOf(stamp)) !== 'yes'
+  );
+}
+
+/** The nodes that may have promoted or restored the volume since the state that the store was restored to. */
+export function unheardNodes(tx: ReadTx, { volume, stamp, isVerified }: VolumeClaim): Node[] {
+  if (isVerified || !stamp || !(stamp.lineage || tx.get('protection', volume))) return [];
+  return [...tx.all('node')].filter(({ predatesRestore }) => predatesRestore);
+}
+
+/** The command that puts the files of a kept volume back. */
+export function importCommand(tx: ReadTx, kept: VolumeClaim, home: VolumeClaim): string {
+  return `swarmctl volume export ${claimName(tx, kept)} | swarmctl volume import --force --stop ${claimName(tx, home)}`;
+}

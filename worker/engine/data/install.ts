@@ -1,0 +1,187 @@
+// The only code that replaces or deletes a volume's directory, or gives up a standby copy. Each function
+// checks its reason, and keeps what it cannot prove to be redundant. See docs/internals/lineage.md.
+
+import { mkdir, rename } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { keptName } from '../../../common/backups/kept-name.ts';
+import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { conflict } from '../../../common/errors.ts';
+import { dataVersionOf } from '../../../common/lineage.ts';
+import { syncDirectory } from '../../../common/storage/atomic-file.ts';
+import {
+  type KeptCopy,
+  KeptCopy_Reason as Reason,
+  type VolumeStamp,
+} from '../../../proto/gen/swarm/volumes.ts';
+import { exchangePaths } from '../../runtime/file-syscalls.ts';
+import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { checkVolumeName } from '../names.ts';
+import { removeTree } from '../tree/remove-tree.ts';
+import type { StampEntry } from '../volume/stamp-rules.ts';
+import type { DeleteReason, VolumeInfo, VolumesApi } from '../volume/types.ts';
+import type { CopySource } from './install-rules.ts';
+import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';
+
+/** The node's volumes, as this module needs them. */
+export interface VolumeTable extends VolumesApi {
+  readonly dir: string;
+  has(name: string): boolean;
+  inspectPlain(name: string): VolumeInfo;
+  directoryOf(name: string): string;
+  whileUnused<T>(name: string, action: () => Promise<T>): Promise<T>;
+  /** Stores the record of a volume, and writes its stamp into the directory that is about to become its own. */
+  prepare(volume: VolumeInfo, dir: string, entry: StampEntry): Promise<void>;
+}
+
+/** A complete copy beside the volumes. */
+export interface StagedCopy {
+  readonly name: string;
+  /** The parent of its `_data`. After the install it has what is left of the replaced volume. */
+  readonly dir: string;
+  readonly labels: VolumeInfo['labels'];
+  readonly source: CopySource;
+  /** The volume that is to keep the replaced files. If empty, files that would be lost are an error. */
+  readonly keptAs: string;
+  /** Its owner; by default, that of the replaced volume. */
+  readonly stack?: string | undefined;
+}
+
+/** A complete standby copy that is about to be overwritten or removed. */
+export interface RetiredCopy {
+  readonly name: string;
+  /** Its `_data`. */
+  readonly path: string;
+  readonly snapshotId: string;
+  readonly stamp: VolumeStamp;
+}
+
+/** Runs `action` while no container can start with any of the volumes. */
+export function whileAllUnused<T>(
+  volumes: VolumeTable,
+  [first, ...rest]: readonly { readonly name: string }[],
+  action: () => Promise<T>,
+): Promise<T> {
+  if (!first) return action();
+  return volumes.whileUnused(first.name, () => whileAllUnused(volumes, rest, action));
+}
+
+/** Throws unless `install` could keep what the copy replaces. */
+export async function checkInstallable(
+  volumes: VolumeTable,
+  { name, keptAs, source }: Pick<StagedCopy, 'name' | 'keptAs' | 'source'>,
+): Promise<void> {
+  if (isContained(name, volumes.stamps.get(name), source) || !(await hasFiles(volumes, name)))
+    return;
+  if (!keptAs) throw conflict(`volume ${name} is not empty`, 'Restore it under another name.');
+  checkVolumeName(keptAs);
+  await requireVacant(volumes, name, keptAs);
+}
+
+/**
+ * Within `whileAllUnused`: makes the copies the node's volumes. It can be repeated for those that a
+ * crash left out. All old files leave before the first swap, so no task finds a mix of old and new.
+ */
+export async function install(volumes: VolumeTable, copies: readonly StagedCopy[]): Promise<void> {
+  for (const copy of copies) await checkInstallable(volumes, copy);
+  for (const { name, keptAs, source, stack } of copies) {
+    const own = volumes.stamps.get(name);
+    if (isContained(name, own, source) || !(await hasFiles(volumes, name))) continue;
+    const kept = {
+      volume: name,
+      reason: Reason.DIVERGED,
+      version: own && dataVersionOf(own),
+      backupId: '',
+    };
+    const path = volumes.inspect(name).mountpoint;
+    await keep(volumes, { path, keptAs, kept, stack: stack ?? own?.origin?.stack });
+  }
+  for (const copy of copies) await swapIn(volumes, copy);
+}
+
+/**
+ * Turns a standby copy into the volume `NAME.replaced-ID`. Of the copies that are kept because the
+ * volume was emptied, only the fullest stays. Returns whether it has moved the files.
+ */
+export async function keepStandby(
+  volumes: VolumeTable,
+  { name, path, snapshotId, stamp }: RetiredCopy,
+  reason: Reason,
+): Promise<boolean> {
+  const kept = { volume: name, reason, version: dataVersionOf(stamp), backupId: '' };
+  const replaced = keptInPlaceOf(volumes, kept);
+  if (!replaced || !(await hasEntries(path))) return false;
+  await keep(volumes, {
+    path,
+    kept,
+    keptAs: keptName(name, snapshotId),
+    stack: stamp.origin?.stack,
+  });
+  for (const older of replaced) await volumes.remove(older, true, 'replaced');
+  return true;
+}
+
+/** Deletes a volume's directory, once `forget` has removed its record. */
+export async function deleteVolume(
+  volumes: VolumeTable,
+  { name, labels }: VolumeInfo,
+  reason: DeleteReason,
+  forget: () => Promise<void>,
+): Promise<void> {
+  if (reason === 'unused' && !volumes.stamps.isPrunable(name, labels))
+    throw conflict(`volume ${name} may have data that exists nowhere else`);
+  await forget();
+  const parent = HeldFile.at(volumes.dir);
+  await removeTree(parent, name).finally(() => parent.close());
+}
+
+export async function hasFiles(volumes: VolumeTable, name: string): Promise<boolean> {
+  return volumes.has(name) && hasEntries(volumes.inspectPlain(name).mountpoint);
+}
+
+async function hasEntries(path: string): Promise<boolean> {
+  const dir = unlessMissing(() => HeldFile.at(path));
+  return dir !== undefined && !(await dir.isEmpty().finally(() => dir.close()));
+}
+
+async function swapIn(
+  volumes: VolumeTable,
+  { name, dir, labels, source }: StagedCopy,
+): Promise<void> {
+  const volume = { ...(await volumes.create({ name, labels, isProvisional: true })), labels };
+  await stampInstalled(volumes.stamps, name, source, async (entry) => {
+    const own = volumes.directoryOf(name);
+    await volumes.prepare(volume, dir, entry);
+    await mkdir(own, { recursive: true });
+    exchangePaths(dir, own);
+    await Promise.all([syncDirectory(dirname(own)), syncDirectory(dirname(dir))]);
+  });
+}
+
+/**
+ * Makes `path` the files of a new volume that no slot uses and no prune removes, with one rename. Their
+ * volume is then missing rather than empty, so no pinned task starts with it after a crash.
+ */
+async function keep(
+  volumes: VolumeTable,
+  {
+    path,
+    keptAs,
+    kept,
+    stack,
+  }: { path: string; keptAs: string; kept: KeptCopy; stack: string | undefined },
+): Promise<void> {
+  await requireVacant(volumes, kept.volume, keptAs);
+  await volumes.whileUnused(keptAs, async () => {
+    const labels: Record<string, string> = stack ? { [STACK_LABEL]: stack } : {};
+    const { mountpoint } = await volumes.create({ name: keptAs, labels, isProvisional: true });
+    await volumes.stamps.separate(keptAs, kept);
+    await rename(path, mountpoint);
+    for (const dir of [volumes.directoryOf(keptAs), dirname(path)]) await syncDirectory(dir);
+  });
+}
+
+async function requireVacant(volumes: VolumeTable, name: string, keptAs: string): Promise<void> {
+  if (!(await hasFiles(volumes, keptAs))) return;
+  const message = `cannot keep the data of volume ${name}: volume ${keptAs} already exists`;
+  throw conflict(message, 'Remove that volume, and try again.');
+}
