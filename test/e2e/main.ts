@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fetchDocker } from '../bench/support/docker-engine.ts';
 import { checkoutOf } from '../compat/checkout.ts';
-import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASE_0_2_0, RELEASES } from '../compat/releases.ts';
 import { fetchDebianImage } from '../lab/debian-images.ts';
 import { quickRelease } from '../package/quick-release.ts';
 import { releasePackage } from '../package/revision.ts';
@@ -59,7 +59,12 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'routes-acme': ['pebble', 'pebble-challtestsrv'],
 };
 /** Their recorded state has IPv4 addresses. */
-const IPV4_ONLY = ['released-state', 'upgraded-state'];
+const IPV4_ONLY = [
+  'released-state',
+  'released-state-earlier',
+  'released-cluster-backup',
+  'upgraded-state',
+];
 /** .ci/run relies on this bound. */
 const FILE_TIMEOUT_MS = 1_200_000;
 
@@ -82,9 +87,10 @@ async function prepare(names: readonly string[]): Promise<void> {
   const sources = names.map((name) => readFileSync(join(directory, name), 'utf8')).join();
   if (/\/(bare-hosts|provisioning)\.ts/.test(sources)) systemImage();
   if (/\/(quick-release|provisioning)\.ts/.test(sources)) quickRelease();
-  if (sources.includes('/old-cluster.ts')) releasePackage(LAST_RELEASE);
+  if (names.includes('cluster-upgrade.test.ts')) releasePackage(LAST_RELEASE);
+  if (names.includes('cluster-upgrade-faults.test.ts')) releasePackage(RELEASE_0_2_0);
   if (names.some((name) => stem(name).startsWith('import'))) await fetchDocker();
-  for (const { commit } of RELEASES) {
+  for (const { commit } of values.long ? RELEASES : [LAST_RELEASE]) {
     try {
       checkoutOf(commit);
     } catch (error) {

@@ -13,6 +13,14 @@ import {
   USER_API_FLAGS,
 } from '../compat/state/level-2-checks.ts';
 import {
+  assertBackupRestores,
+  assertCanaryPolicyApplies,
+  assertRoutesServe,
+  assertStandbyPromotes,
+  assertStoppedStackStarts,
+  assertWakesAndSleeps,
+} from '../compat/state/level-3-checks.ts';
+import {
   assertAcceptsChanges,
   assertWorkloadRuns,
   recoverManager,
@@ -27,16 +35,16 @@ after(async () => skip || (await script('down')));
 async function boot(fixture: Fixture): Promise<Lab> {
   process.env['SWARMD_FLAGS'] = USER_API_FLAGS;
   const lab = await Lab.up({ workers: 1, swarm: false, registry: false, clocks: true });
-  const { writtenAt, unlockKey } = fixture.report();
-  // Ten minutes on: later than all that the fixture has, and earlier than any renewal.
-  const offset = Math.round((writtenAt - Date.now()) / 1000) + 600;
+  const { unlockKey, level3 } = fixture.report();
+  const offset = fixture.clockOffset();
+  if (level3) fixture.unpackRepository(lab);
   const start = async (host: string) => {
     await lab.verb('poweroff', host);
     const stateDir = lab.stateFile(host, '');
     rmSync(stateDir, { recursive: true });
     mkdirSync(stateDir);
     fixture.unpack(host, stateDir);
-    await lab.verb('clock', host, offset < 0 ? `${offset}` : `+${offset}`);
+    await lab.verb('clock', host, offset);
     await lab.verb('restart', host);
   };
   await Promise.all(lab.hosts.map(start));
@@ -50,7 +58,7 @@ async function changesSince(lab: Lab, recorded: Responses): Promise<string[]> {
 
 /** Boots this checkout on a fixture. Each test continues from the one before. */
 export function describeFixture(fixture: Fixture): void {
-  const { level2 } = fixture.report();
+  const { level2, level3 } = fixture.report();
   describe(`the state of ${fixture.name}`, { skip }, () => {
     let lab: Lab;
 
@@ -65,6 +73,10 @@ export function describeFixture(fixture: Fixture): void {
       test('has the audit records of both nodes', () => assertAuditKept(lab, level2));
     }
 
+    if (level3) {
+      test('serves its routes with the same certificates', () => assertRoutesServe(lab, level3));
+    }
+
     test('has every object as the release reported it', async () => {
       assert.deepEqual(await changesSince(lab, fixture.report().responses), []);
     });
@@ -77,6 +89,7 @@ export function describeFixture(fixture: Fixture): void {
         await recoverManager(lab, backup);
         await assertWorkloadRuns(lab);
         if (level2) await Promise.all([assertDataMounted(lab), assertTokensApply(lab, level2)]);
+        if (level3) await assertRoutesServe(lab, level3);
         await converges(async () =>
           // The backup was taken before the manager was locked.
           assert.deepEqual(await changesSince(lab, fixture.report().responses), [
@@ -90,7 +103,18 @@ export function describeFixture(fixture: Fixture): void {
       test('runs a cron job on the data of its last run', () => assertCronJobContinues(lab));
       test('rolls a stack back, with its data', () => assertStackRollsBack(lab));
       test("keeps a moved volume's old copy, and a removed service's data", () =>
-        assertUnusedVolumesKept(lab));
+        assertUnusedVolumesKept(lab, level3 !== undefined));
+    }
+
+    if (level3) {
+      describe('at once, since each mostly waits', { concurrency: true }, () => {
+        test('holds an update back by its canary policy', () => assertCanaryPolicyApplies(lab));
+        test('wakes an autoscaled service, which sleeps again', () => assertWakesAndSleeps(lab));
+        test('starts a stopped stack, with its sidecar and hook', () =>
+          assertStoppedStackStarts(lab));
+        test("restores a volume's backup, with its data", () => assertBackupRestores(lab));
+      });
+      test('promotes its standby copy, with its data', () => assertStandbyPromotes(lab, level3));
     }
 
     // Last, since it changes the container's state.

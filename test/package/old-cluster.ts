@@ -1,16 +1,17 @@
 import { readFileSync } from 'node:fs';
-import { LAST_RELEASE } from '../compat/releases.ts';
+import type { Release } from '../compat/releases.ts';
 import { lines } from '../e2e/lab.ts';
 import { configure, createGreeters, inMachine, install, joinSwarm } from './installation.ts';
 import type { Machine } from './machine.ts';
 import { releasePackage } from './revision.ts';
 
-/** Installs the last release by hand, with an edited swarmd.yaml, and runs a published service. */
+/** Installs a release by hand, with an edited swarmd.yaml, and runs a published service. */
 export async function formOldCluster(
   machines: readonly Machine[],
   managers: number,
+  release: Release,
 ): Promise<void> {
-  const deb = releasePackage(LAST_RELEASE);
+  const deb = releasePackage(release);
   const [first, ...others] = machines as [Machine, ...Machine[]];
   await Promise.all(
     machines.map(async (machine) => {

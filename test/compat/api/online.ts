@@ -13,7 +13,7 @@ import * as workload from './workload.ts';
 const { waitFor } = workload;
 const NGINX = `{${image('nginx')}}`;
 
-const PROMOTE = 'POST /volume-promotions/:name/start';
+const PROMOTE = 'POST /volume-promotions/:id/start';
 
 /** The entries that the daemons of a built checkout show in a lab; by default, of this checkout. */
 export async function observeOnline(checkout?: string): Promise<string[]> {
@@ -28,17 +28,21 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
   try {
     await node.readRoutes();
     await createSwarmObjects(node);
+    const hasRoutes = node.hasRoute('GET /routes');
+    if (hasRoutes) await createRoutedServices(node);
     await createEngineObjects(node);
     if (node.hasRoute('POST /volume-moves/create')) await moveVolume(node, cluster);
+    if (hasRoutes) await startCanary(node);
     if (node.hasRoute('GET /backups')) await backUpVolume(lab, node);
     if (node.hasRoute('GET /jobs')) await runCronJob(node);
     if (node.hasRoute('GET /stacks')) await deployStack(node);
     if (node.hasRoute('GET /stack-limits')) await limitStack(node);
-    if (node.hasRoute('GET /routes')) await serveRoute(lab, node);
+    if (hasRoutes) await serveRoute(lab, node);
     if (node.hasRoute('GET /webhooks')) await createWebhook(node);
     if (node.hasRoute('GET /users')) await createUser(node);
     if (node.hasRoute('GET /owners')) await handOver(node);
     if (node.hasRoute('GET /audit')) await node.must('GET /audit');
+    if (hasRoutes) await waitForPolicies(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);
     if (hasClusterApi) {
@@ -48,7 +52,11 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
         await cluster.must('GET /stacks/{shop}/volumes');
       await diagnoseHealthy(cluster);
       await fetchFromWorker(lab);
-      if (node.hasRoute(PROMOTE)) await protectWorkerVolume(lab, node);
+      if (node.hasRoute(PROMOTE)) {
+        await protectWorkerVolume(lab, node);
+        await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
+      }
+      if (hasRoutes) await node.must('POST /services/{canary}/promote');
       await blockHeartbeats(lab);
     }
     entries.push(...(await formatKeys(lab, node)), ...(await metrics(lab, node)));
@@ -74,7 +82,7 @@ async function createSwarmObjects(node: RecordingClient): Promise<void> {
   const hasPlans = node.hasRoute('POST /services/plan');
   if (hasPlans) await node.must('POST /services/plan', web);
   await node.must('POST /services/create', web);
-  if (node.hasRoute('GET /services/{id}/metrics')) await node.must('GET /services/{web}/metrics');
+  if (node.hasRoute('GET /services/:id/metrics')) await node.must('GET /services/{web}/metrics');
   const modes = {
     job: { ReplicatedJob: { MaxConcurrent: 1, TotalCompletions: 1 } },
     agent: { Global: {} },
@@ -162,7 +170,8 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await node.must('POST /backups/restore', { Volume: 'saved', DryRun: true });
   await complete('POST /backups/restore', { Volume: 'saved' });
   await complete('POST /backup-targets/{nas}/verify', {});
-  await node.must('GET /backups?volume=saved');
+  await complete('POST /backups/create', { Cluster: true });
+  await node.must('GET /backups');
   await node.must('GET /backup-runs');
   await node.must('GET /backup-targets');
   await node.must('GET /backup-targets/{nas}');
@@ -207,8 +216,6 @@ async function deployStack(node: RecordingClient): Promise<void> {
     for (const action of ['stop', 'start']) await node.must(`POST /services/{shop_idle}/${action}`);
     await node.must('GET /stacks/{shop}/services');
   }
-  if (node.hasRoute('POST /services/:id/promote'))
-    await node.send('POST /services/{shop_idle}/promote');
   if (node.hasRoute('POST /stacks/:id/uploads')) {
     await node.must('POST /stacks/{shop}/uploads', imageArchive(layerWith('')));
     await node.must('GET /stacks/{shop}/uploads');
@@ -256,9 +263,29 @@ async function limitStack(node: RecordingClient): Promise<void> {
   await node.must('DELETE /stacks/{limited}/limits');
 }
 
+/** Their policies take seconds to act, so other steps run before `waitForPolicies`. */
+async function createRoutedServices(node: RecordingClient): Promise<void> {
+  await node.must('POST /routes/config', { HTTPPort: 8780, TrustedProxies: ['192.0.2.0/24'] });
+  await node.must('POST /services/create', workload.canaryService(1));
+  await node.must('POST /services/create', workload.SLEEPING_SERVICE);
+}
+
+async function startCanary(node: RecordingClient): Promise<void> {
+  await waitFor(node.api, '/tasks?filters={"service":["canary"]}', /"State":"running"/);
+  await converges(async () => {
+    const { Version } = await node.must('GET /services/{canary}');
+    const update = `POST /services/{canary}/update?version=${Version.Index}`;
+    await node.must(update, workload.canaryService(2));
+  });
+}
+
+async function waitForPolicies(node: RecordingClient): Promise<void> {
+  await waitFor(node.api, '/services/canary', /"Phase":"awaiting_promotion"/);
+  await waitFor(node.api, '/services/sleeper', /"Sleeping":true/);
+}
+
 /** A redirect needs no task. */
 async function serveRoute(lab: Lab, node: RecordingClient): Promise<void> {
-  await node.must('POST /routes/config', { HTTPPort: 8780, TrustedProxies: ['192.0.2.0/24'] });
   await node.must('POST /services/create', {
     ...workload.pendingService('routed', { Replicated: { Replicas: 0 } }),
     Labels: { 'swarm.routes': 'host=www.shop.test,redirect=shop.test' },

@@ -116,6 +116,28 @@ export const PINNED_SERVICE = {
   },
 };
 
+const routedService = (Name: string, policy: object, container: object) => ({
+  Name,
+  Labels: { 'swarm.routes': `host=${Name}.test,port=80`, ...policy },
+  TaskTemplate: {
+    ContainerSpec: { Image: image('nginx'), StopSignal: 'SIGKILL', ...container },
+    Placement: { Constraints: ['node.role==manager'] },
+  },
+});
+
+export const canaryService = (revision: number) =>
+  routedService(
+    'canary',
+    { 'swarm.canary': 'steps=50,interval=5s,manual' },
+    { Env: [`REVISION=${revision}`] },
+  );
+
+export const SLEEPING_SERVICE = routedService(
+  'sleeper',
+  { 'swarm.autoscale': 'min=0,max=2,rps=50,idle=5s' },
+  {},
+);
+
 export const CONTAINER = {
   Image: image('nginx'),
   Labels,

@@ -17,6 +17,8 @@ export interface Report {
   readonly responses: Responses;
   /** Absent for releases below feature level 2. */
   readonly level2?: Level2Report;
+  /** Absent for releases below feature level 3. */
+  readonly level3?: Level3Report;
 }
 
 export interface Level2Report {
@@ -24,6 +26,15 @@ export interface Level2Report {
   readonly tokens: { readonly valid: string; readonly revoked: string };
   readonly audit: readonly string[];
 }
+
+export interface Level3Report {
+  /** SHA-256 fingerprints, by routed host. */
+  readonly certificates: Readonly<Record<string, string>>;
+  readonly standbyTakenAt: string;
+}
+
+/** The backup target's address. Each host has its own /srv, so only the manager reaches it. */
+export const REPOSITORY = '/srv/backups';
 
 /** Disk space that the engine sets aside, and what containerd's process leaves. */
 const EXCLUDED = ['reserve', 'containerd.log'];
@@ -50,6 +61,12 @@ export class Fixture {
     return JSON.parse(readFileSync(this.reportFile, 'utf8')) as Report;
   }
 
+  /** For `cluster.sh clock`. Ten minutes on: later than all that the fixture has, and earlier than any renewal. */
+  clockOffset(): string {
+    const seconds = Math.round((this.report().writtenAt - Date.now()) / 1000) + 600;
+    return seconds < 0 ? `${seconds}` : `+${seconds}`;
+  }
+
   /** Archives the state directory of a host that is off. */
   pack(lab: Lab, host: string): void {
     const excluded = EXCLUDED.map((name) => `--exclude=${name}`);
@@ -62,8 +79,17 @@ export class Fixture {
     execFileSync('tar', ['-xzf', this.#archive(host), ...TAR, '-C', target, ...members]);
   }
 
-  #archive(host: string): string {
-    return join(this.directory, `${host}.tar.gz`);
+  packRepository(lab: Lab): void {
+    const source = ['-C', lab.file(lab.manager, ''), `.${REPOSITORY}`];
+    execFileSync('tar', ['-czf', this.#archive('repository'), ...TAR, ...source]);
+  }
+
+  unpackRepository(lab: Lab): void {
+    this.unpack('repository', lab.file(lab.manager, ''));
+  }
+
+  #archive(name: string): string {
+    return join(this.directory, `${name}.tar.gz`);
   }
 }
 

@@ -30,7 +30,7 @@ export async function assertCronJobContinues(lab: Lab): Promise<void> {
   });
 }
 
-export async function assertUnusedVolumesKept(lab: Lab): Promise<void> {
+export async function assertUnusedVolumesKept(lab: Lab, hasStamps: boolean): Promise<void> {
   const run = (script: string) => lab.exec(lab.manager, 'sh', '-ec', script);
   await run(`${SERVICE} --name removed --mount src=orphan,dst=/data ${HTTPD}`);
   const oldCopy = await run('swarmctl volume inspect -f {{.Mountpoint}} moved');
@@ -39,9 +39,9 @@ export async function assertUnusedVolumesKept(lab: Lab): Promise<void> {
     const rows = await run(
       'swarmctl volume ls --cluster --format "{{.Name}} {{.Node}} {{.State}}"',
     );
-    // Not stale: 0.2.0 let containers write to the old copy, so it is not provably superseded.
+    // Without stamps it is not stale: 0.2.0 let containers write to the old copy, so it is not provably superseded.
     assert.deepEqual(rows.match(/^moved .*/gm), [
-      'moved manager unclaimed',
+      `moved manager ${hasStamps ? 'stale' : 'unclaimed'}`,
       'moved worker-1 owned',
     ]);
   });
@@ -71,6 +71,11 @@ async function assertStackRuns(lab: Lab, revision: number): Promise<void> {
   await prints(lab, 'shop_app', 'echo $(cat /shared/file /site/file)', 'worker-1: shared site');
 }
 
-function prints(lab: Lab, service: string, script: string, ...expected: string[]): Promise<void> {
+export function prints(
+  lab: Lab,
+  service: string,
+  script: string,
+  ...expected: string[]
+): Promise<void> {
   return converges(async () => assert.deepEqual(await inTasks(lab, service, script), expected));
 }

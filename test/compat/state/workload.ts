@@ -51,22 +51,6 @@ const DEPLOY_LATER = `
     --json '{"Image":"${IMAGE}","Cmd":["sh"],"HostConfig":{"Links":["created:other"]}}'
   ${SERVICE} --name bound --replicas 0 --network per-node -p 127.0.0.1:8060:80 ${HTTPD}`;
 
-/** The terms stay unagreed, so nothing contacts the directory. */
-const DEPLOY_ROUTES = `
-  echo a2V5 | swarmctl route config -d --constraint-add node.role==worker --http-port 8780 --https-port 8743 \\
-    --trusted-proxy-add 192.0.2.0/24 --proxy-protocol --acme-directory https://127.0.0.1:14000/dir \\
-    --acme-email admin@shop.test --acme-profile shortlived --acme-eab-key-id id --acme-eab-hmac-key-file -
-  ${SERVICE} --name routed --replicas 0 --route shop.test/api:80,strip-prefix,sticky,hsts ${HTTPD}
-  swarmctl cert renew shop.test`;
-
-/** Nothing is scheduled, so a fixture opens without its target. */
-const DEPLOY_BACKUPS = `
-  echo 'the backup password' | swarmctl backup target add --password-file - disk "$0"
-  swarmctl volume create --backup disk --backup-keep daily=7 --snapshot-max-pause 1m saved
-  swarmctl backup run saved
-  ${SERVICE} --name protected --replicas 0 \\
-    --mount source=later,target=/www,volume-label=swarm.volume.standby=1h ${HTTPD}`;
-
 /** API paths of the objects that `deployWorkload` creates. */
 export const WORKLOAD_PATHS = [
   '/swarm',
@@ -85,18 +69,6 @@ export async function deployLaterFeatures(lab: Lab): Promise<string[]> {
   await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_LATER);
   const networks = ['dual', 'template', 'per-node', 'sealed'].map((name) => `/networks/${name}`);
   return [...networks, '/containers/linked/json', '/services/bound'];
-}
-
-/** Requires feature level 3. Returns the API paths of the objects that it creates. */
-export async function deployRoutes(lab: Lab): Promise<string[]> {
-  await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_ROUTES);
-  return ['/services/routed', '/routes/config', '/certificates/root'];
-}
-
-/** Requires feature level 3. Returns the API paths of the objects that it creates. */
-export async function deployBackups(lab: Lab): Promise<string[]> {
-  await lab.exec(lab.manager, 'sh', '-ec', DEPLOY_BACKUPS, lab.file(lab.manager, 'backups'));
-  return ['/services/protected', '/volumes/saved'];
 }
 
 /** Fills a swarm of a manager and a worker with objects of every kind, and waits until they run. */

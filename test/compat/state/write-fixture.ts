@@ -6,14 +6,8 @@ import { checkoutOf } from '../checkout.ts';
 import { RELEASES } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
 import { deployLevel2Features, LEVEL_2_PATHS } from './level-2-workload.ts';
-import {
-  deployBackups,
-  deployLaterFeatures,
-  deployRoutes,
-  deployWorkload,
-  unlock,
-  WORKLOAD_PATHS,
-} from './workload.ts';
+import { deployLevel3Features, LEVEL_3_PATHS } from './level-3-workload.ts';
+import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
 async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
@@ -22,17 +16,14 @@ async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<R
   const isLevel2 = !RELEASES.slice(0, 2).some((release) => release.commit === commit);
   const level2 = isLevel2 ? await deployLevel2Features(lab) : undefined;
   if (level2) laterPaths.push(...LEVEL_2_PATHS);
-  if (!RELEASES.slice(0, 3).some((release) => release.commit === commit)) {
-    const set = 'stack limits set limited --replicas 4 --cpus 2 --memory 1g --ports 9000-9009';
-    await lab.swarmctl(lab.manager, ...set.split(' '));
-    laterPaths.push('/stacks/limited/limits', ...(await deployRoutes(lab)));
-    laterPaths.push(...(await deployBackups(lab)));
-  }
+  const isLevel3 = !RELEASES.slice(0, 3).some((release) => release.commit === commit);
+  const level3 = isLevel3 ? await deployLevel3Features(lab) : undefined;
+  if (level3) laterPaths.push(...LEVEL_3_PATHS);
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
   const responses = await fetchResponses(lab, [...WORKLOAD_PATHS, ...laterPaths]);
-  return { writtenAt: Date.now(), unlockKey, responses, level2 };
+  return { writtenAt: Date.now(), unlockKey, responses, level2, level3 };
 }
 
 async function upgradeTo(lab: Lab, commit: string, unlockKey: string): Promise<void> {
@@ -56,6 +47,7 @@ try {
   for (const commit of later) await upgradeTo(lab, commit, report.unlockKey);
   for (const host of lab.hosts) await lab.verb('poweroff', host);
   for (const host of lab.hosts) fixture.pack(lab, host);
+  if (report.level3) fixture.packRepository(lab);
   writeFileSync(fixture.reportFile, JSON.stringify(report, undefined, 2));
   execFileSync('npx', ['biome', 'format', '--write', fixture.reportFile]);
 } finally {

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { digestOf } from '../../../common/build/context-manifest.ts';
 import { checkoutOf } from '../../compat/checkout.ts';
-import { LAST_RELEASE } from '../../compat/releases.ts';
+import { RELEASE_0_2_0 } from '../../compat/releases.ts';
 import { CountingProxy } from '../../support/counting-proxy.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, REGISTRY, noLab as skip } from '../lab.ts';
@@ -43,7 +43,7 @@ async function filesWithSecret(): Promise<string> {
 before(async () => {
   if (skip) return;
   process.env['SWARMD_FLAGS'] = '--log-level debug';
-  lab = await Lab.up({ workers: 0, checkout: checkoutOf(LAST_RELEASE.commit) });
+  lab = await Lab.up({ workers: 0, checkout: checkoutOf(RELEASE_0_2_0.commit) });
   project.write('registries.conf', `[[registry]]\nlocation="${REGISTRY}"\ninsecure=true\n`);
   project.write(
     'storage.conf',
@@ -71,7 +71,7 @@ after(async () => {
   project.remove();
 });
 
-test('the last release gets a whole archive, and its images stay current', { skip }, async () => {
+test('release 0.2.0 gets a whole archive, and its images stay current', { skip }, async () => {
   project.compose({ services: { base: { build: 'base', scale: 0 } } });
   await cli('stack deploy shop');
   // The client is new from here on, and the daemon after its restart.

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { VERSION } from '../../../common/version.ts';
-import { LAST_RELEASE } from '../../compat/releases.ts';
-import { type BareHosts, bareHosts } from '../../package/bare-hosts.ts';
+import { RELEASE_0_2_0 } from '../../compat/releases.ts';
+import { type BareHosts, bareHosts, trustedImage } from '../../package/bare-hosts.ts';
 import { processes } from '../../package/installation.ts';
 import type { Machine } from '../../package/machine.ts';
 import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
@@ -12,7 +12,8 @@ import { quickRelease } from '../../package/quick-release.ts';
 import { releasePackage } from '../../package/revision.ts';
 import { converges, noLab } from '../lab.ts';
 
-const OLD = LAST_RELEASE.version;
+/** Its package does not depend on haproxy, so the upgrade needs a new dependency. */
+const OLD = RELEASE_0_2_0.version;
 const UPGRADE = ['swarmctl', 'cluster', 'upgrade'];
 const DROP_IN = '/etc/systemd/system/swarmd.service.d/fault.conf';
 const ONLY_OLD_STARTS = `[Service]
@@ -40,7 +41,7 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
     hosts = await bareHosts(3);
     [vm1, vm2, vm3] = hosts.machines as [Machine, Machine, Machine];
     await hosts.laptop.installClient(release);
-    await formOldCluster(hosts.machines, 1);
+    await formOldCluster(hosts.machines, 1, RELEASE_0_2_0);
     await vm1.run('swarmctl', 'swarm', 'update', '--autolock');
     spec = await clusterSpec(vm1);
     await hosts.laptop.run(
@@ -100,7 +101,7 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
     assert.deepEqual(await clusterSpec(vm1), spec);
 
     const wayBack = /apt-get install .*/.exec(text)?.[0].split(' ') ?? [];
-    vm2.write(`/swarm-ts_${OLD}_amd64.deb`, readFileSync(releasePackage(LAST_RELEASE)));
+    vm2.write(`/swarm-ts_${OLD}_amd64.deb`, readFileSync(releasePackage(RELEASE_0_2_0)));
     await vm2.run(...wayBack, '-y', '-o', 'Dpkg::Options::=--force-confold');
     await converges(async () => {
       assert.match(await hosts.laptop.run(...UPGRADE, '--dry-run'), /vm2 .* upgrade to/);
@@ -121,5 +122,14 @@ describe('cluster upgrade with faults', { skip: noLab }, () => {
     assert.deepEqual(await nodeVersions(vm1), [VERSION, OLD, VERSION]);
     await hosts.laptop.run(...UPGRADE);
     assert.deepEqual(await nodeVersions(vm1), [VERSION, VERSION, VERSION]);
+  });
+
+  test('routes work, which need the new feature level and the new dependency', async () => {
+    await assert.rejects(vm1.run('systemctl', 'is-active', 'haproxy'));
+    await vm1.run('swarmctl', 'route', 'config', '--http-port', '8080');
+    const route = ['--route', 'site.test:80,tls=off'];
+    await vm1.run('swarmctl', 'service', 'create', ...route, trustedImage('whoami'));
+    const request = ['curl', '-fsS', '-H', 'Host: site.test', 'http://vm3:8080/'];
+    assert.match(await hosts.laptop.run(...request), /host=/);
   });
 });

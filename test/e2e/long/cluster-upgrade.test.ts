@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VERSION } from '../../../common/version.ts';
-import { bareHosts, trustedImage } from '../../package/bare-hosts.ts';
+import { LAST_RELEASE } from '../../compat/releases.ts';
+import { bareHosts } from '../../package/bare-hosts.ts';
 import { processes } from '../../package/installation.ts';
 import type { Machine } from '../../package/machine.ts';
 import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
@@ -19,7 +20,7 @@ test('cluster upgrade from the last release fails no request and restarts no tas
   const [vm1, , , worker] = machines as [Machine, Machine, Machine, Machine];
   const onAll = (...command: string[]) => Promise.all(machines.map((each) => each.run(...command)));
   await laptop.installClient(release);
-  await formOldCluster(machines, 3);
+  await formOldCluster(machines, 3, LAST_RELEASE);
   await vm1.run('swarmctl', 'swarm', 'update', '--autolock');
   // As on Ubuntu, where apt restarts every service whose programs have changed.
   await worker.run('apt-get', 'install', '-y', '--no-install-recommends', 'needrestart');
@@ -73,25 +74,9 @@ test('cluster upgrade from the last release fails no request and restarts no tas
   const [backup = ''] = /\/var\/backups\S+/.exec(output) ?? [];
   assert.match(await leader.run('tar', '-tf', backup), /manifest/);
   assert.equal(await leader.run('stat', '-c', '%a', backup), '600');
-  await assert.rejects(vm1.run('systemctl', 'is-active', 'haproxy'));
 
   const invocations = () => onAll('systemctl', 'show', '-p', 'InvocationID', 'swarmd');
   const started = await invocations();
   assert.match(await laptop.run(...upgrade), /nothing to do/);
   assert.deepEqual(await invocations(), started);
-
-  // Routes need the new feature level and the new dependency.
-  await vm1.run('swarmctl', 'route', 'config', '--http-port', '8080');
-  await vm1.run(
-    'swarmctl',
-    'service',
-    'create',
-    '--route',
-    'site.test:80,tls=off',
-    trustedImage('whoami'),
-  );
-  assert.match(
-    await laptop.run('curl', '-fsS', '-H', 'Host: site.test', 'http://vm4:8080/'),
-    /host=/,
-  );
 });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
-import { deployBackups } from '../../compat/state/workload.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
 import { Tunnel } from '../dashboard/tunnel.ts';
@@ -53,8 +52,8 @@ describe('standby and backup policies', { skip: noLab }, () => {
     project = new ProjectDirectory();
     project.write('seed/file', 'seeded');
     lab = await Lab.up({ workers: 1 });
-    // Adds the target `disk`.
-    await deployBackups(lab);
+    const addTarget = 'echo the password | swarmctl backup target add --password-file - disk "$0"';
+    await lab.exec(lab.manager, 'sh', '-ec', addTarget, lab.file(lab.manager, 'backups'));
   });
   after(async () => {
     await lab?.down();

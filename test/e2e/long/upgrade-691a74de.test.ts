@@ -1,0 +1,3 @@
+// A rolling upgrade that skips a release.
+process.env['SWARM_E2E_UPGRADE_FROM'] = '691a74de';
+await import('../upgrade.test.ts');
