@@ -2,6 +2,7 @@ import { isListenWait } from '../../common/docker/task-errors.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { jobObstacle } from '../model/job-exclusion.ts';
 import { enlargeAdvice, findNetwork, isIngress } from '../model/networks.ts';
 import { exhaustedNetworkOf } from '../model/task-addresses.ts';
 import { stateOf } from '../model/tasks.ts';
@@ -52,6 +53,11 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
       text: `must wait: volume ${hold.volume} is held for ${hold.reason}`,
       advice: 'The wait ends by itself when that is over.',
     };
+  }
+  if (obstacle && obstacle === jobObstacle(tx, task)) {
+    const { problem, advice } = splitRemedy(obstacle);
+    const text = `must wait: ${problem}`;
+    return { ...base, kind: 'volume-held', severity: 'warning', text, advice };
   }
   if (obstacle || (pin && !error.startsWith('no suitable node'))) {
     const { problem, advice } = splitRemedy(obstacle ?? error);

@@ -34,6 +34,7 @@ import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { oneOffContainer, oneOffJob } from './job.ts';
 import { chooseReplica, requireDataAt } from './replica.ts';
+import { admitWriter } from './writers.ts';
 
 /** Stores the job with its only task. Unless it is detached, the task waits at READY for `startService`. */
 export async function createOneOff(
@@ -65,7 +66,9 @@ export async function createOneOff(
     requireDataAt(tx, service, task, replica);
     const joinedContainerId = replica.joined?.status?.container?.containerId ?? '';
     const { consoleSize, sidecar } = request;
-    tx.create('task', { ...task, oneOff: { joinedContainerId, consoleSize, sidecar } });
+    const oneOff = { joinedContainerId, consoleSize, sidecar };
+    const exclusion = admitWriter(tx, service, { ...task, oneOff });
+    tx.create('task', { ...task, oneOff: { ...oneOff, exclusion } });
     return job;
   });
   return { service: created };

@@ -148,6 +148,8 @@ export class ClusterState {
         this.#retryAll = true;
       } else this.#noteNode(change.object, change.type === 'update' ? change.old : undefined);
     } else if (change.kind === 'task') {
+      // Tasks may be waiting for this job.
+      if (change.object.oneOff?.exclusion) this.#retryAll = true;
       if (change.type === 'remove') this.#removeTask(change.object);
       else this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
     } else if (change.kind === 'volume' || change.kind === 'network' || mayUnpin(change)) {

@@ -1,5 +1,6 @@
 import type { Node, Task, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
+import { jobObstacle } from '../model/job-exclusion.ts';
 import { nodeName } from '../model/node-name.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
@@ -73,6 +74,7 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
   }
   const refusalOn = ownerRefusal(tx, task);
   obstacle ??= pinned.map(({ nodeId }) => refusalOn?.(nodeId)).find(Boolean);
+  obstacle ??= jobObstacle(tx, task);
   const found = located.filter(({ location }) => location.kind !== 'new');
   const own = found.filter(({ volume }) => volume.claim);
   return {

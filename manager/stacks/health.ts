@@ -7,6 +7,7 @@ import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/
 import { awakeMin, isSleeping } from '../model/autoscale.ts';
 import { activeCanary, rejectedCanary } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
+import { awaitedJobs } from '../model/job-exclusion.ts';
 import { jobOutcome } from '../model/jobs.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
@@ -128,7 +129,7 @@ function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: Heal
   const incomplete = slots.filter(
     (slot) => !slot.some((task) => stateOf(task) === TaskState.COMPLETE),
   );
-  return { ...counts, ...(crashLoop(incomplete, options) ?? waitingFor(tasks)) };
+  return { ...counts, ...(crashLoop(incomplete, options) ?? waitingFor(tx, tasks)) };
 }
 
 function serviceHealth(
@@ -196,7 +197,7 @@ function serviceHealth(
     };
   }
   const down = slots.filter((slot) => !slot.some((task) => isRunnable(task) && isRunning(task)));
-  return { ...counts, ...(crashLoop(down, options) ?? waitingFor(current)) };
+  return { ...counts, ...(crashLoop(down, options) ?? waitingFor(tx, current)) };
 }
 
 /** Slots beyond `min` that the autoscaler wants and no node takes. They must not fail a deploy. */
@@ -262,10 +263,15 @@ function crashLoop(
 }
 
 function waitingFor(
+  tx: ReadTx,
   tasks: readonly Task[],
 ): Pick<Health, 'state' | 'message' | 'failedTask' | 'isUnplaced'> {
   const unplaced = tasks.find(isUnplaced);
-  if (unplaced) return { state: 'updating', message: unplaced.status?.err, isUnplaced: true };
+  if (unplaced) {
+    // A wait for a job ends by itself, so it gets the rollout's whole timeout.
+    const isStuck = awaitedJobs(tx, unplaced).length === 0;
+    return { state: 'updating', message: unplaced.status?.err, isUnplaced: isStuck };
+  }
   const task = tasks.findLast((one) => isRunnable(one) && stateOf(one) < TaskState.RUNNING);
   if (!task) return { state: 'updating' };
   const { message = '' } = task.status ?? {};

@@ -35,6 +35,7 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
   if (stack) keys.push(`k${stack}`);
   switch (kind) {
     case 'task':
+      if ((object as Task).oneOff?.exclusion) keys.push('!');
       return [...keys, ...taskKeys(object as Task)];
     case 'service':
       return [...keys, ...new Set(serviceKeys(object as Service))];
@@ -105,6 +106,7 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   }
   if ('routeHost' in by) return { key: `u${by.routeHost}` };
   if ('hasRoutes' in by) return { key: '/' };
+  if ('excludesWriters' in by) return { key: '!' };
   if ('secretId' in by) return { key: `x${by.secretId}` };
   if ('configId' in by) return { key: `c${by.configId}` };
   if ('role' in by) return { key: `r${by.role}` };

@@ -78,6 +78,7 @@ export type Selector =
   | { readonly publishedPort: { readonly protocol: number; readonly port: number } } // services
   | { readonly routeHost: string } // services
   | { readonly hasRoutes: true } // services
+  | { readonly excludesWriters: true } // tasks of one-off jobs
   | { readonly secretId: string } // tasks and services
   | { readonly configId: string } // tasks and services
   | { readonly role: NodeRole }; // nodes, observed role

@@ -22,6 +22,7 @@ import type { Dial, ManagerConnection } from './connection.ts';
 import { ReservedDevices } from './container/devices.ts';
 import { ImagePuller } from './container/image-puller.ts';
 import { PortPoller } from './container/port-poller.ts';
+import { SecondWriters } from './container/second-writers.ts';
 import { sweepContainers } from './container/sweep.ts';
 import { TaskVolumes } from './container/task-volumes.ts';
 import { controllerFor } from './controller-for.ts';
@@ -109,6 +110,7 @@ export class Agent implements AgentApi {
   readonly #devices: ReservedDevices;
   readonly #volumeReporter: VolumeReporter;
   readonly #volumes: TaskVolumes;
+  readonly #secondWriters: SecondWriters;
   readonly #stopping = new AbortController();
   readonly #listeners = new Listeners<[state: SessionState]>();
   readonly attacher: Attacher;
@@ -161,6 +163,11 @@ export class Agent implements AgentApi {
       node: () => ({ id: init.nodeId, description: this.#description }),
       assignedTask: (id) => this.#worker.task(id),
       reported: (signal) => this.#volumeReporter.committed(signal),
+    });
+    this.#secondWriters = new SecondWriters({
+      engine,
+      clock,
+      assignedTask: (id) => this.#worker.task(id),
     });
     this.#worker = new Worker({
       db,
@@ -476,6 +483,7 @@ export class Agent implements AgentApi {
       poller: this.#poller,
       dependencies: this.#worker.assigned,
       volumes: this.#volumes,
+      secondWriters: this.#secondWriters,
       node: () => ({ id: nodeId, description: this.#description }),
     };
   }

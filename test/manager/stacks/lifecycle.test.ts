@@ -49,7 +49,11 @@ async function act(bench: StackBench, action: 'stop' | 'start' | 'restart', ...k
 }
 
 async function oneOff(bench: StackBench, key: string, init: Partial<CreateOneOffRequest> = {}) {
-  const request = CreateOneOffRequest.fromPartial({ serviceId: idOf(bench, key), ...init });
+  const request = CreateOneOffRequest.fromPartial({
+    serviceId: idOf(bench, key),
+    args: ['sh'],
+    ...init,
+  });
   const { service: job } = await bench.plane.control.createOneOff(request);
   await bench.plane.run(2_000);
   return job;

@@ -161,3 +161,34 @@ test('at the limit, the least recently used unpinned bind source loses its stamp
   assert.equal(volumes.stored.size, max);
   assert.equal(volumes.stored.has('/srv/1'), false);
 });
+
+test('a one-off job and a service never run the same command on the same data', async (t) => {
+  const { world, assign } = await setUp(t);
+  const start = (id: string, args: string[], isJob: boolean, source = 'data') => {
+    const mounts = [{ type: Type.VOLUME, source, target: '/data' }];
+    const container = { image: 'busybox', args, mounts };
+    return assign(id, [], {
+      spec: { runtime: { $case: 'container', container } },
+      serviceAnnotations: { name: id },
+      ...(isJob && { oneOff: {} }),
+    });
+  };
+  const statusOf = (id: string) => world.engine.ofTask(id)?.state.status;
+  await start('db', ['postgres'], false);
+  const refused = await start('second', ['postgres', '-p', '5433'], true);
+  assert.match(refused?.err ?? '', /second writer of data, beside db: use "swarmctl stack exec"/);
+  await start('client', ['psql'], true);
+  await start('client2', ['psql'], true);
+  await start('apart', ['postgres'], true, 'other');
+  assert.deepEqual(['client', 'client2', 'apart'].map(statusOf), Array(3).fill('running'));
+
+  world.engine.exit('db', 1);
+  await start('between', ['postgres'], true);
+  assert.match((await start('third', ['postgres'], true))?.err ?? '', /beside between/);
+  const waiting = await start('next', ['postgres'], false);
+  assert.match(waiting?.message ?? '', /waiting for the one-off job between/);
+  assert.equal(statusOf('next'), 'created');
+  world.engine.exit('between', 0);
+  await world.run(1_000);
+  assert.equal(statusOf('next'), 'running');
+});

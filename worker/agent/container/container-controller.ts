@@ -11,6 +11,7 @@ import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types
 import { type Controller, type Report, type StartOutcome, TemporaryError } from '../controller.ts';
 import { portStatus } from './port-status.ts';
 import { PortWatch, type PortWatchComponents } from './port-watch.ts';
+import type { SecondWriters } from './second-writers.ts';
 import { Sidecars } from './sidecars.ts';
 import { ephemeralVolumeOf } from './slot-volumes.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';
@@ -23,6 +24,7 @@ export interface ContainerControllerComponents
     'enableService' | 'disableService' | 'listeners' | 'setBackup'
   >;
   readonly logger: Logger;
+  readonly secondWriters: SecondWriters;
 }
 
 /** A task of containers: a main one and its sidecars. It ends only when all of them have stopped. */
@@ -58,7 +60,11 @@ export class ContainerController implements Controller {
   async start(signal: AbortSignal, report: Report): Promise<StartOutcome> {
     await this.#stoppingOnFailure(signal, async (ended) => {
       if (this.#isMarkStale()) await this.#applyMark();
-      await this.#main.start(ended);
+      await this.#components.secondWriters.start(
+        { task: this.#task, container: this.#main.require() },
+        { signal: ended, report },
+        () => this.#main.start(ended),
+      );
       this.#ports.follow(ended);
       await this.#sidecars.start(ended, report);
       await this.#sidecars.during(this.#untilReady(ended, report), ended);

@@ -1,0 +1,95 @@
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { conflict } from '../../../common/errors.ts';
+import { type Command, isDataServer, isSameCommand } from '../../../common/same-command.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import type { Container, EngineApi } from '../../engine/types.ts';
+import type { Report } from '../controller.ts';
+import { writtenBy } from './slot-volumes.ts';
+
+const RECHECK_MS = 500;
+
+export interface SecondWritersComponents {
+  readonly engine: EngineApi;
+  readonly clock: Clock;
+  /** Undefined for a task that is no longer assigned to this node. */
+  readonly assignedTask: (id: string) => Task | undefined;
+}
+
+interface Rival {
+  readonly name: string;
+  readonly data: string;
+}
+
+/**
+ * Keeps a one-off job and a service from running the same command on the same files. The managers check
+ * this too, but only the node knows an image's entrypoint and default command.
+ */
+export class SecondWriters {
+  readonly #components: SecondWritersComponents;
+  /** The containers of jobs that have passed the check, and may have no process yet. */
+  readonly #starting = new Set<string>();
+
+  constructor(components: SecondWritersComponents) {
+    this.#components = components;
+  }
+
+  /** Calls `start`. A job with a rival is refused, and a service's task waits for the job's end. */
+  async start(
+    { task, container }: { readonly task: Task; readonly container: Container },
+    { signal, report }: { readonly signal: AbortSignal; readonly report: Report },
+    start: () => Promise<void>,
+  ): Promise<void> {
+    if (container.state.status !== 'created') return start();
+    if (task.oneOff) return this.#startJob(container, start);
+    const isJob = (other: Container, { oneOff }: Task) => Boolean(oneOff) && this.#runs(other);
+    for (let shown: string | undefined; ; ) {
+      const rival = this.#rivalOf(container, isJob);
+      if (!rival) return start();
+      if (rival.name !== shown)
+        report(`waiting for the one-off job ${rival.name}, which writes to ${rival.data}`);
+      shown = rival.name;
+      await sleep(this.#components.clock, RECHECK_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
+  async #startJob(container: Container, start: () => Promise<void>): Promise<void> {
+    const rival = this.#rivalOf(container, (other, { oneOff, desiredState }) => {
+      if (desiredState > TaskState.COMPLETE) return false;
+      // Two jobs may well run the same shell or client.
+      if (oneOff) return this.#runs(other) && isDataServer(commandOf(other));
+      return this.#runs(other) || other.state.status === 'created';
+    });
+    if (rival) {
+      throw conflict(
+        `the command would start a second writer of ${rival.data}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first`,
+      );
+    }
+    this.#starting.add(container.id);
+    await start().finally(() => this.#starting.delete(container.id));
+  }
+
+  #rivalOf(
+    container: Container,
+    counts: (other: Container, task: Task) => boolean,
+  ): Rival | undefined {
+    const { engine, assignedTask } = this.#components;
+    const names = writtenBy(container).filter((name) => !engine.volumes.stamps.get(name)?.isRemote);
+    for (const other of names.length > 0 ? engine.list() : []) {
+      const task = other.id === container.id ? undefined : assignedTask(other.taskId);
+      const data = task && counts(other, task) && writtenBy(other).find((n) => names.includes(n));
+      if (data && isSameCommand(commandOf(container), commandOf(other)))
+        return { name: task.serviceAnnotations?.name ?? '', data };
+    }
+    return undefined;
+  }
+
+  #runs({ id, state }: Container): boolean {
+    return state.status === 'running' || state.status === 'paused' || this.#starting.has(id);
+  }
+}
+
+function commandOf({ config }: Container): Command {
+  return { entrypoint: config.Entrypoint ?? [], args: config.Cmd ?? [] };
+}
