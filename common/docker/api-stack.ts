@@ -94,6 +94,8 @@ export interface StackDeployRequest extends StackApplyOptions {
   readonly Prune?: boolean;
   /** Names of services that `Spec` lacks and `Prune` spares, such as those of inactive profiles. */
   readonly Keep?: readonly string[];
+  /** Names of volumes that must exist on some node before the stack starts to mount them. */
+  readonly ExternalVolumes?: readonly string[];
   readonly RollbackOnFailure?: boolean;
   /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
   readonly Force?: boolean;

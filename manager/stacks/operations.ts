@@ -25,6 +25,7 @@ import { writeOnce } from '../admission/write.ts';
 import { nameOf } from '../model/specs.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
+import { checkExternalVolumes } from './data/external-volumes.ts';
 import { healthOf } from './health.ts';
 import { SHARED_KINDS } from './leftovers.ts';
 import {
@@ -73,7 +74,9 @@ export function deployStack(
     refuseConflict(name, stack, options);
     const planning = planContext(context, name, false);
     const previous = stack && contentOf(planning.tx, stack.revisions.at(-1));
-    const plan = await slices.run(planDeploy(planning, request, previous));
+    const planned = await slices.run(planDeploy(planning, request, previous));
+    const unverified = await slices.run(checkExternalVolumes(planning, request));
+    const plan = { ...planned, warnings: [...planned.warnings, ...unverified] };
     const spec = {
       ...specOf(name, options),
       rollsBackOnFailure: sent.rollbackOnFailure,

@@ -32,10 +32,12 @@ interface Annotated {
  * The model as it is planned, with the stack's label on every object. Throws SWM_INVALID_ARGUMENT for
  * what is wrong with it as a whole; each object is validated by the write that stores it.
  */
-export function* checkedModel({ name, model, only, keep }: DeployStackRequest): Steps<StackModel> {
+export function* checkedModel(request: DeployStackRequest): Steps<StackModel> {
+  const { name, model, only, keep, externalVolumes } = request;
   about(`stack ${name}`, () => validateFileName(Annotations.fromPartial({ name })));
   if (!model?.services.length) throw invalid(`stack ${name} has no services`);
   checkLimit(LIMITS.stackServices, 'Keep', keep.length);
+  checkLimit(LIMITS.stackObjects, 'ExternalVolumes', externalVolumes.length);
   const { services, networks, secrets, configs } = model;
   const sum = (count: (service: StackService) => number) =>
     services.reduce((total, service) => total + count(service), 0);

@@ -20,6 +20,7 @@ export interface PreparedStack {
   readonly Spec: StackSpec;
   readonly Only?: readonly string[];
   readonly Keep: readonly string[];
+  readonly ExternalVolumes?: readonly string[];
 }
 
 /**
@@ -48,6 +49,9 @@ export async function prepareStack(
   const Keep = Object.keys(loaded.disabledServices)
     .map((key) => serviceName(loaded.project.name, key))
     .filter((name) => services.has(name));
+  const ExternalVolumes = Object.values(loaded.project.volumes ?? {})
+    .filter(({ external }) => external)
+    .map(({ name }) => name);
   const current = new Map(
     [...keys].map((key) => [key, imageOf(deployed.get(specs.get(key)?.Name ?? ''))]),
   );
@@ -71,6 +75,7 @@ export async function prepareStack(
     return {
       Spec: { ...stack, Services: first.fold(Services) },
       Keep,
+      ...(ExternalVolumes.length > 0 && { ExternalVolumes }),
       ...(options.service.length > 0 && {
         Only: [...keys].filter((key) => !first.mainKeys.has(key)),
       }),

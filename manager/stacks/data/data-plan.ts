@@ -25,6 +25,7 @@ import {
   type SurveyedSlot,
   surveyData,
 } from './data-survey.ts';
+import { formerStackWarnings } from './former-stack.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];
@@ -50,6 +51,7 @@ export function* planData(
   const after = draft === tx ? before : yield* surveyData(draft, stack);
   const { max } = CLUSTER_LIMITS.plannedMounts;
   const warnings = (yield* checkPlacement(before, after)).slice(0, max);
+  if (before.services.length === 0) warnings.push(...(yield* formerStackWarnings(stack, after)));
   const data = yield* unmountedRows(before, after);
   for (const service of after.services) data.push(...(yield* serviceRows(draft, service)));
   if (data.length > max) warnings.push(`the plan lists only ${max} of ${data.length} mounts`);

@@ -81,6 +81,7 @@ export function* deployRequestFromApi(
     },
     only: json.strings('Only'),
     keep: json.strings('Keep'),
+    externalVolumes: json.strings('ExternalVolumes'),
     prune: json.boolean('Prune'),
     rollbackOnFailure: json.boolean('RollbackOnFailure'),
     force: json.boolean('Force'),
