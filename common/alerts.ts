@@ -13,6 +13,7 @@ export type AlertKind =
   | 'job-failed'
   | 'job-blocked'
   | 'data-left-behind'
+  | 'data-unavailable'
   | 'standby-overdue'
   | 'standby-failed'
   | 'standby-promotable'

@@ -21,6 +21,7 @@ import { targetCheckAt, targetKeysOf } from './backup-conditions.ts';
 import type { Condition } from './condition.ts';
 import { allTargets, conditionsOf, type Target } from './conditions.ts';
 import { HoldDown } from './hold-down.ts';
+import { idleDataKeysOf } from './idle-data-conditions.ts';
 import { isFiring, lastSequence, subjectOf } from './outbox.ts';
 import { expiryCheckMs } from './route-conditions.ts';
 import { hostKey, routeKeysOf } from './route-keys.ts';
@@ -64,6 +65,7 @@ export class AlertEvaluator implements Controller {
     return tx.count('webhook') > 0
       ? [
           ...affectedBy(change, tx),
+          ...idleDataKeysOf(change, tx),
           ...routeKeysOf(change, tx),
           ...volumeKeysOf(change, tx),
           ...targetKeysOf(change, tx),

@@ -47,6 +47,7 @@ import {
   NOT_SERVING_MS,
   SLOT_STARTING_MS,
 } from './condition.ts';
+import { dataUnavailable } from './idle-data-conditions.ts';
 import { canaryFailed, isRolledBackByCanary, scaleLimited } from './policy-conditions.ts';
 import { certificateConditions, entryNodeFailed, routeNotServing } from './route-conditions.ts';
 import { volumeConditions, volumeOfSubject, volumeSubjectId } from './volume-conditions.ts';
@@ -75,6 +76,7 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'job-failed': 0,
   'job-blocked': 0,
   'data-left-behind': 0,
+  'data-unavailable': 30_000,
   'standby-overdue': 0,
   'standby-failed': 30_000,
   'standby-promotable': 30_000,
@@ -154,8 +156,9 @@ export function conditionsOf(
   const service = tx.get(type, id);
   if (!service || service.oneOff) return [];
   const { name } = serviceRef(service);
+  const ofData = dataUnavailable(tx, service, isFiring);
   // If a stop resolved this alert, the next start would raise it again.
-  if (service.stopped) return about(name, why(name), [canaryFailed(service, now)]);
+  if (service.stopped) return about(name, why(name), [canaryFailed(service, now), ofData]);
   // Only the explanations of `swarmctl why` need the nodes' load and the Raft members.
   const context: Context = { tx, now, nodes: new Map(), raft: { hasLeader: true, members: [] } };
   const found = isJob(service)
@@ -165,7 +168,7 @@ export function conditionsOf(
         updateFailed(context, service, isFiring),
         ...slotConditions(context, service, isFiring),
       ];
-  return about(name, why(name), [...found, dataLeftBehind(context, service)]);
+  return about(name, why(name), [...found, dataLeftBehind(context, service), ofData]);
 }
 
 function nodeDown(node: Node, isFiring: IsFiring): Found | undefined {

@@ -17,6 +17,7 @@ import type { Context } from './context.ts';
 import { serviceCopyFindings } from './copy-findings.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
 import { serviceRef, timestamp } from './describe.ts';
+import { isIdle, nextStartFinding } from './idle-data.ts';
 import { leftDataProblems } from './left-data.ts';
 import { explainPending } from './placement.ts';
 import { routeFindings } from './routes/route-findings.ts';
@@ -27,7 +28,7 @@ import { serviceStandbyFindings } from './standby-findings.ts';
 import { taskFindings } from './task-findings.ts';
 import { updateFinding } from './update-findings.ts';
 import { moveFindings } from './volume-findings.ts';
-import { nextRunFinding, waitingRun } from './waiting-runs.ts';
+import { waitingRun } from './waiting-runs.ts';
 
 type Slots = readonly (readonly Task[])[];
 
@@ -64,7 +65,9 @@ export function diagnoseTasks(
 ): Pick<Diagnosis, 'status' | 'findings'> {
   const object = serviceRef(service);
   const slots = slotsOf(context, service);
-  if (service.stopped) return { status: 'stopped', findings: [stoppedFinding(service)] };
+  const ofData = (isIdle(context.tx, service) && nextStartFinding(context.tx, service)) || [];
+  if (service.stopped)
+    return { status: 'stopped', findings: [ofData, stoppedFinding(service)].flat() };
   // The result of a one-off job concerns only its caller.
   if (service.oneOff) return { status: statusOf(context, service, slots), findings: [] };
   const problems = slots.flatMap((slot) => {
@@ -80,7 +83,7 @@ export function diagnoseTasks(
     taskFindings(context, object, problems),
     taskFindings(context, object, servingProblems(context, service, serving)),
     taskFindings(context, object, leftDataProblems(context, service)),
-    nextRunFinding(context, service) ?? [],
+    ofData,
     moveFindings(context, service),
     cronFindings(context, service),
   ].flat();

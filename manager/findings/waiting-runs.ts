@@ -1,15 +1,10 @@
-import { type Finding, START_BLOCKERS } from '../../common/findings.ts';
+import { START_BLOCKERS } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
-import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { isComplete, jobOutcome, latestIteration } from '../model/jobs.ts';
 import { isRunnable, isRunning, iterationOf } from '../model/tasks.ts';
-import { holdAgainst } from '../model/volumes/holds.ts';
-import { firstTask } from '../model/volumes/local-volumes.ts';
-import { filterContext } from '../scheduler/context.ts';
-import { volumeClaimFilter } from '../scheduler/filters/volume-claim.ts';
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
-import { serviceRef, splitRemedy } from './describe.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
 
@@ -37,22 +32,6 @@ export function waitingRun(context: Context, service: Service): WaitingRun | und
     return { number, completed: slots.filter(isComplete).length, problem };
   }
   return undefined;
-}
-
-/** Between runs a cron job has no task that could report unavailable data. */
-export function nextRunFinding({ tx }: Context, service: Service): Finding | undefined {
-  if (!service.cronStatus || activeRuns(service).length > 0) return undefined;
-  const task = { ...Task.fromPartial({}), ...firstTask(service) };
-  const filters = filterContext((read) => read(tx));
-  const reason = volumeClaimFilter.prepare(task, filters)?.explain?.(() => undefined);
-  const isHeld = filters
-    .volumeAffinity(task)
-    .pins.some(({ nodeId }) => holdAgainst(tx, task, nodeId));
-  if (!reason || isHeld) return undefined;
-  const { problem, advice } = splitRemedy(reason);
-  const summary = `the next run would wait: ${problem}`;
-  const object = serviceRef(service);
-  return { kind: 'volume-unavailable', severity: 'warning', object, summary, details: [], advice };
 }
 
 function unfinishedRuns({ tx }: Context, service: Service): number[] {
