@@ -176,7 +176,10 @@ test('a one-off job and a service never run the same command on the same data', 
   const statusOf = (id: string) => world.engine.ofTask(id)?.state.status;
   await start('db', ['postgres'], false);
   const refused = await start('second', ['postgres', '-p', '5433'], true);
-  assert.match(refused?.err ?? '', /second writer of data, beside db: use "swarmctl stack exec"/);
+  assert.match(
+    refused?.err ?? '',
+    /second writer of volume data, beside db: use "swarmctl stack exec"/,
+  );
   await start('client', ['psql'], true);
   await start('client2', ['psql'], true);
   await start('apart', ['postgres'], true, 'other');

@@ -1,6 +1,7 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { conflict } from '../../../common/errors.ts';
 import { type Command, isDataServer, isSameCommand } from '../../../common/same-command.ts';
+import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
@@ -80,7 +81,10 @@ export class SecondWriters {
       const task = other.id === container.id ? undefined : assignedTask(other.taskId);
       const data = task && counts(other, task) && writtenBy(other).find((n) => names.includes(n));
       if (data && isSameCommand(commandOf(container), commandOf(other)))
-        return { name: task.serviceAnnotations?.name ?? '', data };
+        return {
+          name: task.serviceAnnotations?.name ?? '',
+          data: isBindName(data) ? data : `volume ${data}`,
+        };
     }
     return undefined;
   }
