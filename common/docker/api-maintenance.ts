@@ -33,3 +33,9 @@ export interface RebalancePlan {
   readonly Moves: readonly RebalanceMove[];
   readonly Skipped: readonly { readonly Service: string; readonly Reason: string }[];
 }
+
+/** `GET /nodes/{id}/removal` and `GET /swarm/leave`. */
+export interface RemovalPreview {
+  /** One for each volume that the swarm would lose with the node, with the remedy. */
+  readonly Warnings: readonly string[];
+}

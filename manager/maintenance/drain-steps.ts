@@ -17,13 +17,14 @@ import type { NodeInfo } from '../scheduler/node-info.ts';
 import { schedule } from '../scheduler/schedule.ts';
 import type { ReadTx } from '../store/types.ts';
 import { remainingOn } from './remaining.ts';
-import { volumeStep } from './volume-steps.ts';
+import { type PreviewedMove, volumeStep } from './volume-steps.ts';
 
 /** Asks what a drain would do if it began now. */
 export interface DrainPreview {
   readonly moveVolumes: boolean;
   /** The other nodes. The previewed placements are added to them. */
   readonly nodes: readonly NodeInfo[];
+  readonly onMove?: (move: PreviewedMove) => void;
 }
 
 type Progress = Pick<DrainStep, 'State' | 'Message' | 'Hint'>;
@@ -46,7 +47,7 @@ export function drainSteps(tx: ReadTx, node: Node, preview?: DrainPreview): Drai
     loaded ??= Array.from(tx.all('node'), (other) => nodeInfoOf(tx, other));
     return loaded;
   };
-  const options = { moveVolumes, isPreview: preview !== undefined, nodes };
+  const options = { moveVolumes, isPreview: preview !== undefined, nodes, onMove: preview?.onMove };
   const steps = volumes.map((volume) => volumeStep(tx, node, volume, options));
   const moving = tasks.filter((task) => !staysForVolumes(tx, task, moveVolumes));
   moving.sort((a, b) => nameOf(a).localeCompare(nameOf(b), 'en', { numeric: true }));

@@ -12,7 +12,7 @@ import { BIND_HINT, moveGroup, planMove } from '../data/operations/sources/move/
 import { asReplacement } from '../model/mobility.ts';
 import { nodeName } from '../model/node-name.ts';
 import { ownerName } from '../model/volumes/claims.ts';
-import { isInTheWay } from '../model/volumes/copy-state.ts';
+import { hasStamps, isInTheWay } from '../model/volumes/copy-state.ts';
 import { firstTask } from '../model/volumes/local-volumes.ts';
 import { byLastWrite, isActive, phaseName } from '../model/volumes/moves.ts';
 import { describeData } from '../model/volumes/obstacles.ts';
@@ -25,9 +25,16 @@ import type { RemainingVolume } from './remaining.ts';
 
 export type VolumeTarget = { readonly nodeId: string } | { readonly problem: string };
 
+/** A move that the store allows. Its nodes may still refuse it. */
+export interface PreviewedMove
+  extends Pick<VolumeMove, 'volumes' | 'fromNodeId' | 'toNodeId' | 'isStamped'> {
+  readonly step: DrainStep;
+}
+
 interface StepOptions {
   readonly moveVolumes: boolean;
   readonly isPreview: boolean;
+  readonly onMove?: ((move: PreviewedMove) => void) | undefined;
   /** Lazy, because it reads every task of the swarm. */
   readonly nodes: () => readonly NodeInfo[];
 }
@@ -64,7 +71,16 @@ export function volumeStep(
   }
   const target = volumeTarget(tx, volume, options.nodes());
   if ('nodeId' in target) {
-    return { ...step, State: 'waiting', Message: `to ${nodeName(tx, target.nodeId)}` };
+    const [fromNodeId, toNodeId] = [node.id, target.nodeId];
+    const planned = { ...step, State: 'waiting', Message: `to ${nodeName(tx, toNodeId)}` } as const;
+    options.onMove?.({
+      step: planned,
+      volumes: moveGroup(tx, fromNodeId, [claim.volume]).volumes,
+      fromNodeId,
+      toNodeId,
+      isStamped: hasStamps(tx, fromNodeId) && hasStamps(tx, toNodeId),
+    });
+    return planned;
   }
   const Hint = 'Add or activate a node that suits the service and has no volume of this name.';
   return { ...step, State: 'blocked', Message: target.problem, Hint };

@@ -13,6 +13,7 @@ import { printNode } from '../output/node-pretty.ts';
 import { printTasks } from '../output/task-list.ts';
 import { printVersionWarnings } from '../output/version-warnings.ts';
 import { type DrainFlags, drain } from './node-drain.ts';
+import { confirmRemoval } from './node-removal.ts';
 
 interface NodeRow {
   readonly node: NodeObject;
@@ -113,9 +114,10 @@ export function register(program: Command, context: Context): void {
     .alias('remove')
     .description('Remove nodes from the swarm')
     .argument('<node...>')
-    .option('-f, --force', 'remove the node even if it is not down')
+    .option('-f, --force', 'remove the node even if it is not down, and ask no question')
     .action((names: string[], flags) =>
       forEachName(context, names, async (name) => {
+        await confirmRemoval(context, `/nodes/${name}/removal`, flags);
         await context.api.delete(`/nodes/${name}`, flags.force ? { force: 1 } : {});
         print(context, name);
       }),

@@ -3,7 +3,12 @@ import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
-import type { BackupExecutor, KnownVolume, StandbyCopier } from '../../manager/index.ts';
+import type {
+  BackupExecutor,
+  KnownVolume,
+  StandbyCopier,
+  VolumeCopier,
+} from '../../manager/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
@@ -42,6 +47,10 @@ export interface ApiComponents extends Pacing {
   readonly backupExecutor?: BackupExecutor | undefined;
   /** Has a home measure its volume before a promotion. */
   readonly standbyCopier?: StandbyCopier | undefined;
+  /** Asks both nodes whether they would accept a move, and changes nothing. */
+  readonly checkMove?: VolumeCopier['check'] | undefined;
+  /** The names of the volumes whose standby copies this node has. */
+  readonly standbyVolumes?: (() => Promise<string[]>) | undefined;
   readonly entryProxies?: FindProxies | undefined;
   /** The volumes of all nodes; undefined without the cluster API. */
   readonly clusterVolumes?:

@@ -1,4 +1,5 @@
 import type { DaemonContext } from '../daemon-context.ts';
+import { createMoveCheck } from '../membership/data-ports.ts';
 import { metricsRoute } from '../metrics/index.ts';
 import { recoveryOpener } from '../recovery/wiring.ts';
 import type { StaleMounts } from '../supervision/stale-mounts.ts';
@@ -22,6 +23,9 @@ export function createApi(
       audit,
       backupExecutor,
       standbyCopier,
+      standbyVolumes: async () =>
+        ((await parts.engine?.standbys.list()) ?? []).map(({ name }) => name),
+      checkMove: createMoveCheck(context),
       readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
       warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
       openRecovery: recoveryOpener(context),

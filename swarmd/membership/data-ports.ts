@@ -1,20 +1,17 @@
 import { systemClock } from '../../common/async/clock.ts';
-import type { DataPorts } from '../../manager/index.ts';
+import type { DataPorts, VolumeCopier } from '../../manager/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import { ResticExecutor } from '../node-rpc/backup-executor.ts';
-import { leaderNodeAccess } from '../node-rpc/leader-nodes.ts';
+import { type LeaderNodes, leaderNodeAccess } from '../node-rpc/leader-nodes.ts';
 import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
 import { NodeStandbyCopier } from '../node-rpc/standby-copier.ts';
+import { NodeVolumeCopier } from '../node-rpc/volume-copier.ts';
 import { createClusterArchiver } from '../recovery/wiring.ts';
 
 /** The adapters through which this daemon's manager reaches the nodes' data. */
 export function createDataPorts(context: DaemonContext): DataPorts {
-  const { parts, options } = context;
-  const nodes = {
-    hasClusterApi: options.clusterApi === 'true',
-    engines: () => parts.clusterApi?.engines,
-    manager: () => parts.node?.manager,
-  };
+  const { parts } = context;
+  const nodes = nodesOf(context);
   return {
     clusterArchiver: createClusterArchiver(context, leaderNodeAccess(nodes)),
     backupExecutor: new ResticExecutor({
@@ -24,5 +21,21 @@ export function createDataPorts(context: DaemonContext): DataPorts {
     }),
     standbyCopier: new NodeStandbyCopier(leaderNodeAccess(nodes)),
     volumeCopier: leaderVolumeCopier(nodes),
+  };
+}
+
+/** The check that begins a move, for a dry run: it prefetches no image. Undefined without the cluster API. */
+export function createMoveCheck(context: DaemonContext): VolumeCopier['check'] | undefined {
+  const nodes = nodesOf(context);
+  if (!nodes.hasClusterApi) return undefined;
+  const copier = new NodeVolumeCopier({ ...leaderNodeAccess(nodes), imagesOf: () => [] });
+  return (transfer, signal) => copier.check(transfer, signal);
+}
+
+function nodesOf({ parts, options }: DaemonContext): LeaderNodes {
+  return {
+    hasClusterApi: options.clusterApi === 'true',
+    engines: () => parts.clusterApi?.engines,
+    manager: () => parts.node?.manager,
   };
 }

@@ -1,9 +1,9 @@
 import { SwarmError } from '../../common/errors.ts';
 import type { ReadTx } from '../../manager/index.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../api/http/errors.ts';
 import type { ClusterCall, NodeResponses } from './cluster-call.ts';
 import { choose, type Found, FULL_ID, readReference } from './names.ts';
+import { currentTask } from './slot-task.ts';
 
 const CACHE_MAX = 20_000;
 
@@ -79,21 +79,18 @@ function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found 
   return { node, id, name: Name.replace(/^\//, '') };
 }
 
-/** Resolves `web.2`, or `web.NODE` for a global service, to the container of the running task. */
+/** Resolves `web.2`, or `web.NODE` for a global service, to the container of the slot's current task. */
 function taskOf(tx: ReadTx, { nodes }: ClusterCall, text: string): Found | undefined {
   const [, name, place] = /^(.+)\.([^.]+)$/.exec(text) ?? [];
-  if (!name || !place) return undefined;
-  for (const service of tx.find('service', { name })) {
-    for (const task of tx.find('task', { serviceId: service.id })) {
-      const node = nodes.find(({ id }) => id === task.nodeId);
-      const isMeant = task.slot
-        ? String(task.slot) === place
-        : [node?.id, node?.name].includes(place);
-      const id = task.status?.container?.containerId;
-      if (isMeant && node && id && task.status?.state === TaskState.RUNNING) {
-        return { node, id, name: text };
-      }
-    }
-  }
-  return undefined;
+  const [service] = name ? tx.find('service', { name }) : [];
+  if (!service) return undefined;
+  const nodeOf = (nodeId: string) => nodes.find(({ id }) => id === nodeId);
+  const slot = tx
+    .find('task', { serviceId: service.id })
+    .filter(({ slot: number, nodeId }) =>
+      number ? String(number) === place : [nodeId, nodeOf(nodeId)?.name].includes(place),
+    );
+  const task = currentTask(slot, (nodeId) => nodeOf(nodeId)?.isUp ?? false);
+  const [node, id] = [task && nodeOf(task.nodeId), task?.status?.container?.containerId];
+  return node && id ? { node, id, name: text } : undefined;
 }

@@ -77,7 +77,16 @@ testCases('nodes', [
   {
     args: ['node', 'rm', '-f', 'host10'],
     routes: { 'DELETE /nodes/host10': {} },
-    asked: ['DELETE /nodes/host10?force=1'],
+    asked: ['GET /nodes/host10/removal', 'DELETE /nodes/host10?force=1'],
+    stdout: 'host10\n',
+  },
+  {
+    args: ['node', 'rm', 'host10'],
+    routes: {
+      'GET /nodes/host10/removal': { json: { Warnings: ['host10 has the last copy'] } },
+      'DELETE /nodes/host10': {},
+    },
+    stderr: /^WARNING: host10 has the last copy\nThe files stay/,
     stdout: 'host10\n',
   },
   { args: ['node', 'inspect', '-f', '{{.ID}}', 'self'], routes, stdout: 'n1\n' },

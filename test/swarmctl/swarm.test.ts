@@ -176,7 +176,7 @@ testCases('the swarm', [
   {
     args: ['leave', '--force'],
     routes: { 'POST /swarm/leave': {} },
-    asked: ['POST /swarm/leave?force=1'],
+    asked: ['GET /swarm/leave', 'POST /swarm/leave?force=1'],
     stdout: 'Node left the swarm.\n',
   },
   {

@@ -12,6 +12,7 @@ import {
   updateSwarm,
   withFiles,
 } from '../../swarm/spec.ts';
+import { confirmRemoval } from '../node-removal.ts';
 
 const DEFAULT_LISTEN = '0.0.0.0:2377';
 
@@ -126,6 +127,7 @@ function addLeave(parent: Command, context: Context): void {
     .description('Leave the swarm')
     .option('-f, --force', 'leave even if this node is a manager, ignoring warnings')
     .action(async (flags) => {
+      await confirmRemoval(context, '/swarm/leave', flags);
       await context.api.post('/swarm/leave', { query: flags.force ? { force: 1 } : {} });
       print(context, 'Node left the swarm.');
     });

@@ -75,6 +75,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /swarm/backup': ['admin', 'swarm.backup'],
   'POST /swarm/init': ['admin', 'swarm.init'],
   'POST /swarm/join': ['admin', 'swarm.join'],
+  'GET /swarm/leave': ['admin', 'swarm.leave-preview'],
   'POST /swarm/leave': ['admin', 'swarm.leave'],
   'POST /swarm/unlock': ['admin', 'swarm.unlock'],
   'POST /swarm/update': ['admin', 'swarm.update'],
@@ -85,6 +86,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
 
   'GET /nodes': ['read', 'node.list', { redact: 'node' }],
   'GET /nodes/{id}': ['read', 'node.inspect', { redact: 'node' }],
+  'GET /nodes/{id}/removal': ['admin', 'node.removal-preview'],
   'GET /nodes/{id}/drain': ['read', 'node.drain-status', { redact: 'drain' }],
   'POST /nodes/{id}/drain': ['admin', 'node.drain'],
   'POST /nodes/{id}/update': ['admin', 'node.update'],

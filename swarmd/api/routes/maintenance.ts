@@ -8,15 +8,18 @@ import {
   drainSteps,
   loadNodes,
   nodeName,
+  type PreviewedMove,
   type ReadTx,
 } from '../../../manager/index.ts';
 import type { RebalanceResponse } from '../../../proto/gen/swarm/control.ts';
 import type { RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
+import { withNodeChecks } from '../drain-preview.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
+import { clientSignal } from '../http/stream-reply.ts';
 import { lookUp } from '../lookup.ts';
 
 export const maintenanceRoutes: RouteGroup = (app, components) => {
@@ -26,7 +29,7 @@ export const maintenanceRoutes: RouteGroup = (app, components) => {
     requireManager(node).read((tx) => drainStatus(tx, lookUp(tx, 'node', request.params.id))),
   );
 
-  app.post<ById>('/nodes/:id/drain', async (request): Promise<DrainStatus> => {
+  app.post<ById>('/nodes/:id/drain', async (request, reply): Promise<DrainStatus> => {
     const manager = requireManager(node);
     const query = new Query(request);
     const [moveVolumes, dryRun] = [query.flag('moveVolumes'), query.flag('dryRun')];
@@ -34,9 +37,13 @@ export const maintenanceRoutes: RouteGroup = (app, components) => {
     const slices = new TimeSlices(components, 'drain: load nodes');
     const all = await slices.run(loadNodes((read) => manager.readLocal(read)));
     const nodes = all.filter((info) => info.node.id !== nodeId);
-    const Steps = manager.readLocal((tx) =>
-      drainSteps(tx, lookUp(tx, 'node', nodeId), { moveVolumes, nodes }),
-    );
+    const moves: PreviewedMove[] = [];
+    const preview = { moveVolumes, nodes, onMove: (move: PreviewedMove) => moves.push(move) };
+    const steps = manager.readLocal((tx) => drainSteps(tx, lookUp(tx, 'node', nodeId), preview));
+    // A real move begins with the same checks.
+    const Steps = dryRun
+      ? await withNodeChecks(components, steps, moves, clientSignal(reply))
+      : steps;
     if (!dryRun) await fromManager(controlFor(manager, request).drainNode({ nodeId, moveVolumes }));
     const { State } = manager.readLocal((tx) => drainStatus(tx, lookUp(tx, 'node', nodeId)));
     return { State, Steps };

@@ -1,5 +1,6 @@
+import type { RemovalPreview } from '../../../common/docker/api-maintenance.ts';
 import type { MemberStatus, ReadTx } from '../../../manager/index.ts';
-import { nodeChanges } from '../../../manager/index.ts';
+import { lastCopyWarnings, nodeChanges } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
@@ -50,6 +51,14 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     );
     return reply.send();
   });
+
+  app.get<ById>(
+    '/nodes/:id/removal',
+    (request): Promise<RemovalPreview> =>
+      requireManager(node).read((tx) => ({
+        Warnings: lastCopyWarnings(tx, lookUp(tx, 'node', request.params.id).id),
+      })),
+  );
 
   app.delete<ById>('/nodes/:id', async (request, reply) => {
     const manager = requireManager(node);

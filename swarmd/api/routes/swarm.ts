@@ -1,5 +1,7 @@
+import type { RemovalPreview } from '../../../common/docker/api-maintenance.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { conflict, invalid, SwarmError } from '../../../common/errors.ts';
+import { lastCopyWarnings } from '../../../manager/index.ts';
 import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,
@@ -15,11 +17,14 @@ import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { leaveWarning } from '../leave-warning.ts';
+import { localCopyWarnings } from '../local-copies.ts';
 import { clusterOf } from '../lookup.ts';
 import type { InitRequest, JoinRequest, SwarmNodeApi } from '../node-api.ts';
 
 /** The swarm as a whole: making, joining, leaving, unlocking and configuring it. */
-export const swarmRoutes: RouteGroup = (app, { node }) => {
+export const swarmRoutes: RouteGroup = (app, components) => {
+  const { node } = components;
+
   app.post('/swarm/init', async (request, reply) => {
     const json = await readJson(request);
     warnOfIgnoredFields(reply, 'POST /swarm/init', json);
@@ -41,6 +46,14 @@ export const swarmRoutes: RouteGroup = (app, { node }) => {
     }
     await node.join(join);
     return reply.send();
+  });
+
+  app.get('/swarm/leave', async (): Promise<RemovalPreview> => {
+    const { localNodeState, nodeId } = node.state();
+    if (localNodeState === 'inactive') throw noSwarm();
+    // A local read, since a manager may be leaving a swarm that has no leader.
+    const recorded = node.manager?.readLocal((tx) => lastCopyWarnings(tx, nodeId));
+    return { Warnings: recorded ?? (await localCopyWarnings(components)) };
   });
 
   app.post('/swarm/leave', async (request, reply) => {

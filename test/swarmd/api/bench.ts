@@ -168,7 +168,10 @@ export interface Answer {
 }
 
 type ExtraComponents = Partial<
-  Pick<ApiComponents, 'audit' | 'backupExecutor' | 'clock' | 'entryProxies' | 'readRemoteAudit'>
+  Pick<
+    ApiComponents,
+    'audit' | 'backupExecutor' | 'checkMove' | 'clock' | 'entryProxies' | 'readRemoteAudit'
+  >
 >;
 
 /** `app.inject` has no listener to set a caller. */
