@@ -285,7 +285,7 @@ function stackRoute(fixtures: Fixtures): Route {
   const DependsOn = [{ Key: 'absent', Condition: 'healthy', Optional: true }];
   const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
   const bodies = [
-    { Only: [SUBJECT], Keep: [SUBJECT], BaseRevision: 0, Timeout: 60 },
+    { Only: [SUBJECT], Keep: [SUBJECT], ExternalVolumes: [SUBJECT], BaseRevision: 0, Timeout: 60 },
     service({ DependsOn, RegistryAuth, SidecarRegistryAuth: { side: RegistryAuth } }),
     ...['Secrets', 'Configs'].map((field) =>
       wrap(field, { Name: SUBJECT, Data: DATA, DataDigest: '' }),
