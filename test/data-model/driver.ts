@@ -8,10 +8,12 @@ export interface Accessor {
   readonly slot: number;
   /** Its task was replaced while its host was down, which has not heard of that yet. */
   readonly isReplaced?: boolean;
+  /** Set for a one-off job of `service`: the number in its `run` step. */
+  readonly job?: number | undefined;
 }
 
-/** A volume on one host. It holds a log, to which each write appends the writer's id. */
-export interface Copy {
+/** A volume on one host. It holds a log, to which each write appends a unique line. */
+export interface Found {
   readonly host: string;
   readonly volume: string;
   /** The log's first line, which tells unrelated data of one name apart. Empty without a log. */
@@ -19,8 +21,14 @@ export interface Copy {
   readonly length: number;
 }
 
+export interface Copy extends Found {
+  /** A backup has no host. */
+  readonly kind: 'volume' | 'standby' | 'backup';
+  readonly log: readonly string[];
+}
+
 /** What a container found in a volume, including its own write. Reporting a write acknowledges it. */
-export interface Access extends Copy {
+export interface Access extends Found {
   readonly by: Accessor;
   readonly isWrite: boolean;
 }
@@ -44,8 +52,28 @@ export interface Driver {
   /** Read from the disks, also from those of hosts without power. */
   copies(): Promise<Copy[]>;
   services(): Promise<ServiceState[]>;
+  /** The volumes that the plan of the last `disaster` restores, or names as lost. */
+  recoveryPlan?(): readonly string[];
   /** A line for each backup or restore that has not ended. */
   unfinishedRuns?(): Promise<string[]>;
   /** The volumes that lack their standby copy for no stated reason. */
   unprotected?(): Promise<string[]>;
+}
+
+export function copyOf(
+  kind: Copy['kind'],
+  host: string,
+  volume: string,
+  log: readonly string[],
+): Copy {
+  return { kind, host, volume, log, origin: log[0] ?? '', length: log.length };
+}
+
+export function describeCopy({ kind, host, volume }: Copy): string {
+  if (kind === 'backup') return `a backup of ${volume}`;
+  return `${kind === 'standby' ? 'the standby copy' : 'the volume'} ${host}/${volume}`;
+}
+
+export function nameOf({ id, service }: Accessor): string {
+  return `${service === '' ? 'container' : 'task'} ${id}`;
 }

@@ -1,4 +1,5 @@
 import { seededRandom } from '../support/seeded-random.ts';
+import { MishapEpisodes } from './mishap-episodes.ts';
 import {
   HOSTS,
   type HostChoice,
@@ -16,6 +17,9 @@ import { DB, OUTSIDE_STACK, PG, REPORT, SOLO, STACK_EXTRAS, TALLY } from './work
 type Drawn = Operation<HostChoice>;
 
 const STEPS = 18;
+/** Of the scenarios that have mishaps, and of the episodes in such a scenario. */
+const SHARE_WITH_MISHAPS = 0.6;
+const SHARE_OF_MISHAPS = 0.45;
 const ORDERS: readonly Order[] = ['stop-first', 'start-first'];
 /** The longest exceeds the time in which a silent node is marked down. */
 const DELAYS_MS = [0, 50, 300, 1_000, 2_500, 2_500, 4_000, 6_000];
@@ -67,6 +71,19 @@ class Generator {
     () => this.#restore(),
   ];
 
+  readonly #mishaps = new MishapEpisodes({
+    add: (operation, delayMs) => this.#add(operation, delayMs),
+    meanwhile: () => this.#meanwhile(),
+    deploy: () => this.#deploy('deploy', this.#file.services),
+    volume: () => this.#volume(),
+    stackService: (isFirst) => {
+      const services = this.#file.services.filter(({ isCron }) => !isCron);
+      return this.#pick(isFirst ? services.slice(0, 1) : services).name;
+    },
+    chance: (probability) => this.#chance(probability),
+    pick: (from) => this.#pick(from),
+  }).all;
+
   constructor(seed: number) {
     const random = seededRandom(Math.imul(seed, 0x9e3779b1));
     this.#seed = seed;
@@ -74,13 +91,17 @@ class Generator {
   }
 
   subset(): Scenario {
-    const enabled = this.#shuffled().slice(0, this.#pick([4, 8, 20]));
-    this.#queue = Array.from({ length: STEPS }, () => this.#pick(enabled));
+    const enabled = this.#shuffled(this.#episodes).slice(0, this.#pick([4, 8, 20]));
+    const mishaps = this.#shuffled(this.#mishaps).slice(0, this.#pick([1, 2, 9]));
+    const share = this.#chance(SHARE_WITH_MISHAPS) ? SHARE_OF_MISHAPS : 0;
+    this.#queue = Array.from({ length: STEPS }, () =>
+      this.#pick(this.#chance(share) ? mishaps : enabled),
+    );
     return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS, 0.2);
   }
 
   tour(): Scenario {
-    this.#queue = this.#shuffled();
+    this.#queue = this.#shuffled([...this.#episodes, ...this.#mishaps]);
     return this.#draw(1, Infinity, 0.7);
   }
 
@@ -240,8 +261,8 @@ class Generator {
     return this.#chance(0.65) ? { homeOf: volume } : this.#pick(HOSTS);
   }
 
-  #shuffled(): (() => void)[] {
-    const keyed = this.#episodes.map((episode) => ({ episode, key: this.#float() }));
+  #shuffled(episodes: readonly (() => void)[]): (() => void)[] {
+    const keyed = episodes.map((episode) => ({ episode, key: this.#float() }));
     return keyed.sort((a, b) => a.key - b.key).map(({ episode }) => episode);
   }
 

@@ -1,15 +1,24 @@
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { converges, inUrl, type Lab, lines } from '../e2e/lab.ts';
-import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
+import { type BeginAccess, type Copy, copyOf, type Driver, type ServiceState } from './driver.ts';
+import { ifMissing, LabForks, readLog } from './lab-forks.ts';
 import { openJournal, PROGRAM } from './lab-journal.ts';
-import { composeFile, serviceArguments, standaloneArguments } from './lab-specs.ts';
+import {
+  composeFile,
+  keyOf,
+  oneOffArguments,
+  serviceArguments,
+  standaloneArguments,
+} from './lab-specs.ts';
 import { HOSTS, type Operation, STACK } from './steps.ts';
-import { BIND_SOURCE } from './workloads.ts';
+import { BIND_SOURCE, groupOf } from './workloads.ts';
 
 class Refusal extends Error {}
 
+const TARGET = 'nas';
+const SIMULATOR_ONLY = 'only the simulator performs this step';
 const CONTAINER_COMMANDS = {
   'stop-containers': ['stop'],
   'start-containers': ['start'],
@@ -26,11 +35,13 @@ export class LabDriver implements Driver {
   readonly #nodeIds = new Map<string, string>();
   /** The hostnames of the standalone containers, by name. */
   readonly #containers = new Map<string, string>();
+  readonly #forks: LabForks;
   #names = 0;
 
   private constructor(lab: Lab, dir: string, begin: BeginAccess) {
     this.#lab = lab;
     this.#dir = dir;
+    this.#forks = new LabForks(() => this.#volumes(), dir);
     this.#closeJournal = openJournal(`${dir}/journal`, begin);
   }
 
@@ -63,19 +74,11 @@ export class LabDriver implements Driver {
     return setTimeout(ms);
   }
 
+  /** Only volumes: standby copies and backups are in the product's own formats. */
   async copies(): Promise<Copy[]> {
     const copies: Copy[] = [];
-    for (const host of HOSTS) {
-      const dir = this.#lab.stateFile(hostnameOf(host), 'volumes');
-      const names = await readdir(dir).catch(ifMissing([]));
-      const paths = new Map(names.map((name) => [name, `${dir}/${name}/_data`]));
-      paths.set(BIND_SOURCE, this.#lab.file(hostnameOf(host), BIND_SOURCE));
-      for (const [volume, path] of paths) {
-        if (!existsSync(path)) continue;
-        const log = lines(await readFile(`${path}/log`, 'utf8').catch(ifMissing('')));
-        copies.push({ host, volume, origin: log[0] ?? '', length: log.length });
-      }
-    }
+    for (const { host, volume, path } of await this.#volumes())
+      copies.push(copyOf('volume', host, volume, await readLog(`${path}/log`)));
     return copies;
   }
 
@@ -84,6 +87,7 @@ export class LabDriver implements Driver {
     const services: ServiceState[] = [];
     for (const row of lines(rows)) {
       const [name = ''] = row.split(' ');
+      if (name.includes('-run-')) continue;
       const replicas = Number(/ replicated \d+\/(\d+)/.exec(row)?.[1] ?? 1);
       const { stdout } = await this.#lab.trySwarmctl(this.#lab.manager, 'why', name);
       services.push({ name, replicas, reasons: stdout.replaceAll(/\s+/g, ' ') });
@@ -132,12 +136,32 @@ export class LabDriver implements Driver {
       case 'no-standby':
         return this.#manage('volume', 'update', '--no-standby', operation.volume);
       case 'promote':
-        // Refused for lack of --yes: only the simulator can mark the fork for the oracle.
-        return this.#manage('volume', 'promote', operation.volume);
+        return this.#install(operation.volume, 'volume', 'promote', '--yes');
+      case 'backup-policy':
+        await this.#addTarget();
+        return this.#manage(
+          'volume',
+          'update',
+          `--backup=${TARGET}`,
+          `--backup-keep=last=${operation.keep}`,
+          operation.volume,
+        );
       case 'back-up-volume':
-      case 'restore-volume':
-        // Refused for lack of a target, for the same reason.
+        await this.#addTarget();
         return this.#manage('backup', 'run', operation.volume);
+      case 'restore-volume':
+        await this.#addTarget();
+        return this.#install(operation.volume, 'backup', 'restore', '--yes', '--timeout=20s');
+      case 'down':
+        return this.#manage('stack', 'down', '--volumes', '--yes', '-p', STACK);
+      case 'stop':
+      case 'start':
+        return this.#manage('stack', operation.kind, '-p', STACK, keyOf(operation.service));
+      case 'run':
+        return this.#manage('stack', 'run', '-p', STACK, ...oneOffArguments(operation));
+      case 'sleep':
+      case 'disaster':
+        throw new Refusal(SIMULATOR_ONLY);
       case 'failover':
         return this.#failOver();
       case 'backup':
@@ -178,6 +202,29 @@ export class LabDriver implements Driver {
         return this.#join(hostname);
       case 'adopt':
         return this.#manage('volume', 'adopt', `${node}/${operation.volume}`);
+      case 'empty':
+        return rm(this.#lab.stateFile(hostname, `volumes/${operation.volume}/_data/log`), {
+          force: true,
+        });
+      case 'export':
+        return this.#manage(
+          'volume',
+          'backup',
+          '-f',
+          '-o',
+          this.#archive(operation.volume),
+          `${node}/${operation.volume}`,
+        );
+      case 'import': {
+        const { volume } = operation;
+        const flags = ['--stop', '--force', '-i', this.#archive(volume)];
+        return this.#forks.marking([volume], () =>
+          this.#manage('volume', 'restore', ...flags, `${node}/${volume}`),
+        );
+      }
+      case 'image':
+      case 'rewind':
+        throw new Refusal(SIMULATOR_ONLY);
       case 'prune':
         return this.#swarmctl(hostname, 'volume', 'prune', '--all', '--force');
       case 'remove-volume':
@@ -189,6 +236,41 @@ export class LabDriver implements Driver {
         return this.#swarmctl(hostname, 'run', '-d', `--name=${name}`, ...rest);
       }
     }
+  }
+
+  async #volumes(): Promise<{ host: string; volume: string; path: string }[]> {
+    const volumes = [];
+    for (const host of HOSTS) {
+      const dir = this.#lab.stateFile(hostnameOf(host), 'volumes');
+      for (const volume of await readdir(dir).catch(ifMissing([])))
+        volumes.push({ host, volume, path: `${dir}/${volume}/_data` });
+      const path = this.#lab.file(hostnameOf(host), BIND_SOURCE);
+      volumes.push({ host, volume: BIND_SOURCE, path });
+    }
+    return volumes.filter(({ path }) => existsSync(path));
+  }
+
+  #install(volume: string, ...command: string[]): Promise<void> {
+    return this.#forks.marking(groupOf(volume), () => this.#manage(...command, volume));
+  }
+
+  /** A recovered manager may not have it. */
+  async #addTarget(): Promise<void> {
+    if ((await this.#manage('backup', 'target', 'ls')).includes(TARGET)) return;
+    const password = `${this.#dir}/password`;
+    await writeFile(password, 'the password of the model test', { mode: 0o600 });
+    await this.#manage(
+      'backup',
+      'target',
+      'add',
+      `--password-file=${password}`,
+      TARGET,
+      `${this.#dir}/target`,
+    );
+  }
+
+  #archive(volume: string): string {
+    return `${this.#dir}/${volume}.tar`;
   }
 
   async #removeOldNodes(): Promise<void> {
@@ -265,11 +347,4 @@ export class LabDriver implements Driver {
 
 function hostnameOf(host: string): string {
   return host.replace('n', 'worker-');
-}
-
-function ifMissing<T>(fallback: T): (error: NodeJS.ErrnoException) => T {
-  return (error) => {
-    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return fallback;
-    throw error;
-  };
 }

@@ -1,5 +1,13 @@
 import { image } from '../e2e/lab.ts';
-import { isBind, type Mount, NEVER, STACK, type StackFile, type Workload } from './steps.ts';
+import {
+  isBind,
+  type Mount,
+  NEVER,
+  type Operation,
+  STACK,
+  type StackFile,
+  type Workload,
+} from './steps.ts';
 
 // In all of these, `dir` is the directory with the program and the journal.
 
@@ -32,7 +40,7 @@ function volumeLine(mount: Mount, index: number): string {
 }
 
 /** The key of a service or a volume in the Compose file. */
-function keyOf(name: string): string {
+export function keyOf(name: string): string {
   return name.slice(STACK.length + 1).replace(/-.*/, '');
 }
 
@@ -45,6 +53,22 @@ export function serviceArguments(workload: Workload, dir: string): string[] {
     `--name=${workload.name}`,
     ...mode,
     ...containerArguments(workload.mounts, environment(workload), dir),
+  ];
+}
+
+/** The arguments of `stack run`. */
+export function oneOffArguments({
+  service,
+  command,
+  job,
+}: Extract<Operation, { kind: 'run' }>): string[] {
+  const env = [`JOB=${job}`, 'ROUNDS=8'].map((variable) => `--env=${variable}`);
+  return [
+    '-d',
+    '--rm',
+    ...env,
+    keyOf(service),
+    ...(command === 'own' ? [] : [...COMMAND, 'migrate']),
   ];
 }
 

@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Copy, Driver } from './driver.ts';
+import { type Copy, copyOf, type Driver } from './driver.ts';
 import { Oracle } from './oracle.ts';
 import { ScenarioRun } from './scenario-run.ts';
 import { DB, SIDECAR } from './workloads.ts';
 
 const volume = 'app_vol';
-const copy = (host: string, length: number, origin = 'a'): Copy => ({
-  host,
-  volume,
-  origin,
-  length,
-});
+const copy = (host: string, length: number, origin = 'a'): Copy =>
+  copyOf(
+    'volume',
+    host,
+    volume,
+    Array.from({ length }, (_, index) => (index === 0 ? origin : `${origin}${index}`)),
+  );
 
 /** Each write is a task's name and the copy afterwards. */
 function after(...writes: (readonly [string, Copy])[]): Oracle {
@@ -84,4 +85,94 @@ test('a pinned task may change to a promoted copy, but not back, nor after going
   const by = { id: 'app_db.1.a', service: 'app_db', slot: 1 };
   for (const found of [copy('n1', 2), promoted[1]]) oracle.begin()({ ...found, by, isWrite: true });
   assert.equal(oracle.violation?.check, 'lost write');
+});
+
+const standby = (length: number, origin = 'a'): Copy => ({
+  ...copy('n2', length, origin),
+  kind: 'standby',
+});
+const kept = (length: number, origin = 'a'): Copy => ({
+  ...copy('n2', length, origin),
+  volume: `${volume}.replaced-1`,
+});
+const EMPTY = { kind: 'empty', host: 'n1', volume } as const;
+
+/** The home had 12 writes and its standby copy 10 when it was emptied. */
+async function emptied(): Promise<Oracle> {
+  const oracle = after(['app_db.1.a', copy('n1', 12)]);
+  const disks = [copy('n1', 12), standby(10)];
+  await oracle.checkDisks(async () => disks);
+  oracle.onRequest(EMPTY, disks);
+  await oracle.checkDisks(async () => [copy('n1', 0), standby(10)], 1_000);
+  return oracle;
+}
+
+async function verdictOn(oracle: Oracle, ...disks: Copy[]) {
+  await oracle.checkDisks(async () => disks);
+  return oracle.violation?.check;
+}
+
+test('the standby copy of an emptied home must be kept, unless a running task has refilled half of it', async () => {
+  const home = copy('n1', 5, 'b');
+  assert.equal(await verdictOn(await emptied(), home, standby(4, 'b')), 'last copy');
+  assert.equal(await verdictOn(await emptied(), home, standby(4, 'b'), kept(10)), undefined);
+  assert.equal(await verdictOn(await emptied(), home, standby(5, 'b')), undefined);
+  const restarted = await emptied();
+  const by = { id: 'app_db.1.b', service: 'app_db', slot: 1 };
+  restarted.begin()({ ...copy('n1', 1, 'b'), by, isWrite: true });
+  assert.equal(await verdictOn(restarted, home, standby(5, 'b')), 'last copy');
+});
+
+test('after a second emptying, one of the two full copies is enough', async () => {
+  const verdict = async (...remaining: Copy[]) => {
+    const oracle = await emptied();
+    await verdictOn(oracle, copy('n1', 2, 'b'), standby(2, 'b'), kept(10));
+    const disks = [copy('n1', 9, 'b'), standby(9, 'b'), kept(10)];
+    await verdictOn(oracle, ...disks);
+    oracle.onRequest(EMPTY, disks);
+    return verdictOn(oracle, copy('n1', 1, 'c'), standby(1, 'c'), ...remaining);
+  };
+  assert.equal(await verdict(kept(10)), undefined);
+  assert.equal(await verdict(kept(9, 'b')), undefined);
+  assert.equal(await verdict(), 'last copy');
+});
+
+test('a task may open a rewound home only if no snapshot is ahead, or a user has adopted it', () => {
+  const verdict = (snapshot: number, adopts = false) => {
+    const oracle = after(['app_db.1.a', copy('n1', 12)]);
+    const disks = [copy('n1', 5), standby(snapshot)];
+    oracle.onAccepted({ kind: 'rewind', host: 'n1' }, [copy('n1', 12), standby(snapshot)], disks);
+    if (adopts) oracle.onAccepted({ kind: 'adopt', host: 'n1', volume }, disks);
+    const by = { id: 'app_db.1.b', service: 'app_db', slot: 1 };
+    oracle.begin()({ ...copy('n1', 6), by, isWrite: true });
+    return oracle.violation?.check;
+  };
+  assert.equal(verdict(5), undefined);
+  assert.equal(verdict(6), 'lost write');
+  assert.equal(verdict(6, true), undefined);
+});
+
+test('a user answers a home that is behind with the newer copy, but only after a rewind', () => {
+  const message = `volume ${volume} is behind: run "swarmctl volume promote ${volume}", or "swarmctl volume adopt n1/${volume}"`;
+  const oracle = after(['app_db.1.a', copy('n1', 12)]);
+  const disks = [copy('n1', 5), standby(10)];
+  assert.equal(oracle.responseTo(message, [volume], disks), undefined);
+  oracle.onAccepted({ kind: 'rewind', host: 'n1' }, [copy('n1', 12), standby(10)], disks);
+  assert.deepEqual(oracle.responseTo(message, [volume], disks), { kind: 'promote', volume });
+});
+
+test('a one-off job may overlap with its service only with another command, and if that was not stopped', () => {
+  const verdict = (command: 'own' | 'other', isStopped: boolean) => {
+    const oracle = after();
+    if (isStopped) oracle.onAccepted({ kind: 'stop', service: DB.name }, []);
+    oracle.onRequest({ kind: 'run', service: DB.name, command, job: 1 });
+    const task = { id: 'app_db.1.b', service: DB.name, slot: 1 };
+    const job = { ...task, id: 'job', job: 1 };
+    for (const [index, by] of [job, task, job].entries())
+      oracle.begin()({ ...copy('n1', index + 2), by, isWrite: true });
+    return oracle.violation?.check;
+  };
+  assert.equal(verdict('other', false), undefined);
+  assert.equal(verdict('other', true), 'two writers');
+  assert.equal(verdict('own', false), 'two writers');
 });

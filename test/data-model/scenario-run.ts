@@ -1,5 +1,5 @@
 import type { Driver, ServiceState } from './driver.ts';
-import { DataViolation, type Oracle } from './oracle.ts';
+import type { Oracle } from './oracle.ts';
 import {
   describeOperation,
   HOSTS,
@@ -10,6 +10,7 @@ import {
   type Step,
   volumeOf,
 } from './steps.ts';
+import { DataViolation } from './violation.ts';
 import { WORKLOADS } from './workloads.ts';
 
 export interface ScenarioRunComponents {
@@ -19,6 +20,8 @@ export interface ScenarioRunComponents {
 }
 
 const POLL_MS = 2_000;
+/** Between two looks at the disks, so that the oracle sees every update of a standby copy. */
+const CHECK_MS = 500;
 const POLLS_MAX = 90;
 /** No design can know of a volume before its node has had the time to report it. */
 const REPORT_MS = 2_500;
@@ -27,6 +30,8 @@ const REPAIRS: Partial<Record<Kind, Kind>> = {
   drain: 'activate',
   'power-off': 'power-on',
   leave: 'join',
+  image: 'rewind',
+  rewind: 'power-on',
 };
 const RUNS_ON_HOST: readonly Kind[] = ['leave', 'join', 'prune', 'remove-volume', 'run-container'];
 
@@ -41,6 +46,9 @@ export class ScenarioRun {
   #joinedSinceBackup: Set<string> | undefined;
   /** The hosts whose node the recovered manager does not know. They have to join again. */
   readonly #unknown = new Set<string>();
+  readonly #imaged = new Set<string>();
+  /** The services that were ever stopped or asleep. */
+  readonly #rested = new Set<string>();
   #hasRecovered = false;
   #file: StackFile | undefined;
 
@@ -52,7 +60,11 @@ export class ScenarioRun {
     for (const { operation, delayMs } of steps) {
       const resolved = this.#resolve(operation);
       const ms = operation.kind === 'run-container' ? Math.max(delayMs, REPORT_MS) : delayMs;
+      if (resolved.kind === 'rewind' && this.#isPossible(resolved))
+        await this.#perform({ kind: 'power-off', host: resolved.host });
       await this.#perform(resolved, ms);
+      if (resolved.kind === 'disaster')
+        for (const host of HOSTS) await this.#perform({ kind: 'join', host });
       await this.#rejoinUnknown();
     }
     this.#components.log('-- repair');
@@ -79,14 +91,17 @@ export class ScenarioRun {
   #hostFor(kind: Kind, choice: HostChoice): string | undefined {
     if (typeof choice === 'string') return choice;
     if ('homeOf' in choice) return this.#components.oracle.homeOf(choice.homeOf);
-    const index = this.#outages.findLastIndex(({ repair }) => repair === kind);
+    const repairs = this.#outages.map(({ repair }) => repair);
+    const index = 'isEarliest' in choice ? repairs.indexOf(kind) : repairs.lastIndexOf(kind);
     return index < 0 ? undefined : this.#outages.splice(index, 1)[0]?.host;
   }
 
   #isPossible(operation: Operation): boolean {
-    if (operation.kind === 'recover') return this.#joinedSinceBackup !== undefined;
+    if (operation.kind === 'recover' || operation.kind === 'disaster')
+      return this.#joinedSinceBackup !== undefined;
     if (!('host' in operation)) return true;
     const { kind, host } = operation;
+    if (kind === 'rewind') return this.#imaged.has(host);
     if (kind === 'power-on') return this.#off.has(host);
     if (kind !== 'power-off' && !RUNS_ON_HOST.includes(kind)) return true;
     if (this.#off.has(host)) return false;
@@ -99,26 +114,45 @@ export class ScenarioRun {
     if (!this.#isPossible(operation)) return undefined;
     if ('file' in operation) this.#file = operation.file;
     const before = await driver.copies();
-    oracle.onRequest(operation);
+    await oracle.checkDisks(async () => before);
+    oracle.onRequest(operation, before);
     const refusal = await driver.perform(operation);
     const outcome = refusal === undefined ? '' : ` (refused: ${refusal})`;
     log(`${describeOperation(operation)}${outcome}${delayMs > 0 ? `; ${delayMs} ms` : ''}`);
     if (refusal === undefined) {
-      oracle.onAccepted(operation, before);
+      const after = await driver.copies();
+      oracle.onAccepted(operation, before, after);
+      if (operation.kind === 'disaster') oracle.onRecoveryPlan(driver.recoveryPlan?.() ?? []);
       this.#track(operation);
+      for (const host of this.#unawaitedAfter(operation)) oracle.onUnknownHost(host, after);
     }
     await this.#pass(delayMs);
     return refusal;
   }
 
+  /** The hosts for whose report recovered managers do not wait, as a result of `operation`. */
+  #unawaitedAfter(operation: Operation): string[] {
+    if (operation.kind === 'recover') return [...this.#unknown];
+    const isRemoval = operation.kind === 'leave' && operation.removesNode;
+    return isRemoval && this.#hasRecovered ? [operation.host] : [];
+  }
+
   #track(operation: Operation): void {
     const { kind } = operation;
+    if (kind === 'stop' || kind === 'sleep') this.#rested.add(operation.service);
+    if (kind === 'disaster') {
+      // The new cluster has no backup of its state yet.
+      this.#joinedSinceBackup = undefined;
+      for (const hosts of [this.#off, this.#unknown, this.#imaged]) hosts.clear();
+      for (const host of HOSTS) this.#left.add(host);
+    }
     this.#hasRecovered ||= kind === 'recover';
     if (kind === 'backup') this.#joinedSinceBackup = new Set();
     if (kind === 'recover')
       for (const host of this.#joinedSinceBackup ?? []) this.#unknown.add(host);
     if (!('host' in operation)) return;
     const { host } = operation;
+    if (kind === 'image') this.#imaged.add(host);
     if (kind === 'power-off') this.#off.add(host);
     if (kind === 'power-on') this.#off.delete(host);
     if (kind === 'leave') this.#left.add(host);
@@ -137,9 +171,14 @@ export class ScenarioRun {
 
   async #pass(ms: number): Promise<void> {
     const { driver, oracle } = this.#components;
-    await driver.pass(ms);
-    await oracle.checkDisks(() => driver.copies());
-    if (oracle.violation) throw oracle.violation;
+    let left = ms;
+    do {
+      const slice = Math.min(left, CHECK_MS);
+      left -= slice;
+      await driver.pass(slice);
+      await oracle.checkDisks(() => driver.copies(), slice);
+      if (oracle.violation) throw oracle.violation;
+    } while (left > 0);
   }
 
   async #repair(): Promise<void> {
@@ -150,6 +189,7 @@ export class ScenarioRun {
       await this.#until(async () => (await this.#perform({ kind: 'activate', host })) ?? '');
     }
     await this.#perform({ kind: 'remove-containers' });
+    for (const service of this.#rested) await this.#perform({ kind: 'start', service });
     // A recovered manager cannot tell that a node which never reports is a host that has joined again.
     if (this.#hasRecovered) await this.#perform({ kind: 'remove-old-nodes' });
   }
@@ -189,6 +229,8 @@ export class ScenarioRun {
       for (const service of services) if (await this.#isStuck(service)) stuck.push(service);
       for (const { name } of stuck) {
         if (workloadOf(name)?.isCron) await driver.perform({ kind: 'cron-run', service: name });
+        // The repair's start is refused while the stack is being deployed.
+        else if (this.#rested.has(name)) await this.#perform({ kind: 'start', service: name });
       }
       const absent = expected.filter((name) => !services.some((each) => each.name === name));
       return [

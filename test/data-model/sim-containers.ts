@@ -2,16 +2,22 @@ import { isRunnable } from '../../manager/model/tasks.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
 import type { VolumeAccess } from '../sim/cluster/sim-volumes.ts';
 import type { SimWorker } from '../sim/cluster/sim-worker.ts';
-import type { BeginAccess, Copy } from './driver.ts';
+import { type BeginAccess, copyOf } from './driver.ts';
 import { forked } from './forks.ts';
 import { WORKLOADS } from './workloads.ts';
 
 const ACCESS_INTERVAL_MS = 700;
+/** How often a one-off job accesses its volumes before it exits. */
+const ONE_OFF_ROUNDS = 8;
+const ONE_OFF = /-run-[^.]+/;
 const JOBS = WORKLOADS.filter(({ isCron }) => isCron).map(({ name }) => name);
 
 /** The programs in the simulated containers, and the standalone containers. */
 export class SimContainers {
   readonly #cluster: SimCluster;
+  /** By container name: the ticks for which a one-off job has run. */
+  readonly #rounds = new Map<string, number>();
+  #writes = 0;
   #names = 0;
   #forks = 0;
 
@@ -21,15 +27,10 @@ export class SimContainers {
     cluster.restic.onInstall = cluster.standbys.onPromote;
     for (const { name, engine } of cluster.workers) {
       engine.volumes.writesOnStop = true;
+      engine.volumes.lineOf = (entry) => `${entry}:${++this.#writes}`;
       engine.volumes.onAccess((access) => this.#report(name, access, begin));
     }
     this.#tick();
-  }
-
-  copies(): Copy[] {
-    return this.#cluster.workers.flatMap(({ name, engine }) =>
-      Array.from(engine.volumes.contents, ([volume, log]) => copyOf(name, volume, log)),
-    );
   }
 
   async run({ engine }: SimWorker, volume: string): Promise<void> {
@@ -58,6 +59,9 @@ export class SimContainers {
     for (const { engine } of this.#cluster.workers) {
       engine.volumes.accessAll();
       engine.exitWhere(({ name }) => JOBS.some((job) => name.startsWith(`${job}.`)), 0);
+      for (const { name } of engine.runningContainers().filter(({ name }) => ONE_OFF.test(name)))
+        this.#rounds.set(name, (this.#rounds.get(name) ?? 0) + 1);
+      engine.exitWhere(({ name }) => (this.#rounds.get(name) ?? 0) >= ONE_OFF_ROUNDS, 0);
     }
     this.#cluster.world.schedule(ACCESS_INTERVAL_MS, () => this.#tick());
   }
@@ -70,16 +74,13 @@ export class SimContainers {
   }
 
   #report(host: string, access: VolumeAccess, begin: BeginAccess): void {
-    const { entry, volume, found, isWritable: isWrite } = access;
+    const { entry, line, env, volume, found, isWritable: isWrite } = access;
     const id = `${entry}/${host}`;
-    const [service = '', slot = '0'] = id.includes('.') ? id.split('.') : [];
-    const copy = copyOf(host, volume, isWrite ? [...found, entry] : found);
+    const [service = '', slot = '0'] = id.includes('.') ? id.replace(ONE_OFF, '').split('.') : [];
+    const job = Number(env.find((variable) => variable.startsWith('JOB='))?.slice(4)) || undefined;
+    const copy = copyOf('volume', host, volume, isWrite ? [...found, line] : found);
     this.#cluster.world.log(host, 'access', `${id} finds ${found.length} writes in ${volume}`);
     const isReplaced = this.#forks > 0 && this.#isReplaced(access.taskName);
-    begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0, isReplaced } });
+    begin()({ ...copy, isWrite, by: { id, service, slot: Number(slot) || 0, isReplaced, job } });
   }
-}
-
-function copyOf(host: string, volume: string, log: readonly string[]): Copy {
-  return { host, volume, origin: log[0] ?? '', length: log.length };
 }

@@ -1,9 +1,12 @@
 import { SwarmError } from '../../common/errors.ts';
+import { withReplicas } from '../../manager/model/autoscale.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import { isUnfinished } from '../../manager/model/volumes/restores.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
+import { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
 import {
+  CreateOneOffRequest,
   DrainNodeRequest,
   MoveVolumeRequest,
   RebalanceRequest,
@@ -15,14 +18,18 @@ import { NodeSpec_Availability, type ServiceSpec } from '../../proto/gen/swarm/s
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { restore, type SimBackup, takeBackup } from '../sim/cluster/sim-backup.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import { recoverCluster } from '../sim/cluster/sim-disaster.ts';
 import type { SimManager } from '../sim/cluster/sim-manager.ts';
 import type { SimWorker } from '../sim/cluster/sim-worker.ts';
 import { Violation } from '../sim/world/world.ts';
 import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
+import { SimArchives } from './sim-archives.ts';
 import { SimContainers } from './sim-containers.ts';
-import { checkRestores, hasUnsettledRestore, requestRun } from './sim-restores.ts';
+import { SimDisks } from './sim-disks.ts';
+import { checkRestores, requestOnTarget, TARGET } from './sim-restores.ts';
 import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
-import { hasUnsettledPromotion, unprotectedVolumes } from './sim-standby-checks.ts';
+import { stackDown } from './sim-stack-down.ts';
+import { unprotectedVolumes } from './sim-standby-checks.ts';
 import { type Operation, STACK } from './steps.ts';
 
 const TIMEOUT_MS = 120_000;
@@ -32,15 +39,24 @@ const STANDBY_LABELS = { 'swarm.volume.standby': '3s' };
 export class SimDriver implements Driver {
   readonly #cluster: SimCluster;
   readonly #containers: SimContainers;
+  readonly #disks: SimDisks;
+  readonly #archives: SimArchives;
+  #recoveryPlan: readonly string[] = [];
   #backup: SimBackup | undefined;
 
   constructor(cluster: SimCluster, begin: BeginAccess) {
     this.#cluster = cluster;
     this.#containers = new SimContainers(cluster, begin);
+    this.#disks = new SimDisks(cluster);
+    this.#archives = new SimArchives(cluster);
     checkRestores(cluster);
   }
 
   async perform(operation: Operation): Promise<string | undefined> {
+    // No time passes in a mishap, so that the oracle knows exactly what it has destroyed.
+    if (operation.kind === 'empty')
+      return void this.#disks.empty(this.#worker(operation.host), operation.volume);
+    if (operation.kind === 'rewind') return void this.#disks.rewind(this.#worker(operation.host));
     await this.#untilLeader();
     let outcome: { readonly error?: unknown } | undefined;
     this.#request(operation).then(
@@ -59,21 +75,27 @@ export class SimDriver implements Driver {
   }
 
   async copies(): Promise<Copy[]> {
-    return this.#containers.copies();
+    return this.#disks.copies();
+  }
+
+  recoveryPlan(): readonly string[] {
+    return this.#recoveryPlan;
   }
 
   async services(): Promise<ServiceState[]> {
     await this.#untilLeader();
     return this.#view((tx) =>
-      Array.from(tx.all('service'), ({ id, spec }) => ({
-        name: spec?.annotations?.name ?? '',
-        replicas: spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : 1,
-        reasons: tx
-          .find('task', { serviceId: id })
-          .filter(({ desiredState }) => desiredState <= TaskState.COMPLETE)
-          .flatMap(({ status }) => status?.err || [])
-          .join('; '),
-      })),
+      [...tx.all('service')]
+        .filter(({ oneOff }) => !oneOff)
+        .map(({ id, spec }) => ({
+          name: spec?.annotations?.name ?? '',
+          replicas: spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : 1,
+          reasons: tx
+            .find('task', { serviceId: id })
+            .filter(({ desiredState }) => desiredState <= TaskState.COMPLETE)
+            .flatMap(({ status }) => status?.err || [])
+            .join('; '),
+        })),
     );
   }
 
@@ -126,17 +148,36 @@ export class SimDriver implements Driver {
         return control.updateVolumePolicies({ ...operation, labels: {}, remove: ['standby'] });
       case 'promote':
         return control.promoteVolume(operation);
+      case 'down':
+        return stackDown(this.#cluster);
+      case 'disaster':
+        return this.#recoverCluster();
+      case 'stop':
+        return control.stopService({ serviceId: this.#service(operation.service).id });
+      case 'start':
+        return control.startService({ serviceId: this.#service(operation.service).id });
+      case 'sleep':
+        return this.#sleep(operation.service);
+      case 'run':
+        return control.createOneOff(
+          CreateOneOffRequest.fromPartial({
+            serviceId: this.#service(operation.service).id,
+            args: operation.command === 'own' ? [] : ['migrate'],
+            env: [`JOB=${operation.job}`],
+            isDetached: true,
+            removesOnExit: true,
+          }),
+        );
+      case 'backup-policy':
       case 'back-up-volume':
       case 'restore-volume':
-        return requestRun(control, operation);
+        return requestOnTarget(control, operation);
       case 'failover':
         return this.#failOver(this.#leader);
       case 'backup':
-        this.#requireSettledForks();
         this.#backup = await takeBackup(this.#leader);
         return undefined;
       case 'recover':
-        this.#requireSettledForks();
         return restore(this.#cluster, this.#backup as SimBackup);
       default:
         return this.#containers.applyToAll(operation.kind);
@@ -170,6 +211,12 @@ export class SimDriver implements Driver {
         return this.#cluster.rejoin(worker);
       case 'adopt':
         return this.#control.adoptVolume({ volume: operation.volume, nodeId });
+      case 'image':
+        return this.#disks.takeImage(worker);
+      case 'export':
+        return this.#archives.export(worker, operation.volume);
+      case 'import':
+        return this.#archives.import(worker, operation.volume);
       case 'prune':
         return worker.pruneVolumes();
       case 'remove-volume':
@@ -187,12 +234,23 @@ export class SimDriver implements Driver {
     }
   }
 
-  /** A store that forgets a promotion cannot keep tasks off the old copy while the new one's host is down. */
-  #requireSettledForks(): void {
-    if (this.#view((tx) => hasUnsettledPromotion(this.#cluster, tx)))
-      throw new SwarmError('SWM_CONFLICT', 'skipped: a promotion has not reached both disks');
-    if (this.#view(hasUnsettledRestore))
-      throw new SwarmError('SWM_CONFLICT', 'skipped: a restore has not reached the disks');
+  async #recoverCluster(): Promise<void> {
+    this.#disks.replaceAll();
+    const plan = await recoverCluster(this.#cluster, this.#backup as SimBackup, TARGET);
+    this.#recoveryPlan = [...plan.Volumes, ...plan.LostVolumes].map(({ Name }) =>
+      Name.replace(/^[^/]+\//, ''),
+    );
+  }
+
+  /** Writes what the autoscaler does for an idle service, since no entry node reports requests here. */
+  async #sleep(name: string): Promise<void> {
+    const { id } = this.#service(name);
+    await this.#leader.life!.store.update((tx) => {
+      const service = tx.get('service', id);
+      if (!service?.spec || service.stopped) return;
+      const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 1_000 });
+      tx.update('service', { ...service, spec: withReplicas({ ...service.spec, autoscale }, 0) });
+    });
   }
 
   #failOver(leader: SimManager): void {

@@ -15,25 +15,33 @@ import {
   BackupTargetSpec,
   BackupRun_Phase as Phase,
   StartRestoreRequest,
-  BackupRun_Type as Type,
 } from '../../proto/gen/swarm/backups.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
 import { Violation } from '../sim/world/world.ts';
+import type { Operation } from './steps.ts';
 
-const TARGET = BackupTargetSpec.fromPartial({
+export const TARGET = BackupTargetSpec.fromPartial({
   annotations: { name: 'nas' },
   address: '/mnt/nas',
   password: 'password',
 });
 
 /** Adds the target first, since a recovered store may be older than it. */
-export async function requestRun(
+export async function requestOnTarget(
   control: ControlApi,
-  { kind, volume }: { kind: string; volume: string },
+  operation: Extract<Operation, { kind: 'backup-policy' | 'back-up-volume' | 'restore-volume' }>,
 ): Promise<unknown> {
   await control.createBackupTarget({ spec: TARGET }).catch((error) => {
     if (!isSwarmError(error, 'SWM_CONFLICT')) throw error;
   });
+  const { kind, volume } = operation;
+  if (kind === 'backup-policy') {
+    const labels = {
+      'swarm.volume.backup': 'nas',
+      'swarm.volume.backup.keep': `last=${operation.keep}`,
+    };
+    return control.updateVolumePolicies({ volume, labels, remove: [] });
+  }
   if (kind === 'back-up-volume') return control.startBackup({ volume, target: '' });
   return control.startRestore(StartRestoreRequest.fromPartial({ volume }));
 }
@@ -58,15 +66,6 @@ export function checkRestores({ storeOracle, restic }: SimCluster): void {
         checkOutcome(tx, change.object, restic.installedBy(restoreJob(change.object)));
     }
   });
-}
-
-/** Whether a restore is running, or the disks have yet to learn its outcome. */
-export function hasUnsettledRestore(tx: ReadTx): boolean {
-  const isRestamping = (volume: string) =>
-    tx.find('claim', { volume }).some(({ desiredStamp }) => desiredStamp);
-  return [...tx.all('backupRun')].some(
-    (run) => run.type === Type.RESTORE && (isUnfinished(run) || namesOf(run).some(isRestamping)),
-  );
 }
 
 function checkOutcome(tx: ReadTx, run: BackupRun, installed: readonly string[]): void {

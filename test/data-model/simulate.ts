@@ -4,11 +4,12 @@ import { outcomeOf, type RunInit, type RunResult } from '../sim/run.ts';
 import { Trace } from '../sim/world/trace.ts';
 import { World } from '../sim/world/world.ts';
 import { drawScenario } from './generator.ts';
-import { DataViolation, Oracle } from './oracle.ts';
+import { Oracle } from './oracle.ts';
 import { ScenarioRun } from './scenario-run.ts';
 import { shrink } from './shrink.ts';
 import { SimDriver } from './sim-driver.ts';
 import { HOSTS, type Scenario } from './steps.ts';
+import { DataViolation } from './violation.ts';
 
 export interface ScenarioResult extends RunResult {
   /** The operations as they were performed. */

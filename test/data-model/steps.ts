@@ -36,6 +36,25 @@ export type Operation<Host = string> =
   | { readonly kind: 'deploy' | 'rename'; readonly file: StackFile; readonly prune: boolean }
   | { readonly kind: 'rollback' | 'remove-stack' | 'rebalance' }
   | { readonly kind: 'failover' | 'backup' | 'recover' }
+  /** `stack down --volumes` */
+  | { readonly kind: 'down' }
+  /** Every machine is lost, and `backup recover` builds a cluster from the last `backup` and the repository. */
+  | { readonly kind: 'disaster' }
+  /** Backups on request, of which the last `keep` are retained. */
+  | { readonly kind: 'backup-policy'; readonly volume: string; readonly keep: number }
+  /** `start` also wakes a service. */
+  | { readonly kind: 'stop' | 'sleep' | 'start'; readonly service: string }
+  /** `stack run`, with the service's own command or another. `job` is unique in a scenario. */
+  | {
+      readonly kind: 'run';
+      readonly service: string;
+      readonly command: 'own' | 'other';
+      readonly job: number;
+    }
+  /** `empty` deletes a volume's files. `import` restores the tar archive of the last `export` of that name. */
+  | { readonly kind: 'empty' | 'export' | 'import'; readonly host: Host; readonly volume: string }
+  /** `rewind` cuts the power, and writes the host's last `image` back to its disk. */
+  | { readonly kind: 'image' | 'rewind'; readonly host: Host }
   /** `node rm` of the node IDs that hosts had before they joined again. */
   | { readonly kind: 'remove-old-nodes' }
   | { readonly kind: 'release'; readonly copy: string }
@@ -58,7 +77,12 @@ export type Operation<Host = string> =
 export type Kind = Operation['kind'];
 
 /** Resolved when the step runs, since the generator cannot know where the scheduler puts the data. */
-export type HostChoice = string | { readonly homeOf: string } | { readonly isPrevious: true };
+export type HostChoice =
+  | string
+  | { readonly homeOf: string }
+  /** The host of the last, or the first, fault that this kind of step repairs. */
+  | { readonly isPrevious: true }
+  | { readonly isEarliest: true };
 
 export interface Step {
   readonly operation: Operation<HostChoice>;
@@ -75,6 +99,10 @@ export interface Scenario {
 
 export function isBind({ volume }: Mount): boolean {
   return volume.startsWith('/');
+}
+
+export function isOfStack(name: string): boolean {
+  return name.startsWith(`${STACK}_`);
 }
 
 export function volumeOf({ volume }: Mount, slot: number): string {

@@ -1,3 +1,4 @@
+import type { Accessor } from './driver.ts';
 import { SLOT_TEMPLATE, type Workload } from './steps.ts';
 
 export const DB: Workload = { name: 'app_db', mounts: [{ volume: 'app_vol' }] };
@@ -36,3 +37,15 @@ export const TALLY: Workload = { name: 'tally', isCron: true, mounts: [{ volume:
 export const STACK_EXTRAS = [SIDECAR, FILES, SHARD, WIKI, SCRATCH, DUMP];
 export const OUTSIDE_STACK = [SOLO, REPORT, TALLY];
 export const WORKLOADS = [DB, PG, ...STACK_EXTRAS, ...OUTSIDE_STACK];
+
+/** Standalone containers, and slots that scaling adds to a plain volume name, may have copies of their own. */
+export function isPinned({ service, slot }: Accessor): boolean {
+  const mounts = WORKLOADS.find(({ name }) => name === service)?.mounts ?? [];
+  return mounts.some(({ volume }) => slot <= 1 || volume.includes(SLOT_TEMPLATE));
+}
+
+/** The volume, and those that some service mounts beside it. */
+export function groupOf(volume: string): string[] {
+  const users = WORKLOADS.filter(({ mounts }) => mounts.some((mount) => mount.volume === volume));
+  return [volume, ...users.flatMap(({ mounts }) => mounts.map((mount) => mount.volume))];
+}

@@ -2,6 +2,7 @@ import { markVolumesUnreported } from '../../../manager/backup/recovered-state.t
 import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
 import { logDir } from '../../../manager/startup/raft-state.ts';
 import { readSnapshot, writeSnapshot } from '../../../manager/store/snapshot.ts';
+import type { Tables } from '../../../manager/store/table.ts';
 import { SimProcess } from '../world/sim-process.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import type { SimManager } from './sim-manager.ts';
@@ -9,6 +10,8 @@ import type { SimManager } from './sim-manager.ts';
 /** The contents of `swarm backup`, without the archive around them. */
 export interface SimBackup {
   readonly manager: SimManager;
+  readonly clusterId: string;
+  readonly takenAtMs: number;
   readonly keys: KeyRing;
   readonly state: Capture['state'];
   readonly pieces: readonly Uint8Array[];
@@ -18,15 +21,39 @@ export async function takeBackup(manager: SimManager): Promise<SimBackup> {
   const capture = manager.consensus!.capture();
   const pieces: Uint8Array[] = [];
   for await (const piece of capture.pieces) pieces.push(piece);
-  return { manager, keys: manager.life!.log!.keys, state: capture.state, pieces };
+  const { log, process, store } = manager.life!;
+  const clusterId = store.view((tx) => [...tx.all('cluster')][0]!.id);
+  return {
+    manager,
+    clusterId,
+    takenAtMs: process.clock.now(),
+    keys: log!.keys,
+    state: capture.state,
+    pieces,
+  };
 }
 
 /** All managers are lost, and `swarm recover` runs on the host that made the backup. */
-export async function restore(cluster: SimCluster, backup: SimBackup): Promise<void> {
+export function restore(cluster: SimCluster, backup: SimBackup): Promise<void> {
+  return restoreState(cluster, backup, (tables) => {
+    // Simulated managers have no volumes, and no agent that could report so.
+    const managers = cluster.managers.flatMap((each) => tables.node.get(each.name) ?? []);
+    markVolumesUnreported(tables);
+    for (const node of managers) tables.node.set(node);
+  });
+}
+
+/** Replaces all managers with one that has the state of `backup`, after `rewrite`. */
+export async function restoreState(
+  cluster: SimCluster,
+  backup: SimBackup,
+  rewrite: (tables: Tables, process: SimProcess) => void,
+): Promise<void> {
   const { manager, keys, state } = backup;
   const { name, addr, disk } = manager;
   for (const each of cluster.managers) each.crash(false);
   cluster.forgetHistory();
+  cluster.clusterId = backup.clusterId;
   const process = new SimProcess(cluster.world, { name });
   const dir = logDir(name);
   await disk.filesFor(process, dir).remove(dir);
@@ -34,10 +61,7 @@ export async function restore(cluster: SimCluster, backup: SimBackup): Promise<v
     yield* backup.pieces;
   }
   const stored = await readSnapshot(pieces(), process);
-  // Simulated managers have no volumes, and no agent that could report so.
-  const managers = cluster.managers.flatMap((each) => stored.tables.node.get(each.name) ?? []);
-  markVolumesUnreported(stored.tables);
-  for (const node of managers) stored.tables.node.set(node);
+  rewrite(stored.tables, process);
   await restoreLog(
     { clock: process.clock, random: process.random, keys, openLogDb: () => disk.openFor(process) },
     { ...state, dir, nodeId: name, addr, pieces: writeSnapshot(stored, process) },

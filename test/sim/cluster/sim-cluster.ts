@@ -60,6 +60,8 @@ export class SimCluster {
   readonly world: World;
   readonly network: SimNetwork;
   readonly grpc: SimGrpc;
+  /** A disaster recovery changes it. */
+  clusterId = CLUSTER_ID;
   raftOracle: RaftOracle;
   readonly storeOracle: StoreOracle;
   readonly transfers: SimTransfers;
@@ -193,7 +195,7 @@ export class SimCluster {
   /** Every manager that runs has what is on its disk locked as the cluster says. */
   isLockedAsTold(): boolean {
     const leader = this.leader()?.life;
-    const cluster = leader?.store.view((tx) => tx.get('cluster', CLUSTER_ID));
+    const cluster = leader?.store.view((tx) => tx.get('cluster', this.clusterId));
     if (!cluster) return false;
     const key = unlockKeyOf(cluster);
     return this.managers.every((manager) => !manager.running || manager.isLockedWith(key));
@@ -230,6 +232,7 @@ export class SimCluster {
       {
         world,
         grpc,
+        clusterId: () => this.clusterId,
         transfers: this.transfers,
         restic: this.restic,
         standbys: this.standbys,
@@ -260,7 +263,12 @@ export class SimCluster {
     const { world, grpc } = this;
     const clockRate = 1 + (2 * world.random().float() - 1) * this.#drift;
     const managers = this.managers.map(({ addr }) => addr);
-    this.workers.push(new SimWorker({ world, grpc }, { name, clockRate, managers }));
+    this.workers.push(
+      new SimWorker(
+        { world, grpc, clusterId: () => this.clusterId },
+        { name, clockRate, managers },
+      ),
+    );
   }
 
   #onOpen(life: ManagerLife): void {
@@ -272,7 +280,7 @@ export class SimCluster {
 
   /** Users are told of it before anything is locked with it. */
   #noteUnlockKey({ store }: ManagerLife): void {
-    const cluster = store.view((tx) => tx.get('cluster', CLUSTER_ID));
+    const cluster = store.view((tx) => tx.get('cluster', this.clusterId));
     const key = cluster && unlockKeyOf(cluster);
     if (!key || this.#unlockKeys.some((known) => Buffer.compare(known, key) === 0)) return;
     this.#unlockKeys.unshift(key);

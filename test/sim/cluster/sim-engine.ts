@@ -64,6 +64,19 @@ export class SimEngine {
     this.exitWhere(() => true, 255);
   }
 
+  /** Returns a function that puts the volumes and the containers back as a power loss would leave them now. */
+  image(): (keepsTasks: boolean) => void {
+    const writeVolumes = this.#fake.volumes.image();
+    const containers = Array.from(this.#fake.containers.values(), (each) => ({ ...each }));
+    return (keepsTasks) => {
+      writeVolumes();
+      this.#fake.containers.clear();
+      for (const each of containers)
+        if (keepsTasks || !each.taskId) this.#fake.containers.set(each.id, { ...each });
+      this.powerOff();
+    };
+  }
+
   /** As the daemon sees it. */
   api(daemon: SimProcess): EngineApi {
     const engine = this.volumes.api();

@@ -49,6 +49,7 @@ export interface ManagerObserver {
 export interface SimManagerComponents {
   readonly world: World;
   readonly grpc: SimGrpc;
+  readonly clusterId: () => string;
   readonly observer: ManagerObserver;
   readonly transfers: SimTransfers;
   readonly restic: SimRestic;
@@ -185,7 +186,11 @@ export class SimManager {
     const keys = await this.#unlocked(life, files);
     const securityConfig = await SimSecurity.load(files, {
       path: `${this.name}/tls-key`,
-      identity: { nodeId: this.name, role: NodeRole.MANAGER, clusterId: CLUSTER_ID },
+      identity: {
+        nodeId: this.name,
+        role: NodeRole.MANAGER,
+        clusterId: this.#components.clusterId(),
+      },
       passphrase: keys?.passphrase,
       remotes: () => this.#components.remotes().filter((addr) => addr !== this.addr),
     });
@@ -298,7 +303,12 @@ export class SimManager {
   #identify(metadata: Metadata): void {
     if (claimsForwarding(metadata)) return;
     const role = NodeRole.MANAGER;
-    setCaller(metadata, { nodeId: this.name, role, clusterId: CLUSTER_ID, addr: this.name });
+    setCaller(metadata, {
+      nodeId: this.name,
+      role,
+      clusterId: this.#components.clusterId(),
+      addr: this.name,
+    });
   }
 
   /** It is no manager any more: what it has on disk is removed. */

@@ -1,11 +1,13 @@
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { conflict, failedPrecondition, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type { BackupExecutor, BackupJob, RestoreJob, RunRef } from '../../../manager/index.ts';
+import type { CatalogEntry } from '../../../worker/engine/data/restic/catalog.ts';
+import { expiredBackups } from '../../../worker/engine/data/restic/retention.ts';
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
+import { FILE_BYTES } from './sim-volumes.ts';
 import type { SimWorker } from './sim-worker.ts';
 
 const REPOSITORY_ID = 'repository';
@@ -18,14 +20,14 @@ const LATE = 0.05;
 const LOST_RESPONSE = 0.05;
 const IO_ERROR = 0.08;
 
-interface Backup extends StoredBackup {
+interface Backup extends CatalogEntry {
   readonly data: readonly string[];
 }
 
 /** What one host has of one job. */
 interface JobState {
   epoch: number;
-  isStaged: boolean;
+  staged: readonly Backup[];
   readonly installed: Set<string>;
 }
 
@@ -33,9 +35,11 @@ interface JobState {
 export class SimRestic {
   /** Lets a test mark the data of a restored volume. */
   onInstall = (data: readonly string[]): readonly string[] => data;
+  readonly repositoryId = REPOSITORY_ID;
+  /** Oldest first. */
+  backups: readonly Backup[] = [];
   readonly #network: SimNetwork;
   readonly #workers: readonly SimWorker[];
-  readonly #backups: Backup[] = [];
   /** By `HOST/JOB`. */
   readonly #jobs = new Map<string, JobState>();
   #random: Random | undefined;
@@ -52,19 +56,32 @@ export class SimRestic {
     ]);
   }
 
+  /** The host's disk was replaced. */
+  forgetJobsOf({ name }: SimWorker): void {
+    for (const [key, state] of this.#jobs) if (key.startsWith(`${name}/`)) state.staged = [];
+  }
+
   executorFor(caller: SimProcess): BackupExecutor {
     return {
       prepare: async () => ({ repositoryId: REPOSITORY_ID, wasInitialized: true }),
       probe: async () => REPOSITORY_ID,
-      list: async () => this.#backups.toReversed(),
-      expire: async () => [],
+      list: async () => this.backups.toReversed(),
+      expire: async (_target, expiry) => {
+        if (caller.ended) return;
+        const expired = expiredBackups(this.backups, expiry, caller.clock.now());
+        this.backups = this.backups.filter((backup) => !expired.includes(backup));
+      },
       verify: async () => undefined,
       backUp: (_target, job) =>
         this.#call(caller, 'back up', job, (worker) => this.#backUp(worker, job)),
       stage: (_target, job) =>
         this.#call(caller, 'stage', job, (_, state) => {
           this.#mayFail();
-          state.isStaged = true;
+          const staged = job.volumes.map(({ backupId }) =>
+            this.backups.find(({ id }) => id === backupId),
+          );
+          if (staged.includes(undefined)) throw failedPrecondition('no such backup');
+          state.staged = staged as Backup[];
         }),
       install: (job) =>
         this.#call(caller, 'install', job, (worker, state) => this.#install(worker, job, state)),
@@ -72,7 +89,7 @@ export class SimRestic {
         this.#call(caller, 'inspect', job, (_, { installed }) => installed.size > 0),
       abandon: (job) =>
         this.#call(caller, 'abandon', job, (_, state) => {
-          state.isStaged = false;
+          state.staged = [];
         }),
     };
   }
@@ -99,10 +116,15 @@ export class SimRestic {
         ...tags,
         id: `${snapshot.id}-${volume}`,
         takenAtMs,
-        bytes: data.length,
+        storedAtMs: takenAtMs,
+        attempt: '',
+        isWhole: true,
+        entries: data.length,
+        bytes: data.length * FILE_BYTES,
+        diskBytes: data.length * FILE_BYTES,
         data,
       };
-      this.#backups.push(backup);
+      this.backups = [...this.backups, backup];
       return backup;
     });
   }
@@ -115,14 +137,14 @@ export class SimRestic {
     const { disk } = engine.volumes;
     const pending = job.volumes.filter(({ name }) => !state.installed.has(name));
     for (const { name } of pending) {
-      if (!state.isStaged) throw failedPrecondition('nothing is staged');
+      if (state.staged.length === 0) throw failedPrecondition('nothing is staged');
       if (engine.volumes.isMounted(name)) throw conflict(`volume ${name} is in use`);
     }
     for (const { name, backupId, keptAs, stack } of pending) {
       this.#mayFail();
       const own = disk.contents.get(name) ?? [];
       if (own.length > 0) disk.contents.set(keptAs, own);
-      const { data } = this.#backups.find(({ id }) => id === backupId) as Backup;
+      const { data } = state.staged.find(({ id }) => id === backupId) as Backup;
       state.installed.add(name);
       await disk.stamps.restore(
         name,
@@ -174,7 +196,7 @@ export class SimRestic {
   #fenced({ name }: SimWorker, { id, epoch }: RunRef): JobState {
     const state = this.#jobs.get(`${name}/${id}`) ?? {
       epoch,
-      isStaged: false,
+      staged: [],
       installed: new Set<string>(),
     };
     this.#jobs.set(`${name}/${id}`, state);

@@ -13,6 +13,7 @@ import { checkSuccessor, isContained } from '../../../worker/engine/data/install
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
+import { FILE_BYTES } from './sim-volumes.ts';
 import type { SimWorker } from './sim-worker.ts';
 
 const CALL_MS = 100;
@@ -45,6 +46,11 @@ export class SimStandbys {
     const disk = this.#disks.get(name) ?? new Map();
     this.#disks.set(name, disk);
     return disk;
+  }
+
+  /** The host's disk was replaced. */
+  forgetJobsOf({ name }: SimWorker): void {
+    for (const key of this.#promoted) if (key.startsWith(`${name}/`)) this.#promoted.delete(key);
   }
 
   copierFor(caller: SimProcess): StandbyCopier {
@@ -183,7 +189,7 @@ function snapshot({ engine }: SimWorker, { snapshot, takenAtMs }: StandbySync): 
     checkActive(name, stamp);
     if (stamp?.id !== dataId || stamp.generation !== generation)
       throw new SwarmError('SWM_CONFLICT', `volume ${name} has changed`);
-    const sizes = { bytes: data.length, files: 1 };
+    const sizes = { bytes: data.length * FILE_BYTES, files: data.length };
     const { labels } = disk.inspect(name);
     return {
       ...source,

@@ -69,6 +69,12 @@ export class SimTransfers {
     return this.#stagings.get(id)?.isInstalled ?? false;
   }
 
+  /** The host's disk was replaced. */
+  forgetJobsOf({ nodeId }: SimWorker): void {
+    for (const [id, { transfer }] of this.#stagings)
+      if (transfer.toNodeId === nodeId) this.#stagings.delete(id);
+  }
+
   copierFor(caller: SimProcess): VolumeCopier {
     return {
       check: (transfer) => this.#call(caller, 'check', transfer, () => this.#check(transfer)),

@@ -2,6 +2,9 @@ import type { Container, EngineApi } from '../../../worker/engine/types.ts';
 import type { FakeEngine } from '../../worker/agent/fake-engine.ts';
 import type { FakeVolumes } from '../../worker/agent/fake-volumes.ts';
 
+/** Each entry of a volume stands for one file of this size. */
+export const FILE_BYTES = 4_096;
+
 /** A container reads a volume, and writes to it if it may. */
 export interface VolumeAccess {
   /** Its name, or the path of a bind source. */
@@ -10,6 +13,9 @@ export interface VolumeAccess {
   readonly taskName: string;
   /** What it appends. Unlike the name it is unique, since a recovered manager can start a task twice. */
   readonly entry: string;
+  /** The entry, as it is stored. */
+  readonly line: string;
+  readonly env: readonly string[];
   /** The volume's contents before the access. */
   readonly found: readonly string[];
   readonly isWritable: boolean;
@@ -23,6 +29,8 @@ export class SimVolumes {
   readonly contents: Map<string, string[]>;
   /** Containers write once more at the end of their grace period. */
   writesOnStop = false;
+  /** Lets a test make every write unique. */
+  lineOf = (entry: string): string => entry;
   readonly #engine: FakeEngine;
   readonly #listeners: ((access: VolumeAccess) => void)[] = [];
 
@@ -63,14 +71,15 @@ export class SimVolumes {
     this.#listeners.push(listener);
   }
 
-  #access({ id, mounts, name: taskName }: Container): void {
+  #access({ id, mounts, config, name: taskName }: Container): void {
     const entry = `${taskName}@${Number(id)}`;
     for (const { name, source, readWrite: isWritable } of mounts) {
       const volume = name || source;
       const found = this.contents.get(volume) ?? [];
+      const line = this.lineOf(entry);
       for (const listener of this.#listeners)
-        listener({ volume, taskName, entry, found, isWritable });
-      if (isWritable) this.contents.set(volume, [...found, entry]);
+        listener({ volume, taskName, entry, line, env: config.Env ?? [], found, isWritable });
+      if (isWritable) this.contents.set(volume, [...found, line]);
     }
   }
 }

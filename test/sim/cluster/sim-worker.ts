@@ -12,11 +12,11 @@ import type { SimGrpc } from '../world/grpc.ts';
 import { SimProcess } from '../world/sim-process.ts';
 import type { World } from '../world/world.ts';
 import { SimEngine } from './sim-engine.ts';
-import { CLUSTER_ID } from './sim-manager.ts';
 
 export interface SimWorkerComponents {
   readonly world: World;
   readonly grpc: SimGrpc;
+  readonly clusterId: () => string;
 }
 
 export interface SimWorkerInit {
@@ -94,6 +94,21 @@ export class SimWorker {
     this.#agent = this.#newAgent(this.process!);
     await this.#agent.start();
     await this.#agent.ready();
+  }
+
+  /** Returns a function that writes the present disk back. A host that has left since then keeps its new identity. */
+  image(): () => void {
+    const [db, writeEngine] = [this.#db, this.engine.image()];
+    const [tasks, statuses] = [new Map(db.tasks), new Map(db.statuses)];
+    return () => {
+      const isSameNode = this.#db === db;
+      writeEngine(isSameNode);
+      this.#db.tasks.clear();
+      this.#db.statuses.clear();
+      if (!isSameNode) return;
+      for (const [id, task] of tasks) db.tasks.set(id, task);
+      for (const [id, status] of statuses) db.statuses.set(id, status);
+    };
   }
 
   /** `volume prune --all` */
@@ -178,7 +193,12 @@ export class SimWorker {
   #identify(metadata: Metadata): void {
     if (claimsForwarding(metadata)) return;
     const role = NodeRole.WORKER;
-    setCaller(metadata, { nodeId: this.nodeId, role, clusterId: CLUSTER_ID, addr: '10.9.0.1' });
+    setCaller(metadata, {
+      nodeId: this.nodeId,
+      role,
+      clusterId: this.#components.clusterId(),
+      addr: '10.9.0.1',
+    });
   }
 
   #log(kind: string, details: string): void {

@@ -58,6 +58,18 @@ export class FakeVolumes implements VolumesApi {
     await Promise.all(Array.from(this.stored.keys(), (name) => this.stamps.load(name)));
   }
 
+  /** Returns a function that puts the disk back as it is now. `reload` must follow it. */
+  image(): () => void {
+    const maps: Map<string, unknown>[] = [this.contents, this.stored, this.#volumes];
+    const images = maps.map((map) => new Map(map));
+    return () => {
+      for (const [index, map] of maps.entries()) {
+        map.clear();
+        for (const [name, value] of images[index] ?? []) map.set(name, value);
+      }
+    };
+  }
+
   async create(spec: Parameters<VolumesApi['create']>[0]): Promise<VolumeInfo> {
     const volume = this.#register(spec.name || newHexId(this.#random), spec);
     const labelled = originFrom(spec.labels, spec.options);

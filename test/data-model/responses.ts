@@ -1,0 +1,100 @@
+import { type Datasets, hostsOf } from './datasets.ts';
+import type { Copy } from './driver.ts';
+import type { Rewinds } from './rewinds.ts';
+import type { Operation } from './steps.ts';
+
+/** `wait` if the remedy would give up or overwrite data; undefined if the disks do not confirm the message. */
+export type Response = Operation | 'wait' | undefined;
+
+/** How often a home may still be reported as behind after its promotion or restore, until the user adopts it. */
+const POLLS_BEFORE_ADOPTION = 8;
+
+/** Judges the message of a wait or a refusal, which must name the volume and the remedy. */
+export class Responses {
+  readonly #datasets: Datasets;
+  readonly #rewinds: Rewinds;
+  /** A recovered manager may know nothing of a move that its loss interrupted. */
+  #moves: 'none' | 'known' | 'forgotten' = 'none';
+  #hasHostLeft = false;
+  #hasLostCluster = false;
+  /** By volume name: how often its home was reported as behind. */
+  readonly #behind = new Map<string, number>();
+
+  constructor(datasets: Datasets, rewinds: Rewinds) {
+    this.#datasets = datasets;
+    this.#rewinds = rewinds;
+  }
+
+  onRequest({ kind }: Operation): void {
+    this.#hasHostLeft ||= kind === 'leave';
+    this.#hasLostCluster ||= kind === 'disaster';
+    if ((kind === 'move' || kind === 'drain') && this.#moves === 'none') this.#moves = 'known';
+    if ((kind === 'recover' || kind === 'rewind') && this.#moves === 'known')
+      this.#moves = 'forgotten';
+  }
+
+  to(message: string, volumes: readonly string[], all: readonly Copy[]): Response {
+    const datasets = this.#datasets;
+    const named = volumes.filter((volume) => message.includes(volume));
+    if (message.includes('is behind')) return this.#toBehind(message, named);
+    const copies = all.filter(({ kind }) => kind === 'volume');
+    const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);
+    const wasGivenUp = (volume: string) => datasets.named(volume).some((one) => one.isGivenUp);
+    const isAmbiguous = (volume: string) =>
+      new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1 ||
+      (message.includes('replaced by other data') && wasGivenUp(volume)) ||
+      this.#rewinds.volumes.has(volume) ||
+      (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
+    if (/volume (release|adopt)/.test(message) && named.some((one) => this.#isGone(one, copies)))
+      return 'wait';
+    // A manager must assume that a task has written, if its node left before reporting on it.
+    const [, copy, unused = ''] =
+      /which (?:is down|was removed).*?volume release ([^/]+\/([\w./-]+))/.exec(message) ?? [];
+    if (
+      copy &&
+      named.includes(unused) &&
+      !datasets.pinned.has(unused) &&
+      !datasets.named(unused).some(({ isPrepared }) => isPrepared) &&
+      this.#hasHostLeft
+    ) {
+      return { kind: 'release', copy };
+    }
+    const volume = /volume adopt [^/]+\/([\w./-]+)/.exec(message)?.[1] ?? '';
+    if (named.includes(volume) && isAmbiguous(volume)) {
+      const data = datasets.current(volume);
+      const isLost = !data || data.isGivenUp;
+      const [host = isLost ? copiesOf(volume)[0]?.host : undefined] = data
+        ? hostsOf(data, copies)
+        : [];
+      return host ? { kind: 'adopt', volume, host } : undefined;
+    }
+    const hosts = new Set(named.flatMap(copiesOf).map(({ host }) => host));
+    return message.includes('volume move') && named.length > 1 && hosts.size > 1
+      ? 'wait'
+      : undefined;
+  }
+
+  /** Whether the user has deleted or lost the data that the volume's tasks wait for. */
+  #isGone(volume: string, copies: readonly Copy[]): boolean {
+    const pinned = this.#datasets.pinned.get(volume);
+    if (pinned) return pinned.isGivenUp && hostsOf({ ...pinned, length: 0 }, copies).length === 0;
+    const all = this.#datasets.named(volume);
+    // A volume that tasks have only read has no dataset.
+    const wasHit = this.#hasLostCluster || this.#rewinds.volumes.has(volume);
+    return all.some(({ isGivenUp }) => isGivenUp) || (wasHit && all.length === 0);
+  }
+
+  /** The message must offer both ways out. The user tries the newer copy first. */
+  #toBehind(message: string, named: readonly string[]): Response {
+    const [, command, volume = ''] =
+      /swarmctl (volume promote|backup restore) ([\w.-]*\w)/.exec(message) ?? [];
+    const host = /swarmctl volume adopt (n\d|worker-\d)[^/]*\//.exec(message)?.[1];
+    if (!host || !named.includes(volume) || !this.#rewinds.volumes.has(volume)) return undefined;
+    const polls = this.#behind.get(volume) ?? 0;
+    this.#behind.set(volume, polls + 1);
+    if (polls === 0)
+      return { kind: command === 'volume promote' ? 'promote' : 'restore-volume', volume };
+    if (polls < POLLS_BEFORE_ADOPTION) return undefined;
+    return { kind: 'adopt', volume, host: host.replace('worker-', 'n') };
+  }
+}
