@@ -173,3 +173,58 @@ scenario('a task that a restored store revives does not write beside its success
   { kind: 'power-on', host: PREVIOUS, delayMs: 2_500 },
   { kind: 'recover' },
 ]);
+
+scenario('the standby copy of a home that is emptied under its task is kept', [
+  { ...deploy([DB]), delayMs: 12_000 },
+  { kind: 'standby', volume: 'app_vol', delayMs: 8_000 },
+  { kind: 'empty', host: HOME, volume: 'app_vol' },
+]);
+
+scenario('the last full backup of a home that is emptied while its service is stopped is kept', [
+  deploy([DB]),
+  { kind: 'backup-policy', volume: 'app_vol', keep: 1 },
+  { kind: 'back-up-volume', volume: 'app_vol' },
+  { kind: 'stop', service: DB.name },
+  { kind: 'empty', host: HOME, volume: 'app_vol' },
+  { kind: 'start', service: DB.name },
+  { kind: 'back-up-volume', volume: 'app_vol' },
+]);
+
+scenario('a task waits while its home is behind its standby copy', [
+  deploy([DB]),
+  { kind: 'image', host: HOME },
+  { kind: 'standby', volume: 'app_vol' },
+  { kind: 'rewind', host: PREVIOUS, delayMs: 6_000 },
+]);
+
+scenario('the backups of a new volume do not expire those of a deleted one with its name', [
+  deploy([DB]),
+  { kind: 'back-up-volume', volume: 'app_vol' },
+  { kind: 'down' },
+  deploy([DB]),
+  { kind: 'backup-policy', volume: 'app_vol', keep: 1 },
+  { kind: 'back-up-volume', volume: 'app_vol' },
+]);
+
+scenario("a one-off job with the service's own command never writes beside its task", [
+  deploy([DB]),
+  { kind: 'run', service: DB.name, command: 'own', job: 1 },
+]);
+
+scenario('a stopped service does not start beside a one-off job', [
+  deploy([DB]),
+  { kind: 'stop', service: DB.name },
+  { kind: 'run', service: DB.name, command: 'other', job: 1, delayMs: 1_000 },
+  { kind: 'start', service: DB.name },
+]);
+
+scenario('managers from before a promotion keep tasks off the old home while the new one is down', [
+  deploy([DB]),
+  { kind: 'standby', volume: 'app_vol' },
+  { kind: 'backup', delayMs: 300 },
+  { kind: 'power-off', host: HOME, delayMs: 6_000 },
+  { kind: 'promote', volume: 'app_vol' },
+  { kind: 'power-off', host: HOME, delayMs: 2_500 },
+  { kind: 'recover' },
+  { kind: 'power-on', host: { isEarliest: true }, delayMs: 6_000 },
+]);
