@@ -20,6 +20,8 @@ export class Emptyings {
   readonly #all: Emptying[] = [];
   /** Every standby copy and backup so far, by volume and last write. */
   readonly #snapshots = new Map<string, Copy>();
+  /** The places of the snapshots without files at the last look, which no write tells apart. */
+  #blanks: readonly string[] = [];
   readonly #accessors = new Set<string>();
 
   add(full: Copy): void {
@@ -40,15 +42,24 @@ export class Emptyings {
 
   onDisks(copies: readonly Copy[], passedMs: number): void {
     for (const each of this.#all) each.ageMs += passedMs;
-    for (const copy of copies) {
+    const snapshots = copies.filter(({ kind }) => kind !== 'volume');
+    const blanks = snapshots.filter(({ length }) => length === 0).map(placeOf);
+    const count = (places: readonly string[], copy: Copy) =>
+      places.filter((place) => place === placeOf(copy)).length;
+    for (const copy of snapshots) {
       const key = `${copy.volume} ${copy.log.at(-1)}`;
-      if (copy.kind === 'volume' || this.#snapshots.has(key)) continue;
+      const isNew =
+        copy.length > 0
+          ? !this.#snapshots.has(key)
+          : count(blanks, copy) > count(this.#blanks, copy);
+      if (!isNew) continue;
       if (copy.length > 0) this.#snapshots.set(key, copy);
       for (const each of this.#all.filter(({ full }) => full.volume === copy.volume)) {
         if (isPartOf(copy, each.full)) each.lastSnapshot = Math.max(each.lastSnapshot, copy.length);
         else each.nextSnapshot ??= copy.length;
       }
     }
+    this.#blanks = blanks;
   }
 
   /** Whether a cluster may have destroyed `lost`, the last copy of what an emptied home had. */
@@ -61,6 +72,10 @@ export class Emptyings {
       rootOf(full.origin) !== rootOf(lost.origin) && copies.some((copy) => isPartOf(copy, full));
     return own.length > 0 && emptyings.some(isKept);
   }
+}
+
+function placeOf({ host, volume }: Copy): string {
+  return `${host}/${volume}`;
 }
 
 function isPartOf(copy: Copy, full: Copy): boolean {

@@ -1,4 +1,4 @@
-import { copiesOf, type Dataset, type Datasets, longest } from './datasets.ts';
+import { copiesOf, type Dataset, type Datasets, hostsOf, longest } from './datasets.ts';
 import type { Access, Copy } from './driver.ts';
 import { contains } from './forks.ts';
 import type { Operation } from './steps.ts';
@@ -35,11 +35,13 @@ export class Rewinds {
     for (const data of this.#datasets.all) {
       const [had, has] = [copiesOf(data, before), copiesOf(data, after)];
       const hadAll = had.some((copy) => isHere(copy) && copy.length >= data.length);
-      if (!hadAll && !this.#behind.has(data)) {
+      const image = has.find((copy) => isHere(copy) && copy.volume === data.volume);
+      // An image brings back data that a user has deleted since.
+      const isRevived = image && data.isGivenUp && hostsOf(data, after).length === 0;
+      if (!hadAll && !isRevived && !this.#behind.has(data)) {
         if (longest(has) < data.length) data.isGivenUp = true;
         continue;
       }
-      const image = has.find((copy) => isHere(copy) && copy.volume === data.volume);
       const ahead = has.filter(
         (copy) => copy.kind !== 'volume' && !(image && contains(image, copy)),
       );

@@ -1,8 +1,18 @@
 import { CRON_LABELS } from '../../common/cron/labels.ts';
+import { STACK_LABEL } from '../../common/docker/api-stack.ts';
 import { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import { Mount_MountType, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig, UpdateConfig_UpdateOrder } from '../../proto/gen/swarm/types.ts';
-import { isBind, NEVER, type Order, STACK, type StackFile, type Workload } from './steps.ts';
+import {
+  isBind,
+  isOfStack,
+  type Mount,
+  NEVER,
+  type Order,
+  STACK,
+  type StackFile,
+  type Workload,
+} from './steps.ts';
 
 export function serviceSpec(
   { name, mounts, isCron }: Workload,
@@ -16,6 +26,8 @@ export function serviceSpec(
       source: mount.isAnonymous ? '' : mount.volume,
       target: `/data/${index}`,
       readonly: mount.isReadOnly,
+      // As Compose does. `stack down --volumes` takes a volume without this label for external.
+      volumeOptions: isDeclared(mount) ? { labels: { [STACK_LABEL]: STACK } } : undefined,
     })),
   };
   return ServiceSpec.fromPartial({
@@ -29,6 +41,10 @@ export function serviceSpec(
     },
     update: isCron ? undefined : updateConfig(order),
   });
+}
+
+function isDeclared({ volume, isAnonymous }: Mount): boolean {
+  return isOfStack(volume) && !isAnonymous;
 }
 
 export function updateConfig(order: Order): UpdateConfig {
