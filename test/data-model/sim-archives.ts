@@ -1,7 +1,9 @@
 import { keptName } from '../../common/backups/kept-name.ts';
 import { conflict, SwarmError } from '../../common/errors.ts';
-import { holdVolume, requireIdle } from '../../manager/index.ts';
+import { importArchive } from '../../manager/data/operations/sources/archive.ts';
+import { VolumeStamp_State } from '../../proto/gen/swarm/volumes.ts';
 import type { SimCluster } from '../sim/cluster/sim-cluster.ts';
+import { installCopies } from '../sim/cluster/sim-install.ts';
 import type { SimWorker } from '../sim/cluster/sim-worker.ts';
 
 interface Archive {
@@ -20,10 +22,12 @@ export class SimArchives {
     this.#cluster = cluster;
   }
 
-  export(worker: SimWorker, volume: string): void {
+  async export(worker: SimWorker, volume: string): Promise<void> {
     const { disk } = reach(worker);
     const { labels } = disk.inspect(volume);
     this.#archives.set(volume, { data: disk.contents.get(volume) ?? [], labels });
+    if (disk.stampOf(volume)?.state === VolumeStamp_State.ACTIVE)
+      await disk.stamps.countSnapshot(volume, undefined, 0);
   }
 
   /** With `--stop --force`. */
@@ -34,28 +38,27 @@ export class SimArchives {
     const [manager, { clock, random }] = [life.manager!, life.process];
     const copy = { volume, nodeId: worker.nodeId };
     reach(worker);
-    manager.readLocal((tx) => requireIdle(tx, copy));
-    const target = { ...copy, reason: 'a restore' };
-    const hold = await holdVolume({ manager, clock, random }, target, new AbortController().signal);
-    try {
-      await this.#replace(worker, volume, archive);
-    } finally {
-      await hold.release();
-    }
-    // The route turns a failure into a warning, since the volume is already replaced.
-    await manager.control.claimRestoredVolume(copy).catch((error) => {
-      if (!(error instanceof SwarmError)) throw error;
-    });
+    const upload = {
+      unpack: async () => {},
+      install: () => this.#replace(worker, volume, archive),
+      discard: async () => {},
+    };
+    const claim = () => manager.control.claimRestoredVolume(copy);
+    await importArchive(
+      { manager, clock, random, upload, claim },
+      { ...copy, stops: true },
+      new AbortController().signal,
+    );
   }
 
-  async #replace(worker: SimWorker, volume: string, { data, labels }: Archive): Promise<void> {
+  async #replace(worker: SimWorker, volume: string, { data, labels }: Archive): Promise<string> {
     const volumes = reach(worker);
     if (volumes.isMounted(volume)) throw conflict(`volume ${volume} is in use`);
     const { disk } = volumes;
-    const own = disk.contents.get(volume) ?? [];
-    if (own.length > 0) disk.contents.set(keptName(volume, `import-${++this.#imports}`), own);
-    const swap = disk.swap(volume, this.#cluster.restic.onInstall(data), labels);
-    await disk.stamps.restore(volume, swap);
+    const keptAs = keptName(volume, `import-${++this.#imports}`);
+    const copy = { name: volume, labels, keptAs, data: this.#cluster.restic.onInstall(data) };
+    await installCopies(disk, [{ ...copy, source: { kind: 'backup' } }]);
+    return keptAs;
   }
 }
 

@@ -1,12 +1,14 @@
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { conflict, failedPrecondition, SwarmError } from '../../../common/errors.ts';
+import { dataVersionOf } from '../../../common/lineage.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type { BackupExecutor, BackupJob, RestoreJob, RunRef } from '../../../manager/index.ts';
 import type { CatalogEntry } from '../../../worker/engine/data/restic/catalog.ts';
-import { expiredBackups } from '../../../worker/engine/data/restic/retention.ts';
-import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
+import { reviewBackups } from '../../../worker/engine/data/restic/retention.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
+import type { SimCopy } from './sim-install.ts';
+import { installCopies, takeSnapshot } from './sim-install.ts';
 import { FILE_BYTES } from './sim-volumes.ts';
 import type { SimWorker } from './sim-worker.ts';
 
@@ -67,9 +69,10 @@ export class SimRestic {
       probe: async () => REPOSITORY_ID,
       list: async () => this.backups.toReversed(),
       expire: async (_target, expiry) => {
-        if (caller.ended) return;
-        const expired = expiredBackups(this.backups, expiry, caller.clock.now());
+        if (caller.ended) return [];
+        const { expired, kept } = reviewBackups(this.backups, expiry, caller.clock.now());
         this.backups = this.backups.filter((backup) => !expired.includes(backup));
+        return kept;
       },
       verify: async () => undefined,
       backUp: (_target, job) =>
@@ -94,15 +97,16 @@ export class SimRestic {
     };
   }
 
-  #backUp({ engine }: SimWorker, { snapshot, stacks, clusterId, takenAtMs }: BackupJob): Backup[] {
-    const { stamps, contents } = engine.volumes.disk;
-    const group = snapshot.volumes.map(({ name, dataId, generation }) => {
-      const stamp = stamps.get(name);
-      checkActive(name, stamp);
-      if (stamp?.id === dataId && stamp.generation === generation) return name;
-      throw conflict(`volume ${name} has changed`);
-    });
-    return group.map((volume) => {
+  async #backUp(
+    { engine }: SimWorker,
+    { snapshot, stacks, clusterId, takenAtMs }: BackupJob,
+  ): Promise<Backup[]> {
+    const taken = await Promise.all(
+      snapshot.volumes.map((source) => takeSnapshot(engine.volumes.disk, source, takenAtMs)),
+    );
+    const group = snapshot.volumes.map(({ name }) => name);
+    return taken.map(({ data, stamp }, at) => {
+      const volume = group[at] as string;
       this.#mayFail();
       const tags = {
         clusterId,
@@ -111,13 +115,14 @@ export class SimRestic {
         stack: stacks[volume] ?? '',
         group,
       };
-      const data = contents.get(volume) ?? [];
+
       const backup = {
         ...tags,
         id: `${snapshot.id}-${volume}`,
         takenAtMs,
         storedAtMs: takenAtMs,
         attempt: '',
+        version: dataVersionOf(stamp),
         isWhole: true,
         entries: data.length,
         bytes: data.length * FILE_BYTES,
@@ -140,17 +145,22 @@ export class SimRestic {
       if (state.staged.length === 0) throw failedPrecondition('nothing is staged');
       if (engine.volumes.isMounted(name)) throw conflict(`volume ${name} is in use`);
     }
-    for (const { name, backupId, keptAs, stack } of pending) {
-      this.#mayFail();
-      const own = disk.contents.get(name) ?? [];
-      if (own.length > 0) disk.contents.set(keptAs, own);
-      const { data } = state.staged.find(({ id }) => id === backupId) as Backup;
-      state.installed.add(name);
-      await disk.stamps.restore(
+    const copies = pending.map(({ name, backupId, keptAs, stack }): SimCopy => {
+      const { data, version } = state.staged.find(({ id }) => id === backupId) as Backup;
+      const labels: Record<string, string> = stack ? { [STACK_LABEL]: stack } : {};
+      return {
         name,
-        disk.swap(name, this.onInstall(data), stack ? { [STACK_LABEL]: stack } : {}),
-      );
-    }
+        keptAs,
+        labels,
+        data: this.onInstall(data),
+        source: { kind: 'backup', lineage: version?.lineage },
+      };
+    });
+    this.#mayFail();
+    await installCopies(disk, copies, ({ name }) => {
+      if (state.installed.size > 0) this.#mayFail();
+      state.installed.add(name);
+    });
     return {
       kept: job.volumes.map(({ keptAs }) => keptAs).filter((name) => disk.contents.has(name)),
     };

@@ -1,5 +1,5 @@
 import { keptName } from '../../../common/backups/kept-name.ts';
-import type { SnapshotVolume } from '../../../common/backups/snapshot.ts';
+import type { SnapshotSource, SnapshotVolume } from '../../../common/backups/snapshot.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { dataVersionOf } from '../../../common/lineage.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
@@ -9,11 +9,13 @@ import type {
   StandbySync,
   StoredStandby,
 } from '../../../manager/data/standby/copier.ts';
-import { checkSuccessor, isContained } from '../../../worker/engine/data/install-rules.ts';
-import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
+import { KeptCopy_Reason } from '../../../proto/gen/swarm/volumes.ts';
+import type { StandbySuccessor } from '../../../worker/engine/data/install-rules.ts';
+import { checkSuccessor, standbyReason } from '../../../worker/engine/data/install-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
-import { FILE_BYTES } from './sim-volumes.ts';
+import type { SimCopy } from './sim-install.ts';
+import { installCopies, keepStandbyCopy, sizeOfLog, takeSnapshot } from './sim-install.ts';
 import type { SimWorker } from './sim-worker.ts';
 
 const CALL_MS = 100;
@@ -22,6 +24,7 @@ const LOST_RESPONSE = 0.05;
 const DISK_FULL = 0.03;
 
 interface Standby extends StoredStandby, SnapshotVolume {
+  readonly mayShrink?: boolean | undefined;
   readonly data: readonly string[];
 }
 
@@ -67,8 +70,11 @@ export class SimStandbys {
       list: (nodeId) =>
         this.#call(caller, 'list', nodeId, (worker) => [...this.on(worker).values()]),
       inspect: (nodeId, name) =>
-        this.#call(caller, 'inspect', nodeId, ({ engine }) => {
-          const stamp = engine.volumes.disk.stampOf(name);
+        this.#call(caller, 'inspect', nodeId, async ({ engine }) => {
+          const { disk } = engine.volumes;
+          if (await disk.stamps.verify(name))
+            await disk.stamps.noteSize(name, sizeOfLog(disk.contents.get(name)));
+          const stamp = disk.stampOf(name);
           return stamp && dataVersionOf(stamp);
         }),
       promote: (promotion) =>
@@ -76,27 +82,35 @@ export class SimStandbys {
           this.#promote(worker, promotion),
         ),
       keep: ({ nodeId, volume, snapshotId }) =>
-        this.#call(caller, 'keep', nodeId, (worker) => {
+        this.#call(caller, 'keep', nodeId, async (worker) => {
           const standby = this.on(worker).get(volume);
           if (standby?.snapshotId !== snapshotId) return;
-          const { contents } = worker.engine.volumes.disk;
-          if (standby.data.length > 0)
-            contents.set(keptName(volume, snapshotId), [...standby.data]);
+          await keepStandbyCopy(worker.engine.volumes.disk, standby, KeptCopy_Reason.DIVERGED);
           this.on(worker).delete(volume);
         }),
-      discard: ({ nodeId, volumes }, what) =>
-        this.#call(caller, `discard ${what}`, nodeId, (worker) => {
-          if (what === 'standby') for (const volume of volumes) this.on(worker).delete(volume);
+      discard: ({ nodeId, volumes, successor }, what) =>
+        this.#call(caller, `discard ${what}`, nodeId, async (worker) => {
+          for (const volume of what === 'standby' ? volumes : []) {
+            if (successor) await this.#retire(worker, volume, successor);
+            this.on(worker).delete(volume);
+          }
         }),
     };
   }
 
-  #commit(worker: SimWorker, volumes: readonly Standby[]): void {
+  async #retire(worker: SimWorker, volume: string, successor: StandbySuccessor): Promise<void> {
+    const [{ disk }, standby] = [worker.engine.volumes, this.on(worker).get(volume)];
+    const reason = standby && standbyReason(disk, standby, successor);
+    if (standby && reason !== undefined) await keepStandbyCopy(disk, standby, reason);
+  }
+
+  async #commit(worker: SimWorker, volumes: readonly Standby[]): Promise<void> {
     if (this.#dice.float() < DISK_FULL) throw new SwarmError('SWM_RESOURCE_EXHAUSTED', 'disk full');
     for (const one of volumes) {
       const stored = this.on(worker).get(one.name);
       checkSuccessor(one, stored?.stamp, worker.engine.volumes.disk.stamps.get(one.name));
     }
+    for (const one of volumes) await this.#retire(worker, one.name, one);
     for (const one of volumes) this.on(worker).set(one.name, one);
   }
 
@@ -113,28 +127,26 @@ export class SimStandbys {
           throw new SwarmError('SWM_CONFLICT', 'the volume is in use');
         return standby;
       });
-    const kept: string[] = [];
-    for (const { name, stamp, data, labels } of standbys) {
-      const own = disk.contents.get(name) ?? [];
-      if (
-        own.length > 0 &&
-        !isContained(name, disk.stamps.get(name), {
+    const copies = standbys.map(
+      ({ name, stamp, data, labels }): SimCopy => ({
+        name,
+        labels,
+        data: this.onPromote(data),
+        keptAs: keptName(name, snapshotId),
+        source: {
           kind: 'standby',
           stamp,
-          generation: 0,
+          generation: generations[name] as number,
           sharesFiles: false,
-        })
-      ) {
-        const keptAs = keptName(name, snapshotId);
-        disk.contents.set(keptAs, own);
-        kept.push(keptAs);
-      }
-      const swap = disk.swap(name, this.onPromote(data), labels);
-      await disk.stamps.promote(name, stamp, generations[name] as number, swap);
+        },
+      }),
+    );
+    await installCopies(disk, copies);
+    for (const { name } of standbys) {
       this.on(worker).delete(name);
       this.#promoted.add(keyOf(name));
     }
-    return { kept };
+    return { kept: copies.map(({ keptAs }) => keptAs).filter((name) => disk.contents.has(name)) };
   }
 
   #call<T>(
@@ -181,25 +193,25 @@ export class SimStandbys {
   }
 }
 
-function snapshot({ engine }: SimWorker, { snapshot, takenAtMs }: StandbySync): Standby[] {
+async function snapshot(
+  { engine }: SimWorker,
+  { snapshot, takenAtMs }: StandbySync,
+): Promise<Standby[]> {
   const { disk } = engine.volumes;
-  return snapshot.volumes.map((source) => {
-    const { name, dataId, generation } = source;
-    const [stamp, data] = [disk.stamps.get(name), disk.contents.get(name) ?? []];
-    checkActive(name, stamp);
-    if (stamp?.id !== dataId || stamp.generation !== generation)
-      throw new SwarmError('SWM_CONFLICT', `volume ${name} has changed`);
-    const sizes = { bytes: data.length * FILE_BYTES, files: data.length };
-    const { labels } = disk.inspect(name);
+  const taken = await Promise.all(
+    snapshot.volumes.map((source) => takeSnapshot(disk, source, takenAtMs)),
+  );
+  return taken.map((one, at) => {
+    const source = snapshot.volumes[at] as SnapshotSource;
+    const { labels } = disk.inspect(source.name);
     return {
       ...source,
-      ...sizes,
-      volume: name,
+      ...one,
+      lineage: one.stamp.lineage,
+      volume: source.name,
       snapshotId: snapshot.id,
       takenAtMs,
-      stamp,
       labels,
-      data,
     };
   });
 }

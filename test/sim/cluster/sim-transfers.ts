@@ -13,6 +13,7 @@ import {
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import { Violation, type World } from '../world/world.ts';
+import { installCopies, sizeOfLog } from './sim-install.ts';
 import type { SimVolumes } from './sim-volumes.ts';
 import type { SimWorker } from './sim-worker.ts';
 
@@ -137,10 +138,12 @@ export class SimTransfers {
     return staging;
   }
 
-  #check(transfer: Transfer): void {
+  async #check(transfer: Transfer): Promise<void> {
     if (!transfer.isStamped) throw new Violation(`${transfer.id} ignores the nodes' stamps`);
     const { id, volume, toNodeId } = transfer;
-    const stamp = this.#source(transfer).disk.stamps.get(volume);
+    const { disk } = this.#source(transfer);
+    await disk.stamps.noteSize(volume, sizeOfLog(disk.contents.get(volume)));
+    const stamp = disk.stamps.get(volume);
     checkSendable(volume, stamp, id);
     const target = this.#worker(toNodeId).engine.volumes;
     requireUnmounted(target, volume);
@@ -175,8 +178,12 @@ export class SimTransfers {
       if (!sealed) throw new SwarmError('SWM_FAILED_PRECONDITION', 'no complete copy is staged');
       const target = this.#worker(toNodeId).engine.volumes;
       requireUnmounted(target, volume);
-      const swap = target.disk.swap(volume, sealed.data, sealed.labels);
-      await target.disk.stamps.install(volume, sealed.stamp, contentOf(target, volume), swap);
+      const source = {
+        kind: 'move',
+        stamp: sealed.stamp,
+        content: contentOf(target, volume),
+      } as const;
+      await installCopies(target.disk, [{ ...sealed, name: volume, source, keptAs: '' }]);
     }
     Object.assign(staging, { exists: false, sealed: undefined, isInstalled: true });
   }

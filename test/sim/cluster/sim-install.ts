@@ -1,0 +1,105 @@
+// What worker/engine/data/install.ts does to files, on a simulated disk and with the same decisions.
+
+import { keptName } from '../../../common/backups/kept-name.ts';
+import type { SnapshotSource } from '../../../common/backups/snapshot.ts';
+import { conflict, failedPrecondition } from '../../../common/errors.ts';
+import { dataVersionOf } from '../../../common/lineage.ts';
+import {
+  type KeptCopy,
+  KeptCopy_Reason as Reason,
+  type VolumeStamp,
+} from '../../../proto/gen/swarm/volumes.ts';
+import type { CopySource } from '../../../worker/engine/data/install-rules.ts';
+import {
+  isContained,
+  keptInPlaceOf,
+  stampInstalled,
+} from '../../../worker/engine/data/install-rules.ts';
+import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
+import type { FakeVolumes } from '../../worker/agent/fake-volumes.ts';
+import { FILE_BYTES } from './sim-volumes.ts';
+
+export interface SimCopy {
+  readonly name: string;
+  readonly data: readonly string[];
+  readonly labels: Readonly<Record<string, string>>;
+  readonly source: CopySource;
+  readonly keptAs: string;
+}
+
+export function sizeOfLog(data: readonly string[] = []) {
+  return { files: data.length, bytes: data.length * FILE_BYTES };
+}
+
+/** Counts a snapshot of an active copy of the requested data. */
+export async function takeSnapshot(
+  disk: FakeVolumes,
+  { name, dataId, generation }: SnapshotSource,
+  now: number,
+) {
+  if (!(await disk.stamps.verify(name))) throw failedPrecondition(`volume ${name} is missing`);
+  const data = disk.contents.get(name) ?? [];
+  const found = disk.stamps.get(name);
+  checkActive(name, found);
+  if (found?.id !== dataId || found.generation !== generation)
+    throw conflict(`volume ${name} has changed`);
+  const stamp = (await disk.stamps.countSnapshot(name, sizeOfLog(data), now)) ?? found;
+  return { data, stamp, ...sizeOfLog(data) };
+}
+
+/** `beforeSwap` may fail, as the real swap can. */
+export async function installCopies(
+  disk: FakeVolumes,
+  copies: readonly SimCopy[],
+  beforeSwap?: (copy: SimCopy) => void,
+): Promise<void> {
+  for (const { name, keptAs, source } of copies) {
+    const [own, data = []] = [disk.stamps.get(name), disk.contents.get(name)];
+    if (isContained(name, own, source) || data.length === 0) continue;
+    if (!keptAs) throw conflict(`volume ${name} is not empty`);
+    await keep(disk, keptAs, data, {
+      volume: name,
+      reason: Reason.DIVERGED,
+      version: own && dataVersionOf(own),
+      backupId: '',
+    });
+    disk.contents.delete(name);
+  }
+  for (const copy of copies) {
+    beforeSwap?.(copy);
+    await stampInstalled(
+      disk.stamps,
+      copy.name,
+      copy.source,
+      disk.swap(copy.name, copy.data, copy.labels),
+    );
+  }
+}
+
+export async function keepStandbyCopy(
+  disk: FakeVolumes,
+  {
+    name,
+    snapshotId,
+    stamp,
+    data,
+  }: { name: string; snapshotId: string; stamp: VolumeStamp; data: readonly string[] },
+  reason: Reason,
+): Promise<void> {
+  const kept = { volume: name, reason, version: dataVersionOf(stamp), backupId: '' };
+  const replaced = keptInPlaceOf(disk, kept);
+  if (!replaced || data.length === 0) return;
+  await keep(disk, keptName(name, snapshotId), data, kept);
+  for (const older of replaced) await disk.remove(older, true);
+}
+
+async function keep(
+  disk: FakeVolumes,
+  name: string,
+  data: readonly string[],
+  kept: KeptCopy,
+): Promise<void> {
+  await disk.create({ name, isProvisional: true });
+  disk.contents.set(name, [...data]);
+  await disk.stamps.separate(name, kept);
+}
