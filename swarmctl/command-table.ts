@@ -173,7 +173,7 @@ const PROGRAM: Table = {
       update: () => import('./data/volume/policies.ts'),
       adopt: () => import('./data/volume/adopt.ts'),
       release: () => import('./data/volume/release.ts'),
-      'backup restore': () => import('./data/volume/archive.ts'),
+      'export import backup restore': () => import('./data/volume/archive.ts'),
       'move moves': () => import('./data/volume/move.ts'),
       promote: () => import('./data/volume/promote.ts'),
     },

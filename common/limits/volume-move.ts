@@ -5,7 +5,7 @@ export const VOLUME_MOVE_LIMITS = {
   volumes: {
     subject: 'volumes that move together because they share a slot',
     max: 32,
-    hint: 'Move them with volume backup and volume restore.',
+    hint: 'Move them with volume export and volume import.',
   },
   unfinished: {
     subject: 'volume moves that are in progress or await cleanup',

@@ -207,12 +207,12 @@ test('a standby copy replaces a volume that its node has lost', { skip }, async 
   await swarmctl('volume update --no-standby books');
 });
 
-test('a restore brings back the data of a volume backup', { skip }, async (t) => {
+test('an import brings back the data of an export', { skip }, async (t) => {
   await create(t, 'wiki', '--mount src=pages,dst=/data --constraint node.role==worker');
   await inTask('wiki', 'echo saved >/data/page');
-  await swarmctl('volume backup pages -o /run/pages.tar');
+  await swarmctl('volume export pages -o /run/pages.tar');
   await inTask('wiki', 'echo later | tee /data/page /data/extra');
-  await swarmctl('volume restore pages --stop --force -i /run/pages.tar');
+  await swarmctl('volume import pages --stop --force -i /run/pages.tar');
   assert.equal(await inTask('wiki', 'cat /data/*'), 'saved');
 });
 

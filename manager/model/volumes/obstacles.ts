@@ -55,7 +55,7 @@ export function unusableCopy(
   const release = `or give up the data with "swarmctl volume release ${copy}"`;
   const restore = isBindName(claim.volume)
     ? 'restore its files'
-    : (recoveryRemedy(tx, claim.volume) ?? `restore it with "swarmctl volume restore ${copy}"`);
+    : (recoveryRemedy(tx, claim.volume) ?? `restore it with "swarmctl volume import ${copy}"`);
   if (claim.isMissing) {
     const other = rival ? `use another copy with ${adopt}, or ` : '';
     return `${data} is missing on ${node}: ${other}${restore}, ${release}`;

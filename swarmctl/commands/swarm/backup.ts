@@ -40,7 +40,7 @@ async function backup(context: Context, flags: BackupFlags): Promise<void> {
   print(context, `Saved and verified ${path} (${humanSize(size)}):`);
   for (const line of describeBackup(manifest)) print(context, `  ${line}`);
   context.err.write(
-    'The backup holds no volumes: back up their data with `swarmctl volume backup`.\n',
+    'The backup holds no volumes: back up their data with `swarmctl volume export`.\n',
   );
   context.err.write(
     manifest.locked

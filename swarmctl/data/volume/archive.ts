@@ -17,29 +17,38 @@ interface Flags {
 
 const PATH = '/volume-archive';
 /** Ends a broken stream. GNU tar silently accepts an archive that stops between two entries. */
-const INCOMPLETE = 'this backup is incomplete\n'.repeat(4_096);
+const INCOMPLETE = 'this archive is incomplete\n'.repeat(4_096);
 
 export function register(volume: Command, context: Context): void {
-  volume
-    .command('backup')
+  addExport(volume.command('export'), context);
+  addImport(volume.command('import'), context);
+  // Their names before 0.4.0. The help would list an alias.
+  addExport(volume.command('backup', { hidden: true }), context);
+  addImport(volume.command('restore', { hidden: true }), context);
+}
+
+function addExport(command: Command, context: Context): void {
+  command
     .description('Write a volume of any node as a tar archive')
     .argument('<volume>', 'NAME, or NODE/NAME')
     .option('-f, --force', 'overwrite the file if it exists')
     .option('--no-sparse', "write the holes of sparse files as zeros, for BusyBox's tar")
     .option('-o, --output <file>', 'write to a file instead of stdout')
-    .option('--stop', "stop the volume's tasks meanwhile, for a consistent backup")
-    .action((reference: string, flags: Flags) => backup(context, reference, flags));
-  volume
-    .command('restore')
-    .description('Create or replace a volume of any node from a tar archive')
-    .argument('<volume>', 'NAME, or NODE/NAME')
-    .option('-f, --force', 'replace a volume that is not empty')
-    .option('-i, --input <file>', 'read from a file instead of stdin')
-    .option('--stop', "stop the volume's tasks while its contents are replaced")
-    .action((reference: string, flags: Flags) => restore(context, reference, flags));
+    .option('--stop', "stop the volume's tasks meanwhile, for a consistent archive")
+    .action((reference: string, flags: Flags) => exportVolume(context, reference, flags));
 }
 
-async function backup(
+function addImport(command: Command, context: Context): void {
+  command
+    .description('Create or replace a volume of any node from a tar archive')
+    .argument('<volume>', 'NAME, or NODE/NAME')
+    .option('-f, --force', 'replace a volume that is not empty; its files are kept')
+    .option('-i, --input <file>', 'read from a file instead of stdin')
+    .option('--stop', "stop the volume's tasks while its contents are replaced")
+    .action((reference: string, flags: Flags) => importVolume(context, reference, flags));
+}
+
+async function exportVolume(
   context: Context,
   volume: string,
   { force, output, sparse = true, stop }: Flags,
@@ -65,7 +74,7 @@ async function backup(
   }
   await pipeline(marked, context.out.raw, { end: false }).catch((error: unknown) => {
     if (error instanceof CliError) throw error;
-    throw new CliError(`the backup is incomplete: ${describeError(error)}`);
+    throw new CliError(`the archive is incomplete: ${describeError(error)}`);
   });
 }
 
@@ -75,11 +84,11 @@ async function* explained(tar: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     yield* tar;
   } catch (error) {
     const advice = "see the log of swarmd on the volume's node";
-    throw new CliError(`the backup is incomplete (${describeError(error)}): ${advice}`);
+    throw new CliError(`the archive is incomplete (${describeError(error)}): ${advice}`);
   }
 }
 
-async function restore(
+async function importVolume(
   context: Context,
   volume: string,
   { force, input, stop }: Flags,
@@ -90,7 +99,12 @@ async function restore(
   const tar = input ? await readable(input) : context.input;
   const api = await context.api.ofCluster();
   const response = await api.upload('PUT', PATH, tar, { volume, force, stop });
-  const { Name, Owners, Warnings } = (await json(response)) as RestoredVolume;
-  print(context, `Restored ${Name}${Owners.length > 0 ? `, owned by ${Owners.join(', ')}` : ''}.`);
+  const { Name, Owners, Warnings, KeptAs } = (await json(response)) as RestoredVolume;
+  print(context, `Imported ${Name}${Owners.length > 0 ? `, owned by ${Owners.join(', ')}` : ''}.`);
+  if (KeptAs) {
+    const kept = `${Name.slice(0, Name.lastIndexOf('/'))}/${KeptAs}`;
+    print(context, `The replaced files are kept as volume ${kept}.`);
+    print(context, `To remove it: swarmctl --cluster volume rm ${kept}`);
+  }
   for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
 }

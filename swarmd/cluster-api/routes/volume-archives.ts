@@ -31,7 +31,7 @@ import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
 import { responseText } from '../../node-rpc/response.ts';
 import { findVolume } from './volumes.ts';
 
-/** Backups and restores of any node's volumes, as tar streams. */
+/** Exports and imports of any node's volumes, as tar streams. */
 export function volumeArchiveRoutes(
   app: FastifyInstance,
   components: ClusterRouteComponents,
@@ -40,7 +40,7 @@ export function volumeArchiveRoutes(
     const archive = await ArchiveCall.of(components, request, reply);
     // Before the hold, so that a wrong name stops no service.
     await archive.step('inspect');
-    await archive.holding('a backup', async (signal) => {
+    await archive.holding('an export', async (signal) => {
       const tar = await archive.open(archive.stops ? 'backup-stopped' : 'backup', signal);
       if (tar.headers.warning) reply.header('warning', tar.headers.warning);
       await streamReply(reply, TAR, tar);
@@ -221,7 +221,7 @@ async function locate(call: ClusterCall, reference: string, mayBeNew: boolean): 
     if (node && others.length === 0) return { node, volume: name };
     throw conflict(`several nodes match ${reference}: specify the node by its ID`);
   }
-  const hint = 'To restore it onto a node, specify NODE/NAME.';
+  const hint = 'To import it onto a node, specify NODE/NAME.';
   const claim = call.manager.readLocal((tx) => currentRecord(tx, reference));
   if (claim) {
     const node = call.nodes.find(({ id }) => id === claim.nodeId);

@@ -76,8 +76,8 @@ test('records of changes outlive the manager that served them', { skip }, async 
   );
   await swarmctl('service scale -d api=1', WORKER);
   await swarmctl('volume create data', WORKER);
-  await swarmctl(`volume backup -o /srv/data.tar ${WORKER}/data`, WORKER);
-  await swarmctl(`volume restore --stop -i /srv/data.tar ${WORKER}/copy`, WORKER);
+  await swarmctl(`volume export -o /srv/data.tar ${WORKER}/data`, WORKER);
+  await swarmctl(`volume import --stop -i /srv/data.tar ${WORKER}/copy`, WORKER);
   const filters = ['object=shop', 'object=api', 'object=copy', 'outcome=ok'].flatMap((filter) => [
     '-f',
     filter,

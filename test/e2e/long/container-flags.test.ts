@@ -186,7 +186,7 @@ test('a local file that cannot be read or written is named', { skip }, async (t)
     ['import tree/file', unreadable],
     [`create --env-file tree/file ${B}`, unreadable],
     ['secret create s tree/file', unreadable],
-    ['volume restore -i tree/file manager/new', unreadable],
+    ['volume import -i tree/file manager/new', unreadable],
     [`--cluster save -o closed/a ${B}`, closed],
     [`--cluster save -o fifo ${B}`, /fifo is not a file/],
     ['--cluster export -o closed/a box', closed],

@@ -186,7 +186,7 @@ test('standalone containers and backups never use the copy that a move left', {
     await swarmctl(`--cluster run --rm -v solo:/data ${BUSYBOX} cat /data/note`),
     'newer',
   );
-  const backup = 'swarmctl volume backup solo | tar -xO ./note';
+  const backup = 'swarmctl volume export solo | tar -xO ./note';
   assert.equal(await lab.exec(lab.manager, 'sh', '-c', backup), 'newer');
   await shows(t, `volume inspect ${A}/solo`, /"State": "stale"/, /"Home": "worker-2"/);
   await shows(t, 'volume inspect --cluster solo', /"Generation": 1.*"Generation": 2/);

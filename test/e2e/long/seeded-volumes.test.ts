@@ -93,8 +93,8 @@ describe('seeded volumes', { skip: noLab }, () => {
     const target = lab.hosts.find((host) => host !== home);
     const [volume] = /app_data-\w+/.exec(await swarmctl('volume ls --cluster')) ?? [];
     await swarmctl(`volume move ${volume} --to ${target}`);
-    await swarmctl(`volume backup ${target}/${volume} --stop -o ${project.path}/data.tar`);
-    await swarmctl(`volume restore ${target}/${volume} --force --stop -i ${project.path}/data.tar`);
+    await swarmctl(`volume export ${target}/${volume} --stop -o ${project.path}/data.tar`);
+    await swarmctl(`volume import ${target}/${volume} --force --stop -i ${project.path}/data.tar`);
     compose('api');
     assert.doesNotMatch(await deploy('--prune'), /seed conflict/);
     assert.deepEqual(await inTasks(lab, 'app_api', 'cat /data/code /data/state'), [

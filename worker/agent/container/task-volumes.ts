@@ -226,7 +226,7 @@ export class TaskVolumes {
     const host = this.#host();
     const problem = isBindName(name)
       ? `bind source ${name} is missing on ${host}: restore it`
-      : `volume ${name} is missing on ${host}: restore it with "swarmctl volume restore ${host}/${name}"`;
+      : `volume ${name} is missing on ${host}: restore it with "swarmctl volume import ${host}/${name}"`;
     return new SwarmError(
       'SWM_FAILED_PRECONDITION',
       `${problem}, or give up the data with "swarmctl volume release ${host}/${name}"`,

@@ -183,7 +183,7 @@ export class Volumes implements VolumeTable {
       'SWM_CONFLICT',
       `volume ${name} is in use by container ${ids.join(', ')}`,
       {
-        hint: 'Stop it first. For the tasks of a service, backup and restore have --stop.',
+        hint: 'Stop it first. For the tasks of a service, volume export and volume import have --stop.',
       },
     );
   }

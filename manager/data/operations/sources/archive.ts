@@ -76,7 +76,7 @@ class ArchiveSource implements Source {
     const { volume, nodeId, stops } = this.#request;
     this.#requireIdle();
     if (stops)
-      this.#lease = await leaseHold(this.#components, { volume, nodeId, reason: 'a restore' });
+      this.#lease = await leaseHold(this.#components, { volume, nodeId, reason: 'an import' });
     this.step = 'stop';
   }
 

@@ -46,42 +46,42 @@ before(async () => {
 });
 after(() => lab?.down());
 
-test('a live backup streams to GNU tar, with a warning', { skip }, async () => {
-  const { stdout, stderr } = await sh('swarmctl volume backup data | tar -xO ./note');
+test('a live export streams to GNU tar, with a warning', { skip }, async () => {
+  const { stdout, stderr } = await sh('swarmctl volume export data | tar -xO ./note');
   assert.equal(stdout.trim(), 'saved');
   assert.match(stderr, /in use/);
-  await refused('swarmctl volume backup missing --stop', /no such volume/);
+  await refused('swarmctl volume export missing --stop', /no such volume/);
 });
 
 test('--stop restarts the service afterwards, also if the client is killed', { skip }, async () => {
   const first = await runningTask();
-  await swarmctl('volume', 'backup', 'data', '--stop', '-o', TAR);
+  await swarmctl('volume', 'export', 'data', '--stop', '-o', TAR);
   const second = await runningTask(first.id);
-  await sh(`mkfifo /run/pipe; swarmctl volume backup data --stop >/run/pipe &
+  await sh(`mkfifo /run/pipe; swarmctl volume export data --stop >/run/pipe &
     exec 3</run/pipe; head -c 1 <&3; kill -9 $!`);
   assert.equal((await runningTask(second.id)).node, home);
 });
 
-test('a refused restore changes nothing', { skip }, async () => {
+test('a refused import changes nothing', { skip }, async () => {
   const { id } = await runningTask();
   writeFileSync(dataFile(home, 'note'), 'newer');
-  const restore = 'swarmctl volume restore data';
+  const restore = 'swarmctl volume import data';
   await refused(`${restore} --force -i ${TAR}`, /in use/);
   await refused(`${restore} --stop -i ${TAR}`, /not empty/);
   await refused(`head -c 9000000 ${TAR} | ${restore} --stop --force`, /truncated/);
   await refused(`tar -cP ${TAR} | ${restore} --stop --force`, /outside the volume/);
-  await refused(`swarmctl volume restore other -i ${TAR}`, /NODE\/NAME/);
+  await refused(`swarmctl volume import other -i ${TAR}`, /NODE\/NAME/);
   assert.equal(note(home), 'newer');
   assert.equal((await runningTask()).id, id);
 });
 
-test('a restore replaces the contents under a stopped service', { skip }, async () => {
+test('an import replaces the contents under a stopped service', { skip }, async () => {
   const { id } = await runningTask();
   writeFileSync(dataFile(home, 'extra'), '');
   const { stdout, stderr } = await sh(
-    `gzip -1 <${TAR} | swarmctl volume restore data --stop --force`,
+    `gzip -1 <${TAR} | swarmctl volume import data --stop --force`,
   );
-  assert.equal(stdout.trim(), `Restored ${home}/data, owned by db.1.`, stderr);
+  assert.equal(stdout.split('\n')[0]?.trim(), `Imported ${home}/data, owned by db.1.`, stderr);
   await runningTask(id);
   assert.equal(note(home), 'saved');
   assert.equal(existsSync(dataFile(home, 'extra')), false);
@@ -90,19 +90,37 @@ test('a restore replaces the contents under a stopped service', { skip }, async 
   );
 });
 
-test("a new service finds a volume restored onto the manager's own node", { skip }, async () => {
-  // The scheduler would prefer the idle node.
-  await createService('crowd', 'crowd', '--constraint', 'node.role==manager');
-  await swarmctl('volume', 'restore', `${lab.manager}/fresh`, '-i', TAR);
-  await refused(`swarmctl volume restore fresh -i ${TAR}`, /not empty/);
-  await createService('new', 'fresh');
-  assert.equal((await runningTask(undefined, 'new')).node, lab.manager);
-  assert.equal((await sh('swarmctl volume backup fresh | tar -xO ./note')).stdout.trim(), 'saved');
+test('a kept volume is piped back, and the volume keeps its owner', { skip }, async () => {
+  await swarmctl('owner', 'set', 'volume', 'data', '--stack', 'shop');
+  const names = await swarmctl('--cluster', 'volume', 'ls', '-q');
+  const [kept = ''] = /\S+\/data\.replaced-\S+/.exec(names) ?? assert.fail(names);
+  const pipe = (from: string) =>
+    sh(`swarmctl volume export ${from} | swarmctl volume import --force --stop ${home}/data`);
+  const { stdout, stderr } = await pipe(kept);
+  assert.equal(note(home), 'newer', stderr);
+  assert.match(await swarmctl('owner', 'ls'), /^volume +data +shop/m);
+  const [, remove = '', second = ''] =
+    /To remove it: (.* (\S+))/.exec(stdout) ?? assert.fail(stdout);
+  await pipe(second);
+  assert.equal(note(home), 'saved');
+  assert.equal((await sh(remove)).code, 0);
 });
 
-test('a backup that breaks off fails, and a restore replaces the lost node', { skip }, async () => {
+test("a new service finds a volume imported onto the manager's own node", { skip }, async () => {
+  // The scheduler would prefer the idle node.
+  await createService('crowd', 'crowd', '--constraint', 'node.role==manager');
+  await swarmctl('volume', 'import', `${lab.manager}/fresh`, '-i', TAR);
+  await refused(`swarmctl volume import fresh -i ${TAR}`, /not empty/);
+  await createService('new', 'fresh');
+  assert.equal((await runningTask(undefined, 'new')).node, lab.manager);
+  assert.equal((await sh('swarmctl volume export fresh | tar -xO ./note')).stdout.trim(), 'saved');
+});
+
+test('an export that breaks off fails, and an import replaces the lost node', {
+  skip,
+}, async () => {
   const { id } = await runningTask();
-  const elsewhere = await sh(`swarmctl volume restore ${spare}/data -i ${TAR}`);
+  const elsewhere = await sh(`swarmctl volume import ${spare}/data -i ${TAR}`);
   assert.match(elsewhere.stderr, new RegExp(`${home}/data is a different copy`));
 
   const reader = '{ head -c 512; echo begun >&2; read -r _ <&3; cat; } >/run/broken.tar';
@@ -110,18 +128,18 @@ test('a backup that breaks off fails, and a restore replaces the lost node', { s
     lab.manager,
     'sh',
     '-c',
-    `exec 3<&0; swarmctl volume backup data | ${reader}`,
+    `exec 3<&0; swarmctl volume export data | ${reader}`,
   );
   await backup.says(/begun/);
   await lab.verb('kill', home);
   backup.send('\n');
-  await backup.says(/the backup is incomplete/);
+  await backup.says(/the archive is incomplete/);
   await backup.ended();
   assert.notEqual((await sh('tar -tf /run/broken.tar')).code, 0);
 
   await converges(async () => assert.match(await swarmctl('node', 'ls'), /Down/));
-  await refused(`swarmctl volume restore data -i ${TAR}`, /is down\n.*NODE\/NAME/);
-  await swarmctl('volume', 'restore', `${spare}/data`, '--force', '-i', TAR);
+  await refused(`swarmctl volume import data -i ${TAR}`, /is down\n.*NODE\/NAME/);
+  await swarmctl('volume', 'import', `${spare}/data`, '--force', '-i', TAR);
   assert.equal((await runningTask(id)).node, spare);
   assert.equal(note(spare), 'saved');
 });
