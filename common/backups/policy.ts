@@ -69,6 +69,11 @@ export function hasHooks(policy: SnapshotPolicy | undefined): boolean {
   return policy !== undefined && policy.before.length + policy.after.length > 0;
 }
 
+/** `may-shrink` does not count: it combines with the options of any other policy. */
+export function hasSnapshotOptions(policy: SnapshotPolicy | undefined): boolean {
+  return hasHooks(policy) || Boolean(policy?.maxPauseMs);
+}
+
 export function requireKnownLabel(key: string): void {
   if (KNOWN.includes(key)) return;
   const closest = closestWord(key, KNOWN);
@@ -115,7 +120,7 @@ function snapshotOf(labels: Labels): SnapshotPolicy {
       1_000,
       BACKUP_LIMITS.hookTimeout,
     ),
-    ...(isTrue(LABELS.mayShrink, labels) && { mayShrink: true }),
+    ...(LABELS.mayShrink in labels && { mayShrink: isTrue(LABELS.mayShrink, labels) }),
   };
   if (hasHooks(policy) || !(policy.service || policy.commandTimeoutMs)) return policy;
   throw invalid(

@@ -50,6 +50,8 @@ export interface VolumeSnapshotObject {
   /** Empty for the volume's only writer. */
   readonly Service: string;
   readonly Timeout: number;
+  /** Losing most of its files or bytes is normal, as for a queue. */
+  readonly MayShrink: boolean;
 }
 
 export interface VolumePoliciesUpdate {

@@ -1,3 +1,4 @@
+import { POLICY_LABELS } from '../../common/backups/policy-labels.ts';
 import { hasSchedule } from '../../common/cron/labels.ts';
 import { HOOK_PHASES } from '../../common/docker/hooks.ts';
 import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
@@ -12,6 +13,7 @@ import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unre
 import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
+import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import {
   SERVICE_POLICIES_FEATURE_LEVEL,
@@ -129,6 +131,10 @@ export const FEATURES: readonly Feature[] = [
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
+  feature(LINEAGE_FEATURE_LEVEL, 'managers', 'service', 'a volume that may shrink', hasMayShrinkLabel),
+  feature(LINEAGE_FEATURE_LEVEL, 'managers', 'protection', 'a volume that may shrink', ({ assigned, declared }) =>
+    Boolean(assigned?.snapshot?.mayShrink || declared?.snapshot?.mayShrink),
+  ),
   feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
   feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),
 ];
@@ -187,6 +193,13 @@ function hasTmpfsOptions({ spec }: Service): boolean {
 function hasSeededVolume({ spec }: Service): boolean {
   return volumeMounts(spec?.task).some(
     ({ volumeOptions }) => volumeOptions?.labels[SEED_LABEL] !== undefined,
+  );
+}
+
+/** Whatever its value, since an older manager refuses the label. */
+function hasMayShrinkLabel({ spec }: Service): boolean {
+  return volumeMounts(spec?.task).some(
+    ({ volumeOptions }) => volumeOptions?.labels[POLICY_LABELS.mayShrink] !== undefined,
   );
 }
 

@@ -18,5 +18,6 @@ export interface VolumePolicies {
     after?: string[];
     service?: string;
     timeout?: Nanoseconds;
+    may_shrink?: boolean;
   };
 }

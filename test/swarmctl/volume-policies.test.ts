@@ -40,6 +40,19 @@ testCases('standby and backup policies', [
     stdout: ['data'],
     stderr: /snapshotted with it: wal/,
   },
+  ...['true', 'false'].map((value) => ({
+    args: args(`update --${value === 'true' ? '' : 'no-'}snapshot-may-shrink data`),
+    routes,
+    sent: {
+      [UPDATE]: {
+        Volume: 'data',
+        Labels: { 'swarm.volume.snapshot.may-shrink': value },
+        Remove: [],
+      },
+    },
+    stdout: ['data'],
+    stderr: /snapshotted with it/,
+  })),
   { args: args('update data'), stderr: /nothing to update/, code: 1 },
   { args: args('update --standby= data'), stderr: /--no-standby/, code: 1 },
   {

@@ -86,6 +86,10 @@ function exclusiveSettings({
     'backup policies for volumes that are snapshotted together': backup,
     [`standby intervals for volume ${volume}`]: standby,
     [`maximum pauses for volume ${volume}`]: snapshot?.maxPauseMs,
-    [`snapshot hooks for volume ${volume}`]: hasHooks(snapshot) && snapshot,
+    [`may-shrink settings for volume ${volume}`]: snapshot?.mayShrink?.toString(),
+    [`snapshot hooks for volume ${volume}`]: hasHooks(snapshot) && {
+      ...snapshot,
+      mayShrink: undefined,
+    },
   };
 }

@@ -1,5 +1,5 @@
 // Validates the standby and backup policies in a service's mounts.
-import { parsePolicyLabels } from '../../../common/backups/policy.ts';
+import { hasSnapshotOptions, parsePolicyLabels } from '../../../common/backups/policy.ts';
 import {
   hasPolicyLabels,
   type Labels,
@@ -97,7 +97,8 @@ export function* protectionWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<str
       yield `The backup policy of volume ${volume} has no schedule: only "swarmctl backup run" makes backups`;
     for (const kind of POLICY_KINDS.filter((one) => policies[one])) {
       const members = (kind !== 'snapshot' && snapshotGroup(tx, volume)?.volumes) || [volume];
-      if (members.some((name) => tx.get('protection', name)?.assigned?.[kind]))
+      const assigned = members.flatMap((name) => tx.get('protection', name)?.assigned ?? []);
+      if (assigned.some((one) => (kind === 'snapshot' ? hasSnapshotOptions(one[kind]) : one[kind])))
         yield `The ${kind} policy of volume ${volume} is overridden: to apply it, run "swarmctl volume update ${volume}" with --no-${kind}`;
     }
   }

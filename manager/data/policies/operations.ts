@@ -6,6 +6,7 @@ import {
 } from '../../../common/backups/policy.ts';
 import {
   POLICY_KINDS,
+  POLICY_LABELS,
   type PolicyKind,
   policyKindOf,
 } from '../../../common/backups/policy-labels.ts';
@@ -42,6 +43,7 @@ import { homeCopies, membersOf, writersOf } from '../../model/volumes/snapshot-g
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { declarationsFor, volumeUses } from './declared.ts';
 import { reconcileRecord } from './keeper.ts';
+import { setMayShrink, unsetMayShrink } from './may-shrink.ts';
 
 const POLICIES = {
   name: 'a standby or backup policy',
@@ -54,13 +56,22 @@ export async function updateVolumePolicies(
   context: ControlContext,
   request: UpdateVolumePoliciesRequest,
 ): Promise<Empty> {
-  const { volume, labels } = request;
-  const { changed, removed } = kindsOf(request);
+  const { volume } = request;
+  const { [POLICY_LABELS.mayShrink]: shrinkText, ...labels } = request.labels;
+  const { changed: named, removed } = kindsOf(request);
+  const changed = named.filter((kind) =>
+    Object.keys(labels).some((key) => policyKindOf(key) === kind),
+  );
+  const shrinking = parsePolicyLabels(shrinkText ? { [POLICY_LABELS.mayShrink]: shrinkText } : {});
   await writeOnce(context, (tx) => {
     requireLevel(tx, POLICIES);
     const stored = tx.get('protection', volume);
     if (!stored && homeCopies(tx, volume).length === 0) throw unknownVolume(volume);
-    const settings = Object.entries({ ...formatPolicyLabels(policiesOf(stored)), ...labels });
+    const settings = Object.entries({
+      ...formatPolicyLabels(policiesOf(stored)),
+      ...labels,
+      [POLICY_LABELS.mayShrink]: '',
+    });
     const wanted = parsePolicyLabels(
       Object.fromEntries(
         settings.filter(
@@ -69,7 +80,14 @@ export async function updateVolumePolicies(
       ),
     );
     if (nonEmptyPolicies(wanted)) requireProtectable(tx, volume, wanted);
+    else if (shrinking.snapshot?.mayShrink) requireProtectable(tx, volume, shrinking);
     for (const kind of [...removed, ...changed]) assign(tx, volume, kind, wanted);
+    const mayShrink =
+      shrinkText === undefined
+        ? changed.includes('snapshot') && stored?.assigned?.snapshot?.mayShrink
+        : shrinking.snapshot?.mayShrink;
+    if (mayShrink) setMayShrink(tx, volume);
+    else if (shrinkText !== undefined) unsetMayShrink(tx, volume);
     for (const member of membersOf(tx, volume)) reconcileRecord(tx, member);
     return volume;
   });

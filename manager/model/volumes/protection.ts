@@ -1,4 +1,9 @@
-import type { ProtectionSpec, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
+import { hasSnapshotOptions } from '../../../common/backups/policy.ts';
+import type {
+  ProtectionSpec,
+  SnapshotPolicy,
+  VolumeProtection,
+} from '../../../proto/gen/swarm/protection.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel } from '../cluster-level.ts';
 
@@ -10,8 +15,17 @@ export function policiesOf(protection: VolumeProtection | undefined): Protection
   return {
     standby: assigned?.standby ?? declared?.standby,
     backup: assigned?.backup ?? declared?.backup,
-    snapshot: assigned?.snapshot ?? declared?.snapshot,
+    snapshot: snapshotInEffect(assigned?.snapshot, declared?.snapshot),
   };
+}
+
+function snapshotInEffect(
+  assigned: SnapshotPolicy | undefined,
+  declared: SnapshotPolicy | undefined,
+): SnapshotPolicy | undefined {
+  const options = hasSnapshotOptions(assigned) ? assigned : (declared ?? assigned);
+  const mayShrink = assigned?.mayShrink || declared?.mayShrink;
+  return options && mayShrink ? { ...options, mayShrink } : options;
 }
 
 export function nonEmptyPolicies({

@@ -2,7 +2,7 @@
 import { RETENTION_RULES } from '../../../common/backups/retention.ts';
 import type { ModelPath, Project } from '../project.ts';
 import { POLICY_KEYS } from '../volume-policies.ts';
-import { count, duration, matching, text } from './scalars.ts';
+import { boolean, count, duration, matching, text } from './scalars.ts';
 import { list, type ObjectSchema, object, type Schema } from './schema.ts';
 import { fromString } from './short-forms.ts';
 import { entriesOf, errorAt, pathText } from './tree.ts';
@@ -56,6 +56,7 @@ export const volumePolicies: Record<(typeof POLICY_KEYS)[number], Schema> = {
     after: hook,
     service: setting,
     timeout: duration,
+    may_shrink: boolean,
   }),
 };
 

@@ -34,6 +34,11 @@ const OPTIONS: readonly Row[] = [
     '--snapshot-max-pause <duration>',
     'how long a snapshot may pause the writers (default: 5s)',
   ],
+  [
+    LABELS.mayShrink,
+    '--snapshot-may-shrink',
+    'losing most of its files is normal, as for a queue: keep no full copy, and raise no alert',
+  ],
 ];
 
 /** Not for `volume create`: a new volume has no service to run hooks. */
@@ -57,6 +62,10 @@ export function register(volume: Command, context: Context): void {
   addPolicyOptions(command, [...OPTIONS, ...HOOK_OPTIONS])
     .option('--no-standby', 'end the standby policy, and remove the standby copy')
     .option('--no-backup', 'end the backup policy; existing backups stay')
+    .option(
+      '--no-snapshot-may-shrink',
+      'keep the last full copy again when the volume loses most of its files',
+    )
     .option('--no-snapshot', 'reset the snapshot options')
     .action((names: string[], flags: PolicyFlags) => {
       const Labels = policyLabels(flags);
@@ -82,7 +91,9 @@ export function policyLabels(flags: PolicyFlags): Record<string, string> {
     throw new CliError(`--${empty} is empty: to end the policy, use "volume update --no-${empty}"`);
   const given = [...OPTIONS, ...HOOK_OPTIONS].flatMap(([label, syntax]) => {
     const value = flags[new Option(syntax).attributeName()];
-    return typeof value === 'string' ? [[label, value]] : [];
+    // `--no-backup` and `--no-standby` end a policy, and set no label.
+    const isSet = typeof value === (label === LABELS.mayShrink ? 'boolean' : 'string');
+    return isSet ? [[label, `${value}`]] : [];
   });
   return Object.fromEntries(given);
 }

@@ -97,6 +97,7 @@ function labelsOf(declared: VolumePolicies, report: Report): Compose.Mapping {
       [LABELS.after]: JSON.stringify(snapshot?.after),
       [LABELS.service]: snapshot?.service,
       [LABELS.timeout]: duration(snapshot?.timeout),
+      [LABELS.mayShrink]: snapshot?.may_shrink?.toString(),
     }),
   };
 }

@@ -45,6 +45,7 @@ export function protectionToApi(tx: ReadTx, volume: string, now: number): Volume
       After: snapshot.after,
       Service: snapshot.service,
       Timeout: (snapshot.commandTimeoutMs || DEFAULT_HOOK_TIMEOUT_MS) * NS_PER_MS,
+      MayShrink: snapshot.mayShrink ?? false,
     },
   };
 }

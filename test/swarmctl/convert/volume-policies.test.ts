@@ -15,7 +15,7 @@ volumes:
     external: true
     x-standby: { every: 1d }
     x-backup: { target: offsite, schedule: '0 3 * * *', timezone: Asia/Tokyo, keep: { weekly: 4, daily: 7 } }
-    x-snapshot: { max_pause: 500ms, before: 'dump > $$F', after: [rm, f], timeout: 10s }
+    x-snapshot: { max_pause: 500ms, before: 'dump > $$F', after: [rm, f], timeout: 10s, may_shrink: true }
 `;
 
 function settings(conversion: Conversion, key = 'web'): string[] {
@@ -37,12 +37,13 @@ test('the keys become labels of every mount, and hooks those of the writer', () 
     'backup.keep=daily=7,weekly=4',
     'snapshot.max-pause=500ms',
   ];
-  assert.deepEqual(settings(conversion), common);
+  assert.deepEqual(settings(conversion), [...common, 'snapshot.may-shrink=true']);
   assert.deepEqual(settings(conversion, 'db'), [
     ...common,
     'snapshot.before=["/bin/sh","-c","dump > $F"]',
     'snapshot.after=["rm","f"]',
     'snapshot.timeout=10s',
+    'snapshot.may-shrink=true',
   ]);
   assert.deepEqual(conversion.warnings, []);
   const printed = renderProject(loadFiles({ 'compose.yaml': SHOP }).project, 'yaml');

@@ -89,7 +89,7 @@ export const volumeProtection = fieldsOf<VolumeProtectionObject>()({
   $: 'Volume Home Group Assigned',
   Standby: { $: 'Every Overdue', Copy: 'Node TakenAt Bytes SentBytes Pause', Error: message },
   Backup: { $: 'Target Schedule Timezone Keep LastSuccessAt', Error: message },
-  Snapshot: { $: 'MaxPause Service Timeout', Before: hide, After: hide },
+  Snapshot: { $: 'MaxPause Service Timeout MayShrink', Before: hide, After: hide },
 });
 const volume = {
   $: 'Name Driver Mountpoint CreatedAt Labels Scope',

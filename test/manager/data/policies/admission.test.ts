@@ -38,6 +38,11 @@ const REFUSED: readonly [RegExp, ...ServiceInit[]][] = [
   [/separate copy of it on each of its nodes/, { ...data(STANDBY), ...GLOBAL, replicas: 1 }],
   [/is not pinned/, data({ ...STANDBY, policy: 'prefer' })],
   [/is not pinned/, mounting(volume('v{{.Task.ID}}', STANDBY))],
+  [
+    /conflicting may-shrink settings/,
+    data({ 'snapshot.may-shrink': 'true' }),
+    data({ 'snapshot.may-shrink': 'false' }),
+  ],
   [/conflicting standby intervals/, data(STANDBY), data({ standby: '2m' })],
   [
     /conflicting snapshot hooks/,

@@ -131,3 +131,30 @@ test('volume update overrides the whole group, and changes single settings', asy
     /service app_db declares the standby policy/,
   );
 });
+
+test("may-shrink is set and unset beside a stack's snapshot options", async (t) => {
+  const bench = await protectionBench(t);
+  const inEffect = async () => {
+    await bench.policies();
+    const { snapshot } = bench.store.view((tx) => policiesOf(tx.get('protection', 'data')));
+    return [snapshot?.maxPauseMs, snapshot?.before.at(-1), snapshot?.mayShrink ?? false];
+  };
+  await bench.deploy([db({ 'snapshot.before': 'old', 'snapshot.max-pause': '9s' })]);
+  await bench.assign('data', { 'snapshot.may-shrink': 'true' });
+  assert.deepEqual(await inEffect(), [9_000, 'old', true]);
+  const changed = [db({ 'snapshot.before': 'new', 'snapshot.max-pause': '8s' })];
+  const { warnings } = await bench.submit(changed, { options: { dryRun: true } });
+  assert.doesNotMatch(warnings.join(), /overridden/);
+  await bench.deploy(changed);
+  assert.deepEqual(await inEffect(), [8_000, 'new', true]);
+  await bench.assign('data', { 'snapshot.max-pause': '7s' });
+  assert.deepEqual(await inEffect(), [7_000, 'new', true]);
+  await bench.assign('data', { 'snapshot.may-shrink': 'false' });
+  assert.deepEqual(await inEffect(), [7_000, 'new', false]);
+  await bench.deploy([db({ 'snapshot.may-shrink': 'true' })]);
+  assert.deepEqual(await inEffect(), [7_000, 'new', true]);
+  await assert.rejects(
+    bench.assign('data', { 'snapshot.may-shrink': 'false' }),
+    /service app_db declares that volume data may shrink/,
+  );
+});
