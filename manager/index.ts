@@ -64,6 +64,8 @@ export type {
   RunRef,
 } from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
+export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
+export { isForTarget } from './data/backups/schedules/series.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { validateTargetAccess } from './data/backups/targets/spec.ts';

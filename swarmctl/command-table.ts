@@ -185,6 +185,7 @@ const PROGRAM: Table = {
       'run verify': () => import('./data/backup/run.ts'),
       'ls list': () => import('./data/backup/list.ts'),
       restore: () => import('./data/backup/restore.ts'),
+      'rm remove': () => import('./data/backup/remove.ts'),
       recover: () => import('./data/backup/recover.ts'),
       'runs wait cancel': () => import('./data/backup/runs.ts'),
     },

@@ -70,6 +70,31 @@ export interface BackupObject {
   readonly Complete: boolean;
   readonly CreatedAt: string;
   readonly Size: number;
+  /** Of the volume's stamp; empty for the cluster's state, and for a backup of 0.3.0. */
+  readonly DataID: string;
+  /** Why no retention removes it. */
+  readonly Kept?: BackupKeptReason | undefined;
+  /** The volume that now has the name has another data ID. */
+  readonly EarlierVolume?: boolean | undefined;
+}
+
+export type BackupKeptReason = 'diverged' | 'unknown' | 'emptied';
+
+export interface BackupRemovalRequest {
+  readonly Target?: string;
+  /** Or their prefixes. */
+  readonly IDs: readonly string[];
+  /** Although one is the newest of its volume. */
+  readonly Force?: boolean;
+  /** Returns a `BackupRemovalPlan`, and starts nothing. */
+  readonly DryRun?: boolean;
+}
+
+export interface BackupRemovalPlan {
+  readonly Backups: readonly BackupObject[];
+  /** The IDs of those that require `Force`. */
+  readonly Newest: readonly string[];
+  readonly Warnings: readonly string[];
 }
 
 /** The volumes that a backup of a stack covers, with a warning for each that it cannot. */
@@ -106,7 +131,7 @@ export interface VolumeSlot {
   readonly Slot: number;
 }
 
-export type BackupRunType = 'backup' | 'restore' | 'verify' | 'cluster-backup';
+export type BackupRunType = 'backup' | 'restore' | 'verify' | 'cluster-backup' | 'removal';
 
 export type BackupRunPhase =
   | 'queued'
@@ -120,8 +145,9 @@ export type BackupRunPhase =
   | 'cancelled';
 
 export interface BackupRunVolume {
+  /** In a removal, empty for the cluster's state. */
   readonly Name: string;
-  /** The result of a backup, or the source of a restore. */
+  /** The result of a backup, the source of a restore, or what a removal removes. */
   readonly BackupID?: string;
   /** The volume with the data that a restore replaced. */
   readonly KeptAs?: string;

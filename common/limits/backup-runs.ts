@@ -23,6 +23,11 @@ export const BACKUP_RUN_LIMITS = {
   backups: { subject: 'backups that run at a time; the others are queued', max: 4 },
   restores: { subject: 'restores that download at a time; the others are queued', max: 4 },
   retries: { subject: 'retries of a scheduled backup, after 1, 4 and 16 minutes', max: 3 },
+  removed: {
+    subject: 'backups that one request removes',
+    max: 100,
+    hint: 'Remove them in several steps.',
+  },
   records: { subject: 'finished runs that are kept as records', max: 200 },
   error: { subject: "a run's error; the rest is cut off", max: 2_000, unit: 'characters' },
 } as const satisfies LimitTable;

@@ -16,6 +16,10 @@ export const VOLUME_RECORD_LIMITS = {
     max: 32,
   },
   keptBackups: { subject: 'the kept backups of a volume that findings name', max: 100 },
+  dismissedBackups: {
+    subject: "a volume's removed backups whose ancestors may expire; the oldest is forgotten",
+    max: 32,
+  },
   stampBytes: {
     subject: 'a reported volume name or path with its stamp',
     max: 16_384,

@@ -131,12 +131,30 @@ export const FEATURES: readonly Feature[] = [
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
-  feature(LINEAGE_FEATURE_LEVEL, 'managers', 'service', 'a volume that may shrink', hasMayShrinkLabel),
-  feature(LINEAGE_FEATURE_LEVEL, 'managers', 'protection', 'a volume that may shrink', ({ assigned, declared }) =>
-    Boolean(assigned?.snapshot?.mayShrink || declared?.snapshot?.mayShrink),
+  feature(
+    LINEAGE_FEATURE_LEVEL,
+    'managers',
+    'service',
+    'a volume that may shrink',
+    hasMayShrinkLabel,
+  ),
+  feature(
+    LINEAGE_FEATURE_LEVEL,
+    'managers',
+    'protection',
+    'a volume that may shrink',
+    ({ assigned, declared }) =>
+      Boolean(assigned?.snapshot?.mayShrink || declared?.snapshot?.mayShrink),
   ),
   feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
   feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),
+  feature(
+    LINEAGE_FEATURE_LEVEL,
+    'managers',
+    'backupRun',
+    'removing a backup',
+    ({ named }) => named.length > 0,
+  ),
 ];
 
 export function featuresOf(kind: Kind, object: ObjectTypes[Kind] | undefined): Feature[] {

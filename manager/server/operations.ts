@@ -90,6 +90,7 @@ const OPERATIONS = {
   removeBackupTarget: { handler: targets.removeBackupTarget, guard: guards.since(3) },
   startBackup: { handler: backups.startBackup, guard: guards.since(3) },
   startRestore: { handler: backups.startRestore, guard: guards.since(3) },
+  startRemoval: { handler: backups.startRemoval, guard: guards.since(4) },
   startVerify: { handler: backups.startVerify, guard: guards.since(3) },
   cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },

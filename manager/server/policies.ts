@@ -16,7 +16,12 @@ import type { Subject } from '../admission/policy/judge.ts';
 import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
 import { authorizeRenewal } from '../certificates/operations.ts';
-import { authorizeBackup, authorizeCancel, authorizeRestoreRole } from '../data/backups/access.ts';
+import {
+  authorizeBackup,
+  authorizeCancel,
+  authorizeRemovalRole,
+  authorizeRestoreRole,
+} from '../data/backups/access.ts';
 import { authorizePromotion } from '../data/operations/sources/promotion/operations.ts';
 import { authorizeOneOff } from '../one-off/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
@@ -70,6 +75,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   removeConfig: fileRemoval('config'),
   startBackup: { check: authorizeBackup },
   // The handler judges the volumes, which only the repository can name.
+  startRemoval: { check: authorizeRemovalRole },
   startRestore: { check: authorizeRestoreRole },
   cancelBackupRun: { check: authorizeCancel },
   promoteVolume: { check: authorizePromotion },

@@ -61,6 +61,7 @@ export const OTHER_ROUTES = {
     '/backup-targets/create',
     '/backup-targets/:id/update',
   ],
+  'store only the IDs that a target lists': ['/backups/remove'],
   'store only a valid volume name': ['/backups/restore'],
   'could agree to the terms of an ACME directory; test/swarmd/api/route-config.test.ts has its extreme values':
     ['/routes/config'],

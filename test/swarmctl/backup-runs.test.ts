@@ -115,6 +115,21 @@ testCases('backup runs', [
     stderr: /no backup of (volume|stack) typo on nas/,
     code: 1,
   })),
+  {
+    args: backup('ls --target nas'),
+    routes: {
+      'GET /backups': {
+        json: [{ ...stored, Complete: true, EarlierVolume: true, Kept: 'diverged' }],
+      },
+    },
+    stdout: /5B +of an earlier volume, kept: newer backups lack its writes\n$/,
+  },
+  {
+    args: backup('rm --target nas 0123'),
+    routes: { 'POST /backups/remove': { json: { ...restored, Type: 'removal', Slots: [] } } },
+    sent: { 'POST /backups/remove': { Target: 'nas', IDs: ['0123'] } },
+    stdout: ['Removed backup 01234567 of db from nas.'],
+  },
   { args: backup('restore db -y --as='), asked: [], stderr: ['--as is empty'], code: 1 },
   {
     args: backup('restore db'),

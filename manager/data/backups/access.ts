@@ -17,7 +17,7 @@ import { nameViolations, scopeOf } from '../../admission/policy/scope.ts';
 import { volumeViolations } from '../../admission/policy/volumes.ts';
 import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { accessOf } from '../../model/volumes/access.ts';
-import { copyOwnership } from '../../model/volumes/ownership.ts';
+import { copyOwnership, volumeOwnership } from '../../model/volumes/ownership.ts';
 import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -32,8 +32,10 @@ export function maySeeBackup(tx: ReadTx, caller: Caller, backup: StoredBackup): 
   return backup.volume !== '' && isOwnBackup(tx, backup) && coversStack(caller, backup.stack);
 }
 
-export function maySeeRun(caller: Caller, { volumes }: BackupRun): boolean {
+export function maySeeRun(caller: Caller, run: BackupRun): boolean {
   if (caller.Role === 'admin') return true;
+  const volumes = [...run.volumes, ...run.named];
+  if (run.named.some(({ volume }) => volume === '')) return false;
   return volumes.length > 0 && volumes.every(({ stack }) => coversStack(caller, stack));
 }
 
@@ -73,14 +75,26 @@ export function authorizeRestore({ tx, caller }: Actor, backup: StoredBackup, na
   refuseViolations(caller, what, violations);
 }
 
+export function authorizeRemovalRole({ caller }: Actor): void {
+  if (!roleHas(caller.Role, 'deploy')) throw lacksRight(caller, 'deploy', 'remove backups');
+}
+
+/** The caller must own the backup, and the volume too: after a handover its backups protect the new owner. */
+export function authorizeRemoval({ tx, caller }: Actor, { stack, volume }: StoredBackup): void {
+  const what = `remove a backup of volume ${volume}`;
+  requireOwner(caller, stack, what);
+  const ownership = volumeOwnership(tx, volume);
+  if (ownership) requireOwner(caller, ownership.stack ?? '', what);
+}
+
 export function authorizeCancel({ tx, caller }: Actor, { runId }: BackupRunRef): void {
   const run = tx.get('backupRun', runId);
   if (!run) return;
   const what = `cancel run ${runId}`;
+  const volumes = [...run.volumes, ...run.named];
   // Pruning serves the whole target.
-  if (run.volumes.length === 0 || run.phase === Phase.PRUNING)
-    throw lacksRight(caller, 'admin', what);
-  for (const { stack } of run.volumes) requireOwner(caller, stack, what);
+  if (volumes.length === 0 || run.phase === Phase.PRUNING) throw lacksRight(caller, 'admin', what);
+  for (const { stack } of volumes) requireOwner(caller, stack, what);
 }
 
 function requireOwner(caller: Caller, stack: string, what: string): void {

@@ -14,6 +14,7 @@ import { currentSnapshot } from './backup-plan.ts';
 import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
 import { endRun, isBackup, namesOf } from './records.ts';
+import { removeNamed } from './removal.ts';
 import {
   dueExpiries,
   type GroupExpiry,
@@ -24,7 +25,7 @@ import {
 import type { RunSession } from './run-session.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 
-/** Takes a backup or a verification from its stored phase to its end, unless it has to stay queued. */
+/** Takes a backup, a verification or a removal from its stored phase to its end, unless it has to stay queued. */
 export async function runBackup(session: RunSession): Promise<void> {
   if (!(await session.write(begin))) return;
   try {
@@ -35,6 +36,7 @@ export async function runBackup(session: RunSession): Promise<void> {
       );
       return await session.end(Phase.COMPLETED);
     }
+    if (type === Type.REMOVAL) return await removeNamed(session);
     if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
     const { result, stored } = await (type === Type.BACKUP
       ? backUpVolumes(session)

@@ -8,6 +8,7 @@ import {
   type BackupTarget,
   BackupRun_Phase as Phase,
   type StartBackupRequest,
+  type StartRemovalRequest,
   type StartRestoreRequest,
   type StartVerifyRequest,
   BackupRun_Type as Type,
@@ -23,7 +24,14 @@ import type { ReadTx } from '../../store/types.ts';
 import { requirePort } from '../operations/node-calls.ts';
 import { planRestore, validateRestore } from '../operations/sources/restore/plan.ts';
 import { planBackup } from './backup-plan.ts';
+import type { RepositoryKind } from './executor.ts';
 import { endRun, jobKey, pendingRuns } from './records.ts';
+import {
+  planRemoval,
+  requireConfirmed,
+  requireNoRemoval,
+  validateRemoval,
+} from './removal-plan.ts';
 import { isExpiring } from './retention.ts';
 import { type BackupContext, callTarget, requireTarget } from './targets/calls.ts';
 
@@ -76,6 +84,7 @@ export async function startRestore(
       backups,
       restrictedCaller(context.origin),
     );
+    requireNoRemoval(tx, run);
     // Retention always keeps the latest backup.
     if (backupId && (wasExpiring || isExpiring(tx, run.target, volume)))
       throw conflict(
@@ -83,6 +92,29 @@ export async function startRestore(
         'Try again when that has finished.',
       );
     return run;
+  });
+}
+
+export async function startRemoval(
+  context: BackupContext,
+  request: StartRemovalRequest,
+): Promise<BackupRunRef> {
+  validateRemoval(request);
+  const caller = restrictedCaller(context.origin);
+  const target = await context.store.update((tx) => {
+    context.authorize?.(tx);
+    return chooseTarget(tx, request.target);
+  });
+  const spec = required(target, 'spec');
+  const kinds: RepositoryKind[] = caller ? ['volumes'] : ['volumes', 'cluster'];
+  const lists = await callTarget(context, spec, (executor, signal) =>
+    Promise.all(kinds.map((kind) => executor.list(spec, kind, signal))),
+  );
+  return startRun(context, (tx) => {
+    requireObject(tx, 'backupTarget', target.id);
+    const plan = planRemoval(tx, { ...request, target: nameOf(spec) }, lists.flat(), caller);
+    if (!request.force) requireConfirmed(plan);
+    return plan.run;
   });
 }
 
@@ -105,6 +137,11 @@ export async function cancelBackupRun(
         'Wait for it. If its node is lost, remove the node, and the restore continues on another.',
       );
     }
+    if (run.type === Type.REMOVAL && run.phase !== Phase.QUEUED)
+      throw conflict(
+        `run ${run.id} cannot be cancelled: it may have removed its backups`,
+        'Wait for it.',
+      );
     const phase = run.phase === Phase.PRUNING ? Phase.COMPLETED : Phase.CANCELLED;
     endRun(tx, run, { phase, error: '' }, context.clock.now());
     return run.id;

@@ -20,7 +20,7 @@ export function mayStart(tx: ReadTx, run: BackupRun, now: number): boolean {
   const working = others.filter(usesRepository);
   const sharing = working.filter(({ target }) => target === run.target);
   if (sharing.some(isExclusive)) return false;
-  if (run.type === Type.VERIFY) return sharing.length === 0;
+  if (isExclusiveType(run)) return sharing.length === 0;
   if (run.type === Type.RESTORE)
     return working.filter(isUnfinishedRestore).length < BACKUP_RUN_LIMITS.restores.max;
   const backups = working.filter((other) => isBackup(other) && !isExclusive(other));
@@ -29,8 +29,7 @@ export function mayStart(tx: ReadTx, run: BackupRun, now: number): boolean {
   if (sharing.length === 0) return true;
   // Overlapping backups would otherwise keep exclusive work waiting forever.
   const isAwaited = others.some(
-    (other) =>
-      other.type === Type.VERIFY && other.target === run.target && byVersion(other, run) < 0,
+    (other) => isExclusiveType(other) && other.target === run.target && byVersion(other, run) < 0,
   );
   return !isAwaited && !isPruneOverdue(tx, run.target, now);
 }
@@ -50,8 +49,12 @@ export function backsUpSameData(a: BackupRun, b: BackupRun): boolean {
 }
 
 /** restic's prune and check take its exclusive lock. */
-function isExclusive({ type, phase }: BackupRun): boolean {
-  return type === Type.VERIFY || phase === Phase.PRUNING;
+function isExclusive(run: BackupRun): boolean {
+  return isExclusiveType(run) || run.phase === Phase.PRUNING;
+}
+
+function isExclusiveType({ type }: BackupRun): boolean {
+  return type === Type.VERIFY || type === Type.REMOVAL;
 }
 
 /** The runs that a change may start, advance or end. */

@@ -35,7 +35,8 @@ export function namesOf({ volumes }: BackupRun): string[] {
 
 /** Equal for runs that repeat each other. */
 export function jobKey(run: BackupRun): string {
-  return [run.type, run.target, run.readsData, ...namesOf(run).sort()].join('/');
+  const subjects = [...namesOf(run), ...run.named.map(({ id }) => id)];
+  return [run.type, run.target, run.readsData, ...subjects.sort()].join('/');
 }
 
 /** The owner of all the volumes; empty if they have several. */

@@ -20,6 +20,7 @@ const SLOW_METHODS: readonly string[] = [
   'createBackupTarget',
   'updateBackupTarget',
   'startRestore',
+  'startRemoval',
 ] satisfies (keyof ControlService)[];
 const SLOW_TIMEOUT_MS = BACKUP_RUN_LIMITS.request.max * 1_000 + 30_000;
 /** What a leader has, when it seems to lead no more, to answer what it was asked before. */

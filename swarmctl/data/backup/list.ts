@@ -5,6 +5,7 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName } from '../../context.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { shortBackupId } from '../runs/run-status.ts';
+import { noteOf } from './note.ts';
 import { allTargetNames } from './targets.ts';
 
 interface ListFlags extends ListOptions {
@@ -32,6 +33,7 @@ const COLUMNS: readonly Column<BackupObject>[] = [
   { key: 'Size', header: 'SIZE', value: ({ Size }) => humanSize(Size) },
   { key: 'Note', header: 'NOTE', value: noteOf },
   { key: 'SnapshotID', header: 'SNAPSHOT', value: ({ SnapshotID }) => SnapshotID, hidden: true },
+  { key: 'DataID', header: 'DATA ID', value: ({ DataID }) => DataID, hidden: true },
   { key: 'ClusterID', header: 'CLUSTER', value: ({ ClusterID }) => ClusterID, hidden: true },
 ];
 
@@ -69,10 +71,4 @@ async function list(context: Context, volume: string | undefined, flags: ListFla
     );
   }
   printList(context, backups, COLUMNS, flags, ({ ID }) => ID);
-}
-
-function noteOf({ Complete, OtherCluster }: BackupObject): string {
-  return [!Complete && 'incomplete snapshot', OtherCluster && 'from another cluster']
-    .filter(Boolean)
-    .join(', ');
 }

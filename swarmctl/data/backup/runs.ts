@@ -31,7 +31,7 @@ const COLUMNS: readonly Column<BackupRunObject>[] = [
 export function register(backup: Command, context: Context): void {
   backup
     .command('runs')
-    .description('List current and recent backups, restores and verifications')
+    .description('List current and recent backups, restores, removals and verifications')
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: ListOptions) => {

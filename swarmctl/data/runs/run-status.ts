@@ -1,5 +1,6 @@
 import type { BackupRunObject, BackupRunType } from '../../../common/docker/api-backups.ts';
 import { humanSize } from '../../../common/docker/units.ts';
+import { plural } from '../../../common/text.ts';
 import { transferProgress } from '../../output/move-progress.ts';
 
 const TRANSFERS: Readonly<Record<BackupRunType, string>> = {
@@ -7,6 +8,7 @@ const TRANSFERS: Readonly<Record<BackupRunType, string>> = {
   'cluster-backup': 'uploading',
   restore: 'downloading',
   verify: 'checking',
+  removal: 'removing',
 };
 
 /** As short as restic prints it. */
@@ -15,11 +17,17 @@ export function shortBackupId(id = ''): string {
 }
 
 export function volumeNames({ Volumes }: BackupRunObject): string[] {
-  return Volumes.map(({ Name }) => Name);
+  return [...new Set(Volumes.map(({ Name }) => Name).filter(Boolean))];
+}
+
+export function backupSubject(volume: string): string {
+  return volume || "the cluster's state";
 }
 
 export function runTitle(run: BackupRunObject): string {
   if (run.Type === 'verify') return `verification of ${run.Target}`;
+  if (run.Type === 'removal')
+    return `removal of ${plural(run.Volumes.length, 'backup')} from ${run.Target}`;
   if (run.Type === 'cluster-backup') return "backup of the cluster's state";
   return `${run.Type} of ${volumeNames(run).join(', ')}`;
 }
@@ -36,6 +44,11 @@ export function runOutcome({ Type, Target, Volumes, Node, BackupID }: BackupRunO
     `Backed up ${what} to ${Target} as ${shortBackupId(id)}.`;
   if (Type === 'verify') return [`Found no errors in ${Target}.`];
   if (Type === 'cluster-backup') return [stored("the cluster's state", BackupID)];
+  if (Type === 'removal')
+    return Volumes.map(
+      ({ Name, BackupID }) =>
+        `Removed backup ${shortBackupId(BackupID)} of ${backupSubject(Name)} from ${Target}.`,
+    );
   if (Type === 'backup') return Volumes.map(({ Name, BackupID }) => stored(Name, BackupID));
   return Volumes.flatMap(({ Name, BackupID, KeptAs }) => [
     `Restored ${Name} on ${Node?.Name} from backup ${shortBackupId(BackupID)}.`,

@@ -61,6 +61,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks/{id}/backup-volumes': ['deploy', 'stack.list-backup-volumes'],
   'GET /backups': ['deploy', 'backup.list', { anyStack: true }],
   'POST /backups/create': ['deploy', 'backup.create', { anyStack: true }],
+  'POST /backups/remove': ['deploy', 'backup.remove', { anyStack: true }],
   'POST /backups/restore': ['deploy', 'backup.restore', { anyStack: true }],
   'GET /backup-runs': ['deploy', 'backup-run.list', { anyStack: true }],
   'GET /backup-runs/{id}': ['deploy', 'backup-run.inspect', { anyStack: true }],

@@ -2,6 +2,7 @@ import { formatClusterPolicy } from '../../../common/backups/cluster-policy.ts';
 import { completeGroupOf } from '../../../common/backups/groups.ts';
 import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
 import type {
+  BackupKeptReason,
   BackupObject,
   BackupRunObject,
   BackupRunPhase,
@@ -10,13 +11,21 @@ import type {
   VolumeSlot,
 } from '../../../common/docker/api-backups.ts';
 import { groupBy } from '../../../common/group-by.ts';
-import { nodeName, ownerName, type ReadTx, usesOf } from '../../../manager/index.ts';
+import {
+  homeCopies,
+  isForTarget,
+  nodeName,
+  ownerName,
+  type ReadTx,
+  usesOf,
+} from '../../../manager/index.ts';
 import {
   type BackupRun,
   type BackupTarget,
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { KeptCopy_Reason as Reason } from '../../../proto/gen/swarm/volumes.ts';
 import { rfc3339 } from '../http/time.ts';
 
 export function runTypeName(type: Type): BackupRunType {
@@ -59,11 +68,27 @@ export function backupConverter(
     Complete: completeGroupOf(bySnapshot.get(backup.snapshotId) ?? [], backup) !== undefined,
     CreatedAt: new Date(backup.takenAtMs).toISOString(),
     Size: backup.bytes,
+    DataID: backup.version?.dataId ?? '',
   });
+}
+
+/** Adds what the volume's records say about a backup. */
+export function withRecords(tx: ReadTx, backup: BackupObject): BackupObject {
+  const { ID, Target, Volume, DataID, OtherCluster } = backup;
+  const status = tx.get('protection', Volume)?.backups;
+  const kept = status?.kept.find(({ backupId }) => backupId === ID && isForTarget(status, Target));
+  const current = homeCopies(tx, Volume).flatMap(({ stamp }) => stamp?.id ?? []);
+  return {
+    ...backup,
+    Kept: kept && (Reason[kept.reason].toLowerCase() as BackupKeptReason),
+    EarlierVolume:
+      DataID !== '' && !OtherCluster && current.length > 0 && !current.includes(DataID),
+  };
 }
 
 export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
   const restored = run.type === Type.RESTORE ? run.volumes.map(({ name }) => name) : [];
+  const removed = run.named.map(({ id, volume }) => ({ name: volume, backupId: id, keptAs: '' }));
   return {
     ID: run.id,
     CreatedAt: rfc3339(run.meta?.createdAt),
@@ -71,7 +96,7 @@ export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
     Type: runTypeName(run.type),
     Phase: runPhaseName(run.phase),
     Target: run.target,
-    Volumes: run.volumes.map(({ name, backupId, keptAs }) => ({
+    Volumes: [...run.volumes, ...removed].map(({ name, backupId, keptAs }) => ({
       Name: name,
       BackupID: backupId || undefined,
       KeptAs: (run.phase === Phase.COMPLETED && keptAs) || undefined,

@@ -1,6 +1,10 @@
 import type { FastifyReply } from 'fastify';
 import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
-import type { BackupObject, RestorePlan } from '../../../common/docker/api-backups.ts';
+import type {
+  BackupObject,
+  BackupRemovalPlan,
+  RestorePlan,
+} from '../../../common/docker/api-backups.ts';
 import { invalid } from '../../../common/errors.ts';
 import {
   backupVolumesOf,
@@ -8,17 +12,23 @@ import {
   chooseTarget,
   maySeeBackup,
   nameOf,
+  planRemoval,
   planRestore,
   type RepositoryKind,
   resolveLiveNode,
+  validateRemoval,
   validateRestore,
 } from '../../../manager/index.ts';
-import type { BackupTargetSpec, StartRestoreRequest } from '../../../proto/gen/swarm/backups.ts';
+import type {
+  BackupTargetSpec,
+  StartRemovalRequest,
+  StartRestoreRequest,
+} from '../../../proto/gen/swarm/backups.ts';
 import { restrictedAccess } from '../access/access.ts';
 import { annotate } from '../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
-import { backupConverter, slotsUsing } from '../convert/backups.ts';
+import { backupConverter, slotsUsing, withRecords } from '../convert/backups.ts';
 import { requireManager } from '../guards.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ById } from '../http/params.ts';
@@ -28,6 +38,7 @@ import { clusterOf } from '../lookup.ts';
 import { runResponse } from './backup-runs.ts';
 
 const RESTORE_FIELDS = ['Volume', 'Target', 'Backup', 'As', 'Node', 'Alone', 'DryRun'];
+const REMOVAL_FIELDS = ['Target', 'IDs', 'Force', 'DryRun'];
 
 /** The backups in the targets' repositories. */
 export const backupRoutes: RouteGroup = (app, components) => {
@@ -54,10 +65,7 @@ export const backupRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const json = await readJson(request);
     // A misspelled As or DryRun would restore in place.
-    const known = RESTORE_FIELDS.map((name) => name.toLowerCase());
-    const unknown = json.names.find((name) => !known.includes(name.toLowerCase()));
-    if (unknown !== undefined)
-      throw invalid(`unknown field ${unknown}`, `The fields are ${RESTORE_FIELDS.join(', ')}.`);
+    requireKnown(json.names, RESTORE_FIELDS);
     const nodeRef = json.string('Node');
     const wanted = {
       volume: json.string('Volume'),
@@ -71,7 +79,31 @@ export const backupRoutes: RouteGroup = (app, components) => {
     const run = await controlFor(manager, request).startRestore(wanted);
     return reply.code(201).send(await runResponse(manager, request, run));
   });
+
+  app.post('/backups/remove', async (request, reply) => {
+    const manager = requireManager(node);
+    const json = await readJson(request);
+    // A misspelled DryRun would remove the backups.
+    requireKnown(json.names, REMOVAL_FIELDS);
+    const wanted = {
+      target: json.string('Target'),
+      backupIds: json.strings('IDs'),
+      force: json.boolean('Force'),
+    };
+    validateRemoval(wanted);
+    annotate(request, { Object: wanted.backupIds.map((id) => id.slice(0, 8)).join(',') });
+    if (json.boolean('DryRun')) return previewRemoval(components, reply, wanted);
+    const run = await controlFor(manager, request).startRemoval(wanted);
+    return reply.code(201).send(await runResponse(manager, request, run));
+  });
 };
+
+function requireKnown(names: readonly string[], fields: readonly string[]): void {
+  const known = fields.map((name) => name.toLowerCase());
+  const unknown = names.find((name) => !known.includes(name.toLowerCase()));
+  if (unknown !== undefined)
+    throw invalid(`unknown field ${unknown}`, `The fields are ${fields.join(', ')}.`);
+}
 
 async function listBackups(
   components: ApiComponents,
@@ -88,7 +120,8 @@ async function listBackups(
     backups
       .filter((one) => (!volume || one.volume === volume) && (!stack || one.stack === stack))
       .filter((one) => !caller || maySeeBackup(tx, caller, one))
-      .map(backupConverter(backups, target, clusterOf(tx).id)),
+      .map(backupConverter(backups, target, clusterOf(tx).id))
+      .map((one) => withRecords(tx, one)),
   );
 }
 
@@ -113,11 +146,30 @@ async function previewRestore(
   });
 }
 
+async function previewRemoval(
+  components: ApiComponents,
+  reply: FastifyReply,
+  wanted: StartRemovalRequest,
+): Promise<BackupRemovalPlan> {
+  const caller = restrictedAccess(reply.request)?.caller;
+  const kinds: RepositoryKind[] = caller ? ['volumes'] : ['volumes', 'cluster'];
+  const { target, backups } = await readRepositories(components, reply, wanted, kinds);
+  return requireManager(components.node).read((tx) => {
+    const plan = planRemoval(tx, { ...wanted, target }, backups, caller);
+    const convert = backupConverter(backups, target, clusterOf(tx).id);
+    return {
+      Backups: plan.backups.map((one) => withRecords(tx, convert(one))),
+      Newest: plan.newest.map(({ id }) => id),
+      Warnings: plan.run.warnings,
+    };
+  });
+}
+
 /** Newest first. restic stops when the client disconnects. */
 async function readRepositories(
   { node, clock, backupExecutor }: ApiComponents,
   reply: FastifyReply,
-  { target, volume }: { readonly target: string; readonly volume: string },
+  { target, volume }: { readonly target: string; readonly volume?: string },
   kinds: readonly RepositoryKind[],
 ): Promise<{ target: string; backups: StoredBackup[] }> {
   const client = clientSignal(reply);

@@ -172,6 +172,9 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await complete('POST /backup-targets/{nas}/verify', {});
   await complete('POST /backups/create', { Cluster: true });
   await node.must('GET /backups');
+  const [{ ID }] = await node.must('GET /backups?volume=saved');
+  await node.must('POST /backups/remove', { IDs: [ID], DryRun: true });
+  await complete('POST /backups/remove', { IDs: [ID], Force: true });
   await node.must('GET /backup-runs');
   await node.must('GET /backup-targets');
   await node.must('GET /backup-targets/{nas}');

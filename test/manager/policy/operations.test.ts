@@ -24,13 +24,14 @@ import { deployOf, service } from '../stacks/models.ts';
 import { DENIED, fileSpec, inStack, originOf, takeOver } from './fixture.ts';
 
 const DEPLOYER = originOf('deployer');
-/** These require feature level 3, so their features' own tests check their policies. */
+/** These require feature level 3 or 4, so their features' own tests check their policies. */
 const LEVEL_3_OPERATIONS = [
   'renewCertificate',
   'internalRoot',
   'serviceMetrics',
   'startBackup',
   'startRestore',
+  'startRemoval',
   'cancelBackupRun',
   'promoteVolume',
   'cancelPromotion',

@@ -113,6 +113,8 @@ export async function backupBench(t: TestContext) {
       follow(
         api.startRestore(StartRestoreRequest.fromPartial({ volume: 'data', ...request }), origin),
       ),
+    removeBackups: (backupIds: string[], force = false, origin?: RequestOrigin) =>
+      follow(api.startRemoval({ target: '', backupIds, force }, origin)),
     verify: (readsData = false) => follow(api.startVerify({ target: '', readsData })),
     cancel: ({ id }: BackupRun, origin?: RequestOrigin) =>
       bench.settled(api.cancelBackupRun({ runId: id }, origin)),

@@ -83,9 +83,9 @@ export class FakeExecutor implements BackupExecutor {
     return address;
   }
 
-  async list(_target: unknown, _kind: unknown, signal: AbortSignal): Promise<StoredBackup[]> {
+  async list(_target: unknown, kind: string, signal: AbortSignal): Promise<StoredBackup[]> {
     await this.#call({ step: 'list' }, { signal });
-    return this.backups.toReversed();
+    return this.backups.filter(({ volume }) => (volume === '') === (kind === 'cluster')).reverse();
   }
 
   async backUp(_target: unknown, job: BackupJob, options: JobOptions): Promise<StoredBackup[]> {
