@@ -1,6 +1,7 @@
 import type { Retention } from '../../proto/gen/swarm/protection.ts';
 import type { KeptCopy } from '../../proto/gen/swarm/volumes.ts';
 import type { SnapshotRequest } from './snapshot.ts';
+import type { BackupTags } from './stored-backup.ts';
 
 /** A target has two repositories, so that workers cannot decrypt the cluster's state. */
 export type RepositoryKind = 'volumes' | 'cluster';
@@ -12,7 +13,7 @@ export interface RunRef {
   readonly nodeId: string;
 }
 
-export interface BackupJob extends RunRef {
+export interface BackupJob extends RunRef, Pick<BackupTags, 'node' | 'series'> {
   readonly clusterId: string;
   readonly snapshot: SnapshotRequest;
   /** By volume. */

@@ -13,7 +13,14 @@ export interface BackupTags {
   readonly group: readonly string[];
   /** Absent for the cluster's state, and for a backup of 0.3.0. */
   readonly version?: DataVersion | undefined;
+  /** The hostname of the volume's node. Absent for a backup of 0.3.0. */
+  readonly node?: string | undefined;
+  /** Retention applies to each by itself: the hostname of a per-node copy, or `EXTRA_SERIES`. */
+  readonly series?: string | undefined;
 }
+
+/** The backups of the cluster's state that the backups of volumes cause. */
+export const EXTRA_SERIES = 'extra';
 
 export interface StoredBackup extends BackupTags {
   /** restic's snapshot ID. */

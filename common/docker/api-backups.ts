@@ -70,6 +70,8 @@ export interface BackupObject {
   readonly Complete: boolean;
   readonly CreatedAt: string;
   readonly Size: number;
+  /** The hostname whose copy of a per-node volume it is. */
+  readonly Node?: string;
   /** Of the volume's stamp; empty for the cluster's state, and for a backup of 0.3.0. */
   readonly DataID: string;
   /** Why no retention removes it. */
@@ -151,6 +153,8 @@ export interface BackupRunVolume {
   readonly BackupID?: string;
   /** The volume with the data that a restore replaced. */
   readonly KeptAs?: string;
+  /** The hostname of this copy, in the backup of a per-node volume. */
+  readonly Node?: string;
 }
 
 /** As `GET /backup-runs` and `GET /backup-runs/{id}` return it. */
@@ -171,6 +175,8 @@ export interface BackupRunObject {
   readonly TotalBytes: number;
   /** Of a backup of the cluster's state. */
   readonly BackupID?: string;
+  /** The backups of a changed state that belong to this backup of volumes, which ends with them. */
+  readonly StateBackups?: readonly { readonly Target: string; readonly BackupID?: string }[];
   /** Why it failed, or what it waits for. */
   readonly Error?: string;
   readonly Warnings: readonly string[];

@@ -24,8 +24,9 @@ import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
 import { OWNED_KINDS } from '../model/owners.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
-import { declaresPolicies } from '../model/volumes/declared-policies.ts';
+import { declaresPerNodePolicies, declaresPolicies } from '../model/volumes/declared-policies.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
+import { PER_NODE_FEATURE_LEVEL } from '../model/volumes/per-node.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
 import { usesVolumePolicies } from './service/volume-policy.ts';
@@ -47,6 +48,14 @@ export const ROUTES: Feature = feature(
   'service',
   'a route',
   ({ spec }) => Boolean(spec?.routing),
+);
+
+export const PER_NODE_BACKUPS: Feature = feature(
+  PER_NODE_FEATURE_LEVEL,
+  'nodes',
+  'service',
+  "a backup policy for a global service's volume",
+  declaresPerNodePolicies,
 );
 
 export const POLICY_FEATURES: Readonly<Record<ServicePolicyName, Feature>> = {
@@ -117,6 +126,10 @@ export const FEATURES: readonly Feature[] = [
   ),
   feature(3, 'managers', 'service', 'a listen timeout', ({ spec }) =>
     Boolean(spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]),
+  ),
+  PER_NODE_BACKUPS,
+  feature(PER_NODE_FEATURE_LEVEL, 'managers', 'backupRun', 'a run for a per-node volume', (run) =>
+    Boolean(run.copyOf || run.volumes.some(({ nodeId }) => nodeId)),
   ),
   feature(3, 'managers', 'move', 'a move of stamped volumes', ({ isStamped }) => isStamped),
   feature(2, 'nodes', 'service', `the label ${INCLUDE_UNREADY_LABEL}`, listsUnreadyTasks),

@@ -47,7 +47,7 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
     case 'move':
       return [...keys, ...moveKeys(object as VolumeMove)];
     case 'backupRun':
-      return [...keys, ...(object as BackupRun).volumes.map(({ name }) => `v${name}`)];
+      return [...keys, ...new Set((object as BackupRun).volumes.map(({ name }) => `v${name}`))];
     case 'hold':
       return [...keys, ...copyKeys(object as VolumeHold)];
     case 'volumeAccess':

@@ -51,7 +51,7 @@ export async function backUpCluster(
   components: ArchiverComponents,
   target: BackupTargetSpec,
   runId: string,
-  options: JobOptions,
+  options: Parameters<ClusterArchiver['backUp']>[2],
 ): ReturnType<ClusterArchiver['backUp']> {
   const { clock, manager, nodeId } = components;
   const ended = new AbortController();
@@ -75,7 +75,15 @@ export async function backUpCluster(
       warnings,
     };
     const bundle = writeBundle(header, state, imageLayout(images, survey.located));
-    const tags = { clusterId, snapshotId: runId, volume: '', stack: '', group: [] };
+    const { series } = options;
+    const tags = {
+      clusterId,
+      snapshotId: runId,
+      volume: '',
+      stack: '',
+      group: [],
+      ...(series && { series }),
+    };
     const repository = await components.repository(target, 'cluster');
     const id = await repository.backUpStream(bundle, BUNDLE_FILE, tags, { onProgress, signal });
     // The state is worth having, but a failed run raises an alert and expires no complete backup.

@@ -1,7 +1,9 @@
 // The snapshot groups that specs will form once their tasks have claimed the volumes.
+
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
+import { isGlobal } from '../../model/modes.ts';
 import { nameOf } from '../../model/specs.ts';
 import { ownerName } from '../../model/volumes/claims.ts';
 import {
@@ -11,6 +13,7 @@ import {
   slotNumbers,
 } from '../../model/volumes/declared-policies.ts';
 import { firstTask, localVolumesOf, serviceVolumes } from '../../model/volumes/local-volumes.ts';
+import { perNodeVolumes } from '../../model/volumes/per-node.ts';
 import { slotGroup } from '../../model/volumes/slot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -25,8 +28,11 @@ const cache = new WeakMap<Service, readonly PlannedSlot[]>();
 
 /** The groups of `service` that have a declaration. `service` replaces the stored one. */
 export function plannedGroups(tx: ReadTx, service: Service): PlannedGroup[] {
-  if (serviceVolumes(service).length === 0) return [];
-  const services = [service, ...[...tx.all('service')].filter(({ id }) => id !== service.id)];
+  if (!hasVolumes(service)) return [];
+  // Per-node volumes and pinned ones never share a group.
+  const isPeer = (other: Service) =>
+    other.id !== service.id && isGlobal(other) === isGlobal(service);
+  const services = [service, ...[...tx.all('service')].filter(isPeer)];
   if (!services.some(declaresPolicies)) return [];
   const slots = new Map(services.flatMap(slotsOf).map((slot) => [ownerName(slot), slot]));
   const users = new Map<string, PlannedSlot[]>();
@@ -54,15 +60,20 @@ export function plannedGroups(tx: ReadTx, service: Service): PlannedGroup[] {
 function slotsOf(service: Service): readonly PlannedSlot[] {
   const known = cache.get(service);
   if (known) return known;
-  const count = serviceVolumes(service).length > 0 ? BACKUP_LIMITS.groupVolumes.max : 0;
+  const count = hasVolumes(service) ? BACKUP_LIMITS.groupVolumes.max : 0;
   const slots = slotNumbers(service, count).map((slot) => ({
     service: nameOf(service.spec),
     slot,
     volumes: localVolumesOf(service, { ...firstTask(service), slot })
       .filter(({ name, policy }) => policy === 'pin' && !isBindName(name))
-      .map(({ name }) => name),
+      .map(({ name }) => name)
+      .concat(perNodeVolumes(service)),
     declarations: slotDeclarations(service, slot),
   }));
   cache.set(service, slots);
   return slots;
+}
+
+function hasVolumes(service: Service): boolean {
+  return serviceVolumes(service).length + perNodeVolumes(service).length > 0;
 }

@@ -24,6 +24,7 @@ import {
 } from '../../model/volumes/declared-policies.ts';
 import { dataMounts, firstTask, volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
+import { perNodeName } from '../../model/volumes/per-node.ts';
 import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -64,7 +65,8 @@ export function* protectionViolations(
     const volume = volumeOfMount(service, mount, firstTask(service).slot);
     const name = volume?.name ?? (mount.source || `at ${mount.target}`);
     yield* attempt(() => requirePlain(tx, name, mount));
-    if (standby || backup || !volume) yield* attempt(() => requirePinned(service, name, volume));
+    const needsPin = standby || (!perNodeName(service, mount) && (backup || !volume));
+    if (needsPin) yield* attempt(() => requirePinned(service, name, volume));
     if (backup) yield* attempt(() => requireTarget(tx, backup.target));
   }
   if (declaresPolicies(service)) {

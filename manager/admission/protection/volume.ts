@@ -39,10 +39,17 @@ export function requirePinned(
   volume: LocalVolume | undefined,
 ): void {
   const user = `service ${nameOf(service.spec)}`;
-  if (isGlobal(service) || volume?.isPerNode) {
+  const separate = `${user} would use a separate copy of it on each of its nodes`;
+  if (isGlobal(service)) {
+    throw failedPrecondition(
+      `volume ${name} cannot have this policy: ${separate}`,
+      "A global service's volume can have no standby copy. For a backup policy, it needs the same name on all nodes, and no service that is pinned to it.",
+    );
+  }
+  if (volume?.isPerNode) {
     throw unprotectable(
       name,
-      `${user} would use a separate copy of it on each of its nodes`,
+      separate,
       'Run one replica, or give each replica a volume with {{.Task.Slot}} in its name.',
     );
   }

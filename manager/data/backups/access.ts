@@ -18,6 +18,7 @@ import { volumeViolations } from '../../admission/policy/volumes.ts';
 import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { accessOf } from '../../model/volumes/access.ts';
 import { copyOwnership, volumeOwnership } from '../../model/volumes/ownership.ts';
+import { isPerNodeVolume, nodeCopies, perNodeGroup } from '../../model/volumes/per-node.ts';
 import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -47,6 +48,9 @@ export function stackOfCopy(tx: ReadTx, nodeId: string, volume: string): string 
 /** A share or a grant is not enough, since a snapshot pauses the owner's writers. */
 export function authorizeBackup({ tx, caller }: Actor, { volume }: StartBackupRequest): void {
   if (!volume) throw lacksRight(caller, 'admin', "back up the cluster's state");
+  for (const name of isPerNodeVolume(tx, volume) ? perNodeGroup(tx, volume) : [])
+    for (const { nodeId } of nodeCopies(tx, name))
+      requireOwner(caller, stackOfCopy(tx, nodeId, name), `back up volume ${name}`);
   const { nodeId = '', volumes = [] } = snapshotGroup(tx, volume) ?? {};
   for (const name of new Set([volume, ...volumes]))
     requireOwner(caller, stackOfCopy(tx, nodeId, name), `back up volume ${name}`);

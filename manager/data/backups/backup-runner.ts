@@ -1,5 +1,6 @@
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import { EXTRA_SERIES, type StoredBackup } from '../../../common/backups/stored-backup.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { groupBy } from '../../../common/group-by.ts';
 import { newId } from '../../../common/ids.ts';
 import { safeCount } from '../../../common/safe-count.ts';
 import {
@@ -8,6 +9,7 @@ import {
   type RunVolume,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { nodeName } from '../../model/node-name.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { requirePort } from '../operations/node-calls.ts';
 import { currentSnapshot } from './backup-plan.ts';
@@ -23,6 +25,7 @@ import {
   recordKept,
 } from './retention.ts';
 import type { RunSession } from './run-session.ts';
+import { digestToStore, queueStateBackups, recordState } from './schedules/changed-state.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 
 /** Takes a backup, a verification or a removal from its stored phase to its end, unless it has to stay queued. */
@@ -38,13 +41,21 @@ export async function runBackup(session: RunSession): Promise<void> {
     }
     if (type === Type.REMOVAL) return await removeNamed(session);
     if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
-    const { result, stored } = await (type === Type.BACKUP
+    const { result, stored, error } = await (type === Type.BACKUP
       ? backUpVolumes(session)
       : backUpCluster(session));
     const expiry = await session.write((tx, run, now) => {
-      recordSuccess(tx, run, now);
       for (const backup of stored) recordBackup(tx, run.target, backup);
-      return pruneOrEnd(tx, { ...run, bytes: run.totalBytes, ...result }, now);
+      recordState(tx, run);
+      const stateRunIds =
+        stored.length > 0 ? queueStateBackups(tx, run, session.components.random) : [];
+      const done = { ...run, bytes: run.totalBytes, stateRunIds, ...result };
+      if (error) {
+        endRun(tx, done, { phase: Phase.FAILED, error }, now);
+        return undefined;
+      }
+      recordSuccess(tx, run, now);
+      return pruneOrEnd(tx, done, now);
     });
     await prune(session, expiry);
   } catch (error) {
@@ -58,6 +69,7 @@ function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
   tx.update('backupRun', {
     ...run,
     phase: run.phase === Phase.PRUNING ? run.phase : first,
+    stateDigest: digestToStore(tx, run),
   });
   return true;
 }
@@ -65,14 +77,40 @@ function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
 interface Outcome {
   readonly result: Partial<BackupRun>;
   readonly stored: readonly StoredBackup[];
+  /** Of the nodes whose copies were not stored. */
+  readonly error?: string;
 }
 
+/** The copies of a per-node volume are stored one node after another, even if some nodes fail. */
 async function backUpVolumes(session: RunSession): Promise<Outcome> {
+  const volumes: RunVolume[] = [];
+  const stored: StoredBackup[] = [];
+  const errors: string[] = [];
+  for (const [nodeId, copies] of groupBy(session.record.volumes, (one) => one.nodeId ?? '')) {
+    try {
+      const backups = await backUpOnNode(session, copies);
+      volumes.push(...copies.map((copy) => withBackupId(copy, backups)));
+      stored.push(...backups);
+    } catch (error) {
+      if (!nodeId || session.signal.aborted) throw error;
+      const node = session.components.store.view((tx) => nodeName(tx, nodeId));
+      errors.push(`on ${node}: ${session.describe(error)}`);
+      volumes.push(...copies);
+    }
+  }
+  const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
+  const [first = '', second] = errors;
+  const error = second ? `on ${errors.length} nodes, such as ${first}` : first;
+  return { result: { volumes, bytes, totalBytes: bytes }, stored, error };
+}
+
+function backUpOnNode(session: RunSession, volumes: readonly RunVolume[]): Promise<StoredBackup[]> {
   const { store, clock, random } = session.components;
-  const { id, volumes } = session.record;
+  const { id } = session.record;
   const stacks = Object.fromEntries(volumes.map(({ name, stack }) => [name, stack]));
-  const stored = await session.callTarget(async (target, options) => {
-    const { nodeId, request } = store.view((tx) => currentSnapshot(tx, session.record));
+  return session.callTarget(async (target, options) => {
+    const { nodeId, request } = store.view((tx) => currentSnapshot(tx, volumes));
+    const node = store.view((tx) => nodeName(tx, nodeId));
     if (nodeId !== session.record.nodeId) await session.change({ nodeId });
     const problem = await session.probe(options.signal);
     if (problem) throw problem;
@@ -84,24 +122,26 @@ async function backUpVolumes(session: RunSession): Promise<Outcome> {
       nodeId,
       snapshot,
       stacks,
+      node,
+      series: volumes[0]?.nodeId && node,
       clusterId: session.clusterId,
       takenAtMs: clock.now(),
     };
     return session.executor.backUp(target, job, options);
   });
-  const withId = (volume: RunVolume): RunVolume => {
-    const backupId = stored.find((backup) => backup.volume === volume.name)?.id;
-    if (backupId) return { ...volume, backupId };
-    throw new SwarmError('SWM_INTERNAL', `the node stored no backup of volume ${volume.name}`);
-  };
-  const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
-  return { result: { volumes: volumes.map(withId), bytes, totalBytes: bytes }, stored };
+}
+
+function withBackupId(volume: RunVolume, stored: readonly StoredBackup[]): RunVolume {
+  const backupId = stored.find((backup) => backup.volume === volume.name)?.id;
+  if (backupId) return { ...volume, backupId };
+  throw new SwarmError('SWM_INTERNAL', `the node stored no backup of volume ${volume.name}`);
 }
 
 async function backUpCluster(session: RunSession): Promise<Outcome> {
   const archiver = requirePort(session.components.clusterArchiver);
+  const series = session.record.isExtra ? EXTRA_SERIES : undefined;
   const { backupId, warnings } = await session.callTarget((target, options) =>
-    archiver.backUp(target, session.record.id, options),
+    archiver.backUp(target, session.record.id, { ...options, series }),
   );
   return { result: { clusterBackupId: backupId, warnings }, stored: [] };
 }

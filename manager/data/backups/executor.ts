@@ -44,6 +44,6 @@ export interface ClusterArchiver {
   backUp(
     target: Target,
     runId: string,
-    options: JobOptions,
+    options: JobOptions & Pick<StoredBackup, 'series'>,
   ): Promise<{ backupId: string; warnings: string[] }>;
 }

@@ -30,13 +30,15 @@ export function isBackup({ type }: BackupRun): boolean {
 }
 
 export function namesOf({ volumes }: BackupRun): string[] {
-  return volumes.map(({ name }) => name);
+  return [...new Set(volumes.map(({ name }) => name))];
 }
 
 /** Equal for runs that repeat each other. */
 export function jobKey(run: BackupRun): string {
   const subjects = [...namesOf(run), ...run.named.map(({ id }) => id)];
-  return [run.type, run.target, run.readsData, ...subjects.sort()].join('/');
+  return [run.type, run.target, run.readsData, run.isExtra, run.copyOf, ...subjects.sort()].join(
+    '/',
+  );
 }
 
 /** The owner of all the volumes; empty if they have several. */

@@ -131,7 +131,7 @@ function newestOf(listed: readonly StoredBackup[]): Set<StoredBackup> {
     completeGroupOf(snapshots.get(one.snapshotId) ?? [], one);
   const series = groupBy(
     listed.toSorted((a, b) => b.takenAtMs - a.takenAtMs),
-    ({ clusterId, stack, volume }) => `${clusterId}/${stack}/${volume}`,
+    ({ clusterId, stack, volume, series = '' }) => `${clusterId}/${stack}/${volume}/${series}`,
   );
   return new Set(
     [...series.values()].flatMap((all) => [all[0] ?? [], all.find(isComplete) ?? []].flat()),

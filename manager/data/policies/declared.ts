@@ -5,6 +5,7 @@ import { type ProtectionSpec, VolumeProtection } from '../../../proto/gen/swarm/
 import { Stack_State as StackState } from '../../../proto/gen/swarm/stacks.ts';
 import { type SlotUse, usesOf } from '../../model/volumes/claims.ts';
 import { type Declaration, slotDeclarations } from '../../model/volumes/declared-policies.ts';
+import { globalUsers } from '../../model/volumes/per-node.ts';
 import { nonEmptyPolicies } from '../../model/volumes/protection.ts';
 import { restoreOf } from '../../model/volumes/restores.ts';
 import { homeCopies, membersOf } from '../../model/volumes/snapshot-group.ts';
@@ -31,9 +32,12 @@ export function declarationsFor(
   return volumes
     .flatMap((name) => [
       ...(index?.get(name) ?? []),
-      ...volumeUses(tx, name)
-        .flatMap(({ service, owner }) => slotDeclarations(service, owner.slot))
-        .filter(({ volume }) => volume === name),
+      ...[
+        ...volumeUses(tx, name).flatMap(({ service, owner }) =>
+          slotDeclarations(service, owner.slot),
+        ),
+        ...globalUsers(tx, name).flatMap((service) => slotDeclarations(service, 1)),
+      ].filter(({ volume }) => volume === name),
     ])
     .sort((a, b) => version(b) - version(a) || (a.service.id < b.service.id ? -1 : 1));
 }
@@ -109,11 +113,12 @@ function keepsPolicies(
   const copies = homeCopies(tx, id);
   const owners = copies.flatMap((claim) => claim.owners);
   const services = owners.flatMap(({ service }) => tx.find('service', { name: service }));
-  const stacks = services.flatMap((service) =>
+  const global = globalUsers(tx, id);
+  const stacks = [...services, ...global].flatMap((service) =>
     tx.find('stack', { name: stackOf('service', service) ?? '' }),
   );
   if (stacks.some(({ state }) => UNDER_WAY.includes(state))) return true;
-  if (index?.has(id) || volumeUses(tx, id).length > 0) return false;
+  if (index?.has(id) || volumeUses(tx, id).length + global.length > 0) return false;
   if (!copies.some(({ stamp }) => stamp)) return Boolean(standby?.copy ?? backups?.lastSuccessAt);
   return owners.length === 0 || services.length < owners.length;
 }

@@ -17,6 +17,7 @@ import {
   slotNumbers,
 } from '../../model/volumes/declared-policies.ts';
 import { serviceVolumes } from '../../model/volumes/local-volumes.ts';
+import { perNodeVolumes } from '../../model/volumes/per-node.ts';
 import { PROTECTION_FEATURE_LEVEL, putProtection } from '../../model/volumes/protection.ts';
 import { isUnfinished, isUnfinishedRestore } from '../../model/volumes/restores.ts';
 import { membersOf } from '../../model/volumes/snapshot-group.ts';
@@ -99,7 +100,9 @@ function isRelevant(change: StoreChange, tx: ReadTx): boolean {
       const old = change.type === 'update' ? [change.old] : [];
       if (old[0]?.spec === change.object.spec) return false;
       return [change.object, ...old].some(
-        (one) => declaresPolicies(one) || (isInUse && serviceVolumes(one).length > 0),
+        (one) =>
+          declaresPolicies(one) ||
+          (isInUse && serviceVolumes(one).length + perNodeVolumes(one).length > 0),
       );
     }
     case 'claim':

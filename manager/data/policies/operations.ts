@@ -21,8 +21,11 @@ import {
   VolumeProtection,
 } from '../../../proto/gen/swarm/protection.ts';
 import { requireLevel } from '../../admission/feature-gate.ts';
+import { PER_NODE_BACKUPS } from '../../admission/features.ts';
 import { requirePinned, requirePlain, requireTarget } from '../../admission/protection/volume.ts';
 import { type ControlContext, writeOnce } from '../../admission/write.ts';
+import { raiseRequiredLevel } from '../../model/cluster-level.ts';
+import { isGlobal } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { nameOf } from '../../model/specs.ts';
 import { hasStamps } from '../../model/volumes/copy-state.ts';
@@ -33,13 +36,14 @@ import {
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
 import { severalCopies } from '../../model/volumes/obstacles.ts';
+import { isPerNodeVolume } from '../../model/volumes/per-node.ts';
 import {
   nonEmptyPolicies,
   PROTECTION_FEATURE_LEVEL,
   policiesOf,
   putProtection,
 } from '../../model/volumes/protection.ts';
-import { homeCopies, membersOf, writersOf } from '../../model/volumes/snapshot-group.ts';
+import { homeCopies, membersOf, usersOf, writersOf } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { declarationsFor, volumeUses } from './declared.ts';
 import { reconcileRecord } from './keeper.ts';
@@ -142,15 +146,19 @@ function assign(tx: WriteTx, volume: string, kind: PolicyKind, wanted: Protectio
 }
 
 function requireProtectable(
-  tx: ReadTx,
+  tx: WriteTx,
   volume: string,
   { standby, backup, snapshot }: ProtectionSpec,
 ): void {
   const copies = homeCopies(tx, volume);
   const [home] = copies;
   if (!home) throw unknownVolume(volume);
-  if (standby || backup) requirePinnedUsers(tx, volume);
-  if (copies.length > 1) throw failedPrecondition(severalCopies(tx, volume, copies));
+  const isPerNode = !standby && isPerNodeVolume(tx, volume);
+  if (standby || backup) requirePinnedUsers(tx, volume, isPerNode);
+  if (isPerNode) {
+    requireLevel(tx, PER_NODE_BACKUPS);
+    raiseRequiredLevel(tx, PER_NODE_BACKUPS.level);
+  } else if (copies.length > 1) throw failedPrecondition(severalCopies(tx, volume, copies));
   if (!hasStamps(tx, home.nodeId))
     throw failedPrecondition(
       `node ${nodeName(tx, home.nodeId)} cannot take snapshots`,
@@ -162,7 +170,7 @@ function requireProtectable(
   if (!tx.get('protection', volume))
     checkLimit(BACKUP_LIMITS.protectedVolumes, 'volumes', tx.count('protection') + 1);
   if (!snapshot || !hasHooks(snapshot)) return;
-  const users = [...new Set(volumeUses(tx, volume).map(({ owner }) => owner.service))];
+  const users = [...new Set(tx.find('claim', { volume }).flatMap((claim) => usersOf(tx, claim)))];
   if (users.length === 0)
     throw failedPrecondition(
       `hooks run in a service's task, and no service has used volume ${volume}`,
@@ -179,9 +187,10 @@ function requireProtectable(
 }
 
 /** Global services and the policy `any` leave no owners, so only the specs show them. */
-function requirePinnedUsers(tx: ReadTx, name: string): void {
+function requirePinnedUsers(tx: ReadTx, name: string, isPerNode: boolean): void {
   for (const { service, volume } of volumeUses(tx, name)) requirePinned(service, name, volume);
   for (const service of tx.all('service')) {
+    if (isPerNode && isGlobal(service)) continue;
     const mounts = volumeMounts(service.spec?.task);
     if (!mounts.some((mount) => stableName(mount, firstTask(service)) === name)) continue;
     requirePinned(

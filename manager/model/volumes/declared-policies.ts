@@ -1,4 +1,5 @@
 // The standby and backup policies in the mount labels of services.
+
 import { hasHooks, parsePolicyLabels } from '../../../common/backups/policy.ts';
 import { hasPolicyLabels, withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import { isSwarmError } from '../../../common/errors.ts';
@@ -15,6 +16,7 @@ import {
   stableName,
   volumeMounts,
 } from './local-volumes.ts';
+import { perNodeName } from './per-node.ts';
 
 export interface Declaration {
   readonly service: Service;
@@ -41,9 +43,13 @@ export function declaresPolicies({ spec }: Pick<Service, 'spec'>): boolean {
   return policyMounts(spec).length > 0;
 }
 
+export function declaresPerNodePolicies(service: Service): boolean {
+  return policyMounts(service.spec).some(({ mount }) => perNodeName(service, mount));
+}
+
 export function slotDeclarations(service: Service, slot: number): Declaration[] {
   return policyMounts(service.spec).flatMap(({ mount, policies }) => {
-    const volume = volumeOfMount(service, mount, slot)?.name;
+    const volume = volumeOfMount(service, mount, slot)?.name ?? perNodeName(service, mount);
     return volume ? [{ service, volume, policies }] : [];
   });
 }

@@ -15,11 +15,13 @@ import { isBindName } from '../../../common/volume-stamp.ts';
 import type { VolumeClaim, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
+import { nameOf } from '../specs.ts';
 import { claimId, includesOwner, useOf, usesOf } from './claims.ts';
 import { copyState, hasStamps, isOnLostNode, narrow, pinnedUsers, rivalsOf } from './copy-state.ts';
 import { mayShrink } from './lineage.ts';
 import { isActive } from './moves.ts';
 import { severalCopies, unusableCopy } from './obstacles.ts';
+import { globalUsers, isPerNodeVolume, perNodeGroup, perNodeVolumes } from './per-node.ts';
 import { policiesOf } from './protection.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from './slot-group.ts';
 
@@ -65,6 +67,7 @@ export function snapshotGroup(tx: ReadTx, volume: string): SnapshotGroup | undef
 
 /** A volume without a single home is its own group. */
 export function membersOf(tx: ReadTx, volume: string): string[] {
+  if (isPerNodeVolume(tx, volume)) return perNodeGroup(tx, volume);
   return snapshotGroup(tx, volume)?.volumes ?? [volume];
 }
 
@@ -82,6 +85,16 @@ export function snapshotPlan(
     const hasData = Boolean(standby?.copy ?? backups?.lastSuccessAt);
     return { obstacle: `no node has volume ${volume}`, hasData };
   }
+  return groupSnapshot(tx, volume, group, purpose);
+}
+
+/** The snapshot of the copies that one node has of `volume` and its group. */
+export function groupSnapshot(
+  tx: ReadTx,
+  volume: string,
+  group: Pick<SnapshotGroup, 'nodeId' | 'volumes'>,
+  purpose: 'standby' | 'backup',
+): SnapshotPlan {
   const { max } = BACKUP_LIMITS.groupVolumes;
   if (group.volumes.length > max)
     return blocked(
@@ -127,7 +140,16 @@ export function protectionsAffectedBy(change: StoreChange, tx: ReadTx): string[]
 /** The services that mount the copy writable. A pre-start step counts as its service. */
 export function writersOf(tx: ReadTx, claim: VolumeClaim): string[] {
   const writers = usesOf(tx, claim).filter(({ volume }) => volume.isWritable);
-  return [...new Set(writers.map(({ owner }) => owner.service))].sort();
+  const global = globalUsers(tx, claim.volume)
+    .filter((service) => perNodeVolumes(service).includes(claim.volume))
+    .map(({ spec }) => nameOf(spec));
+  return [...new Set([...writers.map(({ owner }) => owner.service), ...global])].sort();
+}
+
+/** The services whose tasks can run the copy's hooks. */
+export function usersOf(tx: ReadTx, claim: VolumeClaim): string[] {
+  const global = globalUsers(tx, claim.volume).map(({ spec }) => nameOf(spec));
+  return [...new Set([...usesOf(tx, claim).map(({ owner }) => owner.service), ...global])];
 }
 
 /** A directory that swarmd manages, as opposed to a device, a bind or a network file system. */
@@ -199,7 +221,7 @@ function snapshotOptions(
     const { snapshot } = policiesOf(tx.get('protection', claim.volume));
     if (snapshot?.maxPauseMs) pauses.push(snapshot.maxPauseMs);
     if (!snapshot || !hasHooks(snapshot)) continue;
-    const users = usesOf(tx, claim).map(({ owner }) => owner.service);
+    const users = usersOf(tx, claim);
     if (users.length === 0) continue;
     const [service, other] = snapshot.service ? [snapshot.service] : writersOf(tx, claim);
     if (!service || other || !users.includes(service)) {

@@ -6,8 +6,15 @@ const WHY_KEPT: Readonly<Record<BackupKeptReason, string>> = {
   emptied: 'the last before the volume was emptied',
 };
 
-export function noteOf({ Complete, OtherCluster, EarlierVolume, Kept }: BackupObject): string {
+export function noteOf({
+  Complete,
+  OtherCluster,
+  EarlierVolume,
+  Kept,
+  Node,
+}: BackupObject): string {
   return [
+    Node && `on ${Node}`,
     !Complete && 'incomplete snapshot',
     OtherCluster && 'from another cluster',
     EarlierVolume && 'of an earlier volume',

@@ -39,9 +39,10 @@ export function runStatus(run: BackupRunObject, isTerminal: boolean): string {
 }
 
 /** The result of a completed run. */
-export function runOutcome({ Type, Target, Volumes, Node, BackupID }: BackupRunObject): string[] {
-  const stored = (what: string, id?: string) =>
-    `Backed up ${what} to ${Target} as ${shortBackupId(id)}.`;
+export function runOutcome(run: BackupRunObject): string[] {
+  const { Type, Target, Volumes, Node, BackupID, StateBackups = [] } = run;
+  const stored = (what: string, id?: string, target = Target) =>
+    `Backed up ${what} to ${target} as ${shortBackupId(id)}.`;
   if (Type === 'verify') return [`Found no errors in ${Target}.`];
   if (Type === 'cluster-backup') return [stored("the cluster's state", BackupID)];
   if (Type === 'removal')
@@ -49,7 +50,15 @@ export function runOutcome({ Type, Target, Volumes, Node, BackupID }: BackupRunO
       ({ Name, BackupID }) =>
         `Removed backup ${shortBackupId(BackupID)} of ${backupSubject(Name)} from ${Target}.`,
     );
-  if (Type === 'backup') return Volumes.map(({ Name, BackupID }) => stored(Name, BackupID));
+  if (Type === 'backup')
+    return [
+      ...Volumes.map((one) =>
+        stored(one.Node ? `${one.Name} on ${one.Node}` : one.Name, one.BackupID),
+      ),
+      ...StateBackups.filter((one) => one.BackupID).map((one) =>
+        stored("the cluster's changed state", one.BackupID, one.Target),
+      ),
+    ];
   return Volumes.flatMap(({ Name, BackupID, KeptAs }) => [
     `Restored ${Name} on ${Node?.Name} from backup ${shortBackupId(BackupID)}.`,
     ...(KeptAs ? [`The replaced data is kept there as volume ${KeptAs}.`] : []),
@@ -57,7 +66,7 @@ export function runOutcome({ Type, Target, Volumes, Node, BackupID }: BackupRunO
 }
 
 function activity(
-  { Type, Phase, Bytes, TotalBytes }: BackupRunObject,
+  { Type, Phase, Bytes, TotalBytes, StateBackups }: BackupRunObject,
   isTerminal: boolean,
 ): string {
   const counted = isTerminal && Bytes > 0 ? ` ${humanSize(Bytes)}` : '';
@@ -66,6 +75,7 @@ function activity(
     case 'snapshotting':
       return `taking a snapshot${amount}`;
     case 'transferring':
+      if (StateBackups) return "backing up the cluster's changed state";
       return `${TRANSFERS[Type]}${amount}`;
     case 'stopping':
       return 'stopping tasks';

@@ -69,6 +69,7 @@ export function backupConverter(
     CreatedAt: new Date(backup.takenAtMs).toISOString(),
     Size: backup.bytes,
     DataID: backup.version?.dataId ?? '',
+    Node: (backup.volume && backup.series) || undefined,
   });
 }
 
@@ -77,7 +78,8 @@ export function withRecords(tx: ReadTx, backup: BackupObject): BackupObject {
   const { ID, Target, Volume, DataID, OtherCluster } = backup;
   const status = tx.get('protection', Volume)?.backups;
   const kept = status?.kept.find(({ backupId }) => backupId === ID && isForTarget(status, Target));
-  const current = homeCopies(tx, Volume).flatMap(({ stamp }) => stamp?.id ?? []);
+  const copies = backup.Node ? tx.find('claim', { volume: Volume }) : homeCopies(tx, Volume);
+  const current = copies.flatMap(({ stamp }) => stamp?.id ?? []);
   return {
     ...backup,
     Kept: kept && (Reason[kept.reason].toLowerCase() as BackupKeptReason),
@@ -88,7 +90,12 @@ export function withRecords(tx: ReadTx, backup: BackupObject): BackupObject {
 
 export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
   const restored = run.type === Type.RESTORE ? run.volumes.map(({ name }) => name) : [];
-  const removed = run.named.map(({ id, volume }) => ({ name: volume, backupId: id, keptAs: '' }));
+  const removed = run.named.map(({ id, volume }) => ({
+    name: volume,
+    backupId: id,
+    keptAs: '',
+    nodeId: undefined,
+  }));
   return {
     ID: run.id,
     CreatedAt: rfc3339(run.meta?.createdAt),
@@ -96,10 +103,11 @@ export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
     Type: runTypeName(run.type),
     Phase: runPhaseName(run.phase),
     Target: run.target,
-    Volumes: [...run.volumes, ...removed].map(({ name, backupId, keptAs }) => ({
+    Volumes: [...run.volumes, ...removed].map(({ name, backupId, keptAs, nodeId }) => ({
       Name: name,
       BackupID: backupId || undefined,
       KeptAs: (run.phase === Phase.COMPLETED && keptAs) || undefined,
+      Node: nodeId && nodeName(tx, nodeId),
     })),
     Node: run.nodeId ? { ID: run.nodeId, Name: nodeName(tx, run.nodeId) } : undefined,
     Stack: run.stack,
@@ -110,7 +118,29 @@ export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
     BackupID: run.clusterBackupId || undefined,
     Error: run.error || undefined,
     Warnings: run.warnings,
+    ...withStateBackups(tx, run),
   };
+}
+
+/** The stored run has ended, which frees its target. For a client, it lasts until the state is stored. */
+function withStateBackups(tx: ReadTx, run: BackupRun): Partial<BackupRunObject> {
+  const states = run.stateRunIds.flatMap((id) => tx.get('backupRun', id) ?? []);
+  if (run.phase !== Phase.COMPLETED || states.length === 0) return {};
+  const StateBackups = states
+    .filter(({ isExtra }) => isExtra)
+    .map(({ target, clusterBackupId }) => ({
+      Target: target,
+      BackupID: clusterBackupId || undefined,
+    }));
+  if (states.some(({ phase }) => phase < Phase.COMPLETED))
+    return { StateBackups, Phase: 'transferring', FinishedAt: undefined };
+  // The state's own error is for admins.
+  const problem = ({ id, target }: BackupRun) =>
+    `the volumes are stored, but the backup of the cluster's changed state to ${target} did not complete: an admin sees why with "swarmctl backup wait ${id}"`;
+  const failed = states.filter(({ phase }) => phase !== Phase.COMPLETED);
+  const own = failed.find(({ target }) => target === run.target);
+  const Warnings = [...run.warnings, ...failed.filter((one) => one !== own).map(problem)];
+  return { StateBackups, Warnings, ...(own && { Phase: 'failed', Error: problem(own) }) };
 }
 
 /** On one node, or on any if `nodeId` is empty. */

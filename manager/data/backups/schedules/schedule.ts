@@ -7,7 +7,9 @@ import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
 import type { Random } from '../../../../common/random.ts';
 import type { BackupPolicy, ScheduleStatus } from '../../../../proto/gen/swarm/protection.ts';
 import type { Key } from '../../../controller/controller.ts';
+import { raiseRequiredLevel } from '../../../model/cluster-level.ts';
 import { nameOf } from '../../../model/specs.ts';
+import { PER_NODE_FEATURE_LEVEL } from '../../../model/volumes/per-node.ts';
 import type { WriteTx } from '../../../store/types.ts';
 import { planBackup } from '../backup-plan.ts';
 import { backsUpSameData } from '../queue.ts';
@@ -74,6 +76,7 @@ function startDue(tx: WriteTx, series: Series, now: number, random: Random): str
   if (backups.some((other) => other.target === run.target && backsUpSameData(run, other)))
     return 'the previous backup has not finished';
   if (backups.filter(({ isScheduled }) => isScheduled).length >= QUEUED_MAX) return QUEUE_FULL;
+  if (run.volumes.some(({ nodeId }) => nodeId)) raiseRequiredLevel(tx, PER_NODE_FEATURE_LEVEL);
   tx.create('backupRun', { ...run, id: newId(random), isScheduled: true });
   for (const member of seriesOfGroup(tx, run.target, namesOf(run))) markHandled(tx, member, now);
   return '';

@@ -19,6 +19,7 @@ export interface ExecutorCall {
   readonly nodeId?: string;
   readonly epoch?: number;
   readonly expiry?: Expiry;
+  readonly series?: string | undefined;
   readonly onProgress?: JobOptions['onProgress'];
 }
 
@@ -90,9 +91,9 @@ export class FakeExecutor implements BackupExecutor {
 
   async backUp(_target: unknown, job: BackupJob, options: JobOptions): Promise<StoredBackup[]> {
     await this.#call({ ...job, step: 'backUp' }, options);
-    const { snapshot, stacks, clusterId, takenAtMs } = job;
+    const { snapshot, stacks, clusterId, takenAtMs, series } = job;
     const group = snapshot.volumes.map(({ name }) => name);
-    const shared = { clusterId, takenAtMs, group, snapshotId: snapshot.id, bytes: 10 };
+    const shared = { clusterId, takenAtMs, group, snapshotId: snapshot.id, bytes: 10, series };
     const stored = group.map((volume) => ({
       ...shared,
       volume,

@@ -123,6 +123,8 @@ test("a deployer's policy covers no volume of another owner, even a shared one",
     deploy(mounting(own), mounting(volume('app_data'), volume('blog_data'))),
     refusal,
   );
+  const foreign = mounting(volume('blog_data', { backup: 'far' }));
+  await assert.rejects(deploy({ ...foreign, ...GLOBAL, replicas: 1 }), refusal);
   for (const standby of ['2m', '1m']) {
     await deploy(
       mounting(
@@ -138,4 +140,20 @@ test("a deployer's policy covers no volume of another owner, even a shared one",
   await assert.rejects(plane.control.updateVolumePolicies(update, origin), {
     code: 'SWM_PERMISSION_DENIED',
   });
+});
+
+test('a global service declares a backup policy for its volumes, and ends it', async (t) => {
+  const bench = await protectionBench(t);
+  const deploy = (settings: Record<string, string>) =>
+    bench.deploy([
+      service('c', {
+        ...mounting(volume('each', settings), volume('wal')),
+        ...GLOBAL,
+        replicas: 1,
+      }),
+    ]);
+  await deploy({ backup: 'far' });
+  assert.deepEqual(await bench.policies(), ['each far', 'wal far']);
+  await deploy({});
+  assert.deepEqual(await bench.policies(), []);
 });

@@ -12,7 +12,7 @@ import type { Repository } from './repository.ts';
 export async function backUpGroup(
   snapshots: Pick<VolumeSnapshots, 'use'>,
   repository: Repository,
-  { clusterId, snapshot, stacks, takenAtMs }: BackupJob,
+  { clusterId, node, series, snapshot, stacks, takenAtMs }: BackupJob,
   options: JobOptions,
 ): Promise<StoredBackup[]> {
   options.onProgress({ step: 'snapshot', bytes: 0, totalBytes: 0 });
@@ -31,6 +31,8 @@ export async function backUpGroup(
         ...shared,
         volume: name,
         stack: owners.get(name) ?? '',
+        ...(node && { node }),
+        ...(series && { series }),
         version: dataVersionOf(stamp),
       };
       const source = { dir, names: BACKUP_NAMES, tags, takenAtMs, attempt, diskBytes: bytes };

@@ -45,6 +45,8 @@ export function formatTags(tags: SnapshotTags): string[] {
     ['volume', tags.volume],
     ['stack', tags.stack],
     ['cluster', tags.clusterId],
+    ['node', tags.node ?? ''],
+    ['series', tags.series ?? ''],
     ['snapshot', tags.snapshotId],
     ...tags.group.map((name) => ['group', name] as const),
     ['attempt', tags.attempt],
@@ -78,6 +80,8 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
     stack: text('stack'),
     group: values.getAll('group'),
     ...versionIn(text('version')),
+    ...(text('node') && { node: text('node') }),
+    ...(text('series') && { series: text('series') }),
     attempt: text('attempt'),
     entries,
     diskBytes: safeCount(Number(text('disk-bytes'))),
@@ -117,6 +121,8 @@ export function storedBackup(entry: CatalogEntry): StoredBackup {
     takenAtMs,
     bytes,
     ...(version && { version }),
+    ...(entry.node && { node: entry.node }),
+    ...(entry.series && { series: entry.series }),
   };
 }
 

@@ -21,8 +21,8 @@ const PERIODS: Readonly<Record<keyof Retention, (entry: CatalogEntry) => number 
 };
 const RULES = Object.keys(PERIODS) as (keyof Retention)[];
 
-/** A new owner of a name must not expire the backups of the previous one. */
-const seriesOf = ({ stack, volume }: CatalogEntry) => `${stack}/${volume}`;
+/** A new owner of a name must not expire the backups of the previous one, nor one node those of another. */
+const seriesOf = ({ stack, volume, series = '' }: CatalogEntry) => `${stack}/${volume}/${series}`;
 
 export interface Review {
   readonly expired: CatalogEntry[];

@@ -196,3 +196,20 @@ test('a kept backup keeps its group', () => {
     '2021 EMPTIED, 2021, 2022, 2022',
   );
 });
+
+test("each node's copy, and the extra backups of the state, are series of their own", () => {
+  const onNode = (time: string, series: string) =>
+    backup(time, { series, version: versionAt(time, {}, series) });
+  const copies = [
+    onNode('2021', 'a'),
+    onNode('2022', 'a'),
+    onNode('2023', 'b'),
+    onNode('2024', 'b'),
+  ];
+  assert.deepEqual(expired(copies, { last: 2 }), []);
+  assert.deepEqual(expired(copies, { last: 1 }), ['2021', '2023']);
+  const state = { volume: '', group: [], version: undefined };
+  const extra = ['2023', '2024', '2025'].map((time) => backup(time, { ...state, series: 'extra' }));
+  const regular = ['2021', '2022'].map((time) => backup(time, state));
+  assert.deepEqual(expired([...regular, ...extra], { last: 2 }, []), ['2023']);
+});

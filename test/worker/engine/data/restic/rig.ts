@@ -128,12 +128,19 @@ export async function rig(t: TestContext, init: { dir?: string; clock?: Clock } 
     async write(name: string, content: string | Buffer): Promise<void> {
       writeFileSync(join((await volumes.create({ name })).mountpoint, 'file'), content);
     },
-    backUp(target: BackupTargetSpec, names: readonly string[], options = OPTIONS) {
+    backUp(target: BackupTargetSpec, names: readonly string[], options = OPTIONS, clusterId = 'c') {
       const id = randomUUID();
       const sources = names.map((name) => ({ name, dataId: '', generation: 0 }));
       const snapshot = { id, volumes: sources, maxPauseMs: 0, hooks: [] };
       const stacks = Object.fromEntries(names.map((name) => [name, 'shop']));
-      const job = { id, epoch: 1, nodeId: 'n1', clusterId: 'c', takenAtMs: Date.now() };
+      const job = {
+        id,
+        epoch: 1,
+        nodeId: 'n1',
+        node: `${clusterId}-1`,
+        clusterId,
+        takenAtMs: Date.now(),
+      };
       return executor.backUp(target, { ...job, snapshot, stacks }, options);
     },
   };
