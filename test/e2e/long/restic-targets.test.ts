@@ -108,6 +108,29 @@ for (const [kind, start] of Object.entries(PLACES)) {
   });
 }
 
+test("the documented restic commands select one cluster's data", AS_ROOT, async (t) => {
+  const address = await tempDir(t);
+  const target = targetAt({ address });
+  const node = await rig(t);
+  await node.executor.prepare(target, signal);
+  for (const cluster of ['prod', 'staging']) {
+    await node.write('shop_db', cluster);
+    await node.backUp(target, ['shop_db'], OPTIONS, cluster);
+  }
+  const commands = ['docs/guides/volume-backups.md', 'docs/internals/restic.md'].flatMap(
+    (page) => fs.readFileSync(page, 'utf8').match(/^restic (snapshots|restore) .*/gm) ?? [],
+  );
+  assert.equal(commands.length, 3);
+  for (const command of commands) {
+    const dir = await tempDir(t);
+    const line = command.replace('CLUSTER_ID', 'prod').replace(/--target \S+/, `--target ${dir}`);
+    const output = await plainRestic(address, PASSWORD, ...line.split(' ').slice(1));
+    const file = join(dir, line.includes(':/_data') ? 'file' : '_data/file');
+    if (line.includes('--target')) assert.equal(fs.readFileSync(file, 'utf8'), 'prod');
+    else assert.match(output, /swarm-prod.*node=prod-1/s);
+  }
+});
+
 test('repositories', AS_ROOT, async (t) => {
   const address = await tempDir(t);
   const target = targetAt({ address });
