@@ -15,7 +15,11 @@ export interface StatePlan {
   readonly Objects: Readonly<Record<string, number>>;
   readonly Nodes: readonly FormerNode[];
   readonly Volumes: readonly PlannedVolume[];
+  /** Their services wait. */
   readonly LostVolumes: readonly LostVolume[];
+  /** Not restored either, but nothing waits for them. Their `Name` has no node. */
+  readonly EmptyVolumes: readonly LostVolume[];
+  readonly Registries: readonly RegistryImages[];
   readonly Constraints: readonly UnmetConstraint[];
   readonly Warnings: readonly string[];
 }
@@ -32,6 +36,15 @@ export interface PlannedVolume {
   readonly BackupID: string;
   readonly TakenAt: string;
   readonly Bytes: number;
+  /** The former hostname of a per-node copy. */
+  readonly Node?: string | undefined;
+  readonly Notes: readonly string[];
+}
+
+/** The images that the services need from a registry, because the backup does not have them. */
+export interface RegistryImages {
+  readonly Registry: string;
+  readonly Images: readonly string[];
 }
 
 export interface LostVolume {
@@ -61,6 +74,12 @@ export interface RecoveryProgress {
 export interface RecoveryStatus {
   readonly Restores: readonly RecoveryStep[];
   readonly Services: readonly RecoveryStep[];
+  readonly Unrestored: readonly UnrestoredStep[];
+}
+
+export interface UnrestoredStep extends LostVolume {
+  /** With the plan, or by releasing the volume. */
+  readonly Accepted: boolean;
 }
 
 export interface RecoveryStep {

@@ -13,5 +13,10 @@ export const RECOVERY_LIMITS = {
   nodeSilence: { subject: 'wait for a node that lists or sends images', max: 60, unit: 'seconds' },
   nodes: { subject: 'nodes that a recovery waits for', max: 1_000 },
   ancestors: { subject: 'former clusters whose backups a recovered one inherits', max: 20 },
+  formerDataIds: { subject: 'former data IDs by which a volume finds its backups', max: 20 },
+  unrestored: {
+    subject: 'unrestored volumes that a recovered cluster names one by one',
+    max: 1_000,
+  },
   clustersShown: { subject: 'clusters of one target that an error describes', max: 5 },
 } as const satisfies LimitTable;

@@ -6,9 +6,10 @@ import { satisfies } from '../model/satisfies.ts';
 import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
+import { lostDataObstacle } from '../model/volumes/lost-data.ts';
 import { recoveryRemedy } from '../model/volumes/obstacles.ts';
 import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
-import { awaitingRestore, restoresOfTask } from '../model/volumes/restores.ts';
+import { awaitingRestore, lostCopyOfTask, restoresOfTask } from '../model/volumes/restores.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /** A copy of a volume, with its node. */
@@ -58,6 +59,8 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
     .filter(({ copies }) => copies.length === 0)
     .map(awaitingRestore)
     .at(0);
+  const lost = lostCopyOfTask(tx, task);
+  obstacle ??= lost && lostDataObstacle(lost);
   for (const { volume, location } of located) {
     const { kind, copies } = location;
     if (kind === 'blocked') obstacle ??= location.reason;

@@ -10,6 +10,7 @@ export interface RecoveryRequest
   readonly backupId: string;
   readonly isRehearsal: boolean;
   readonly keepsVolumes: boolean;
+  readonly acceptsLoss: boolean;
   readonly minNodes: number;
   readonly signal: AbortSignal;
 }

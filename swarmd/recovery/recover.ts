@@ -121,8 +121,9 @@ export class ClusterRecovery implements Recovery {
     }
   }
 
-  #options({ target: name }: BundleHeader): RecoveryOptions {
-    const { target, availability, isRehearsal, keepsVolumes, minNodes } = this.#request;
+  #options({ target: name, images }: BundleHeader): RecoveryOptions {
+    const { target, availability, isRehearsal, keepsVolumes, minNodes, acceptsLoss } =
+      this.#request;
     const { hostname, architecture, labels } = this.#parts.node.systemInfo();
     const description = NodeDescription.fromPartial({
       hostname,
@@ -137,6 +138,8 @@ export class ClusterRecovery implements Recovery {
       isRehearsal,
       keepsVolumes,
       minNodes,
+      acceptsLoss,
+      images,
       localVolumes,
       description,
       addr: this.#addr,

@@ -22,3 +22,24 @@ test('`backup recover` exits with 0 only if all services and their routes serve'
   assert.match(unrouted.stderr, /service web: no entry node/);
   assert.deepEqual([blocked.code, unrouted.code], [1, 1]);
 });
+
+test('`backup recover` names the volumes that are not restored, and exits with 0 only if that is accepted', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const resume = async (Accepted: boolean, ...flags: string[]) => {
+    const Unrestored = [
+      { Name: 'logs', Reason: 'it has no backup', Services: ['agent'], Accepted },
+    ];
+    engine.serve({
+      'GET /swarm/recovery': { json: { Restores: [], Services: [], Unrestored } },
+      'GET /findings': { json: { findings: [] } },
+    });
+    const { code, stdout, stderr } = await run(engine, ['backup', 'recover', '--resume', ...flags]);
+    assert.match(stdout + stderr, /WITHOUT the data.*\n {2}- logs \(agent\): it has no backup/);
+    return code;
+  };
+  assert.deepEqual(
+    [await resume(false, '--yes'), await resume(false, '--accept-data-loss'), await resume(true)],
+    [1, 0, 0],
+  );
+});

@@ -27,6 +27,7 @@ import { storesLineage, unheardNodes } from '../../model/volumes/lineage.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
+import { dataIdsOf, recordProvenance } from '../../model/volumes/provenance.ts';
 import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -95,11 +96,17 @@ export function makeCurrent(
   for (const { owners } of [...older, ...(replaced ? [replaced] : [])])
     claimVolume(tx, chosen, owners);
   const id = stampOf(origin)?.id;
-  if (!chosen.stamp || !id) return [];
+  const dataIds = [chosen, ...(replaced ? [replaced] : [])].flatMap((one) => dataIdsOf(tx, one));
+  const isOtherData = replaced && stampOf(replaced)?.id !== stampOf(chosen)?.id;
+  if (!chosen.stamp || !id) {
+    if (isOtherData) recordProvenance(tx, chosen.id, { dataIds });
+    return [];
+  }
   const isCurrent = stampOf(chosen)?.state === State.ACTIVE && !isRewound(chosen);
   if (!replaced && superseded.length === 0 && isCurrent) return [];
   const generation = 1 + Math.max(...all.map(highestGeneration));
   restamp(tx, chosen.id, { id, generation, state: State.ACTIVE, transfer: '' });
+  if (isOtherData) recordProvenance(tx, chosen.id, { dataIds });
   for (const one of superseded) restamp(tx, one.id, { state: State.SUPERSEDED, transfer: '' });
   return superseded;
 }

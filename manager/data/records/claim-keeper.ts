@@ -14,7 +14,7 @@ import { occupies } from '../../model/tasks.ts';
 import { adoptVolumes } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../../model/volumes/claims.ts';
 import { dataMounts } from '../../model/volumes/local-volumes.ts';
-import { isLostData } from '../../model/volumes/lost-data.ts';
+import { isAwaited, isLostData } from '../../model/volumes/lost-data.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import { reconcileData, relatedIds } from '../../model/volumes/reconcile-copy.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
@@ -104,9 +104,10 @@ function sourcesOf({ volumes, fromNodeId }: VolumeMove): string[] {
  * An owned record outlives its node: only a user may give the data up. That of a copy that was given
  * up does too, or the copy would rival its successor if the machine joined again.
  */
-function isObsolete(tx: ReadTx, { owners, nodeId, stamp }: VolumeClaim): boolean {
+function isObsolete(tx: ReadTx, claim: VolumeClaim): boolean {
+  const { owners, nodeId, stamp } = claim;
   if (owners.length > 0 || tx.get('node', nodeId)) return false;
-  if (isLostData({ nodeId })) return true;
+  if (isLostData(claim)) return !isAwaited(claim);
   return (
     !stamp || stamp.isRemote || isStale(stamp) || !stamp.users.some(({ isPinned }) => isPinned)
   );

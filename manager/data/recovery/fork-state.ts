@@ -3,13 +3,19 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { newId } from '../../../common/ids.ts';
 import { RECOVERY_LIMITS } from '../../../common/limits/recovery.ts';
+import { LINEAGE_FEATURE_LEVEL } from '../../../common/lineage.ts';
 import type { Random } from '../../../common/random.ts';
 import {
   BackupRun,
   type BackupTargetSpec,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
-import type { Cluster, Node, Task } from '../../../proto/gen/swarm/objects.ts';
+import {
+  type Cluster,
+  type Node,
+  type Task,
+  UnrestoredVolume,
+} from '../../../proto/gen/swarm/objects.ts';
 import type { BackupPolicy, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
 import {
   StackRevision_State as RevisionState,
@@ -23,8 +29,10 @@ import { nameOf } from '../../model/specs.ts';
 import { policiesOf } from '../../model/volumes/protection.ts';
 import type { Table, Tables } from '../../store/table.ts';
 import type { Kind, ObjectTypes } from '../../store/types.ts';
-import type { ChosenBackup, Listing, VolumeChoice } from './choose-backups.ts';
+import { CommittedView } from '../../store/views.ts';
+import type { Listing, Restore, VolumeChoice } from './choose-backups.ts';
 import { forkTasks } from './fork-tasks.ts';
+import { plannedCopies, unrestoredVolumes } from './unrestored.ts';
 
 export interface Fork {
   readonly random: Random;
@@ -40,6 +48,8 @@ export interface Fork {
   readonly minNodes: number;
   /** The original lives on, so its copy sends no alerts and schedules no backups. */
   readonly isRehearsal: boolean;
+  /** The user has accepted the loss of the volumes that the plan does not restore. */
+  readonly acceptsLoss: boolean;
 }
 
 export function* forkState(tables: Tables, fork: Fork): Steps {
@@ -55,8 +65,13 @@ export function* forkState(tables: Tables, fork: Fork): Steps {
   const runs = volumes.groups.map((group) => ({ ...restoreRun(group, fork), meta }));
   const protections = all(tables.protection).map((one) => forkProtection(one, fork));
   const stacks = all(tables.stack).map(withoutRollout);
+  const unrestored = bounded(unrestoredVolumes(new CommittedView(tables), volumes));
+  const cluster = forkCluster(fork, [
+    ...unrestored,
+    ...plannedCopies(volumes).slice(0, RECOVERY_LIMITS.unrestored.max),
+  ]);
   yield* replace(tables.task, tasks.flat());
-  yield* replace(tables.cluster, [forkCluster(fork)]);
+  yield* replace(tables.cluster, [cluster]);
   yield* replace(tables.node, [{ ...fork.node, meta }]);
   yield* replace(tables.claim, volumes.claims);
   yield* replace(tables.backupRun, runs);
@@ -64,7 +79,8 @@ export function* forkState(tables: Tables, fork: Fork): Steps {
   yield* replace(tables.stack, stacks);
   for (const target of all(tables.backupTarget)) {
     const spec = target.spec && forkTarget(target.spec, fork);
-    tables.backupTarget.set({ ...target, spec, clusterBackups: undefined });
+    const stateDigest = fork.isRehearsal ? undefined : target.stateDigest;
+    tables.backupTarget.set({ ...target, spec, clusterBackups: undefined, stateDigest });
   }
   tables.move.clear();
   tables.hold.clear();
@@ -81,13 +97,20 @@ function* replace<K extends Kind>(table: Table<K>, objects: readonly ObjectTypes
   }
 }
 
-function forkCluster({ cluster, clusterId: id, listings, now, random }: Fork): Cluster {
+function forkCluster(fork: Fork, unrestored: UnrestoredVolume[]): Cluster {
+  const { cluster, clusterId: id, listings, now, random } = fork;
   // The clock of a fresh machine may be behind.
   const lastAtMs = listings
     .flatMap(({ backups }) => backups)
     .filter(({ clusterId }) => clusterId === cluster.id)
     .reduce((last, { takenAtMs }) => Math.max(last, takenAtMs), now.getTime());
-  const parent = { clusterId: cluster.id, forkedAt: new Date(lastAtMs) };
+  const parent = {
+    clusterId: cluster.id,
+    forkedAt: new Date(lastAtMs),
+    unrestored,
+    isLossAccepted: fork.acceptsLoss,
+  };
+  const older = cluster.ancestors.map((one) => ({ ...one, unrestored: [] }));
   const { rootCa } = cluster;
   // The tokens may have been revoked since the backup.
   const token = () =>
@@ -95,19 +118,30 @@ function forkCluster({ cluster, clusterId: id, listings, now, random }: Fork): C
   return {
     ...cluster,
     id,
-    ancestors: [parent, ...cluster.ancestors].slice(0, RECOVERY_LIMITS.ancestors.max),
+    ancestors: [parent, ...older].slice(0, RECOVERY_LIMITS.ancestors.max),
     rootCa: rootCa && { ...rootCa, joinTokens: { worker: token(), manager: token() } },
     blacklistedCertificates: {},
+    requiredFeatureLevel: Math.max(cluster.requiredFeatureLevel ?? 0, LINEAGE_FEATURE_LEVEL),
   };
 }
 
-function restoreRun(group: readonly ChosenBackup[], { random, minNodes }: Fork): BackupRun {
-  const [{ target = '', stack = '' } = {}] = group;
+function bounded(all: readonly UnrestoredVolume[]): UnrestoredVolume[] {
+  const { max } = RECOVERY_LIMITS.unrestored;
+  const rest = { volume: `${all.length - max} more`, reason: 'the plan has named them' };
+  return [...all.slice(0, max), ...(all.length > max ? [UnrestoredVolume.fromPartial(rest)] : [])];
+}
+
+function restoreRun(group: readonly Restore[], { random, minNodes }: Fork): BackupRun {
+  const [{ target = '', stack = '', copyOf = undefined } = {}] = group;
   return BackupRun.fromPartial({
     id: newId(random),
     type: Type.RESTORE,
     isRecovery: true,
     minNodes,
+    copyOf,
+    warnings: group.flatMap(({ notes, volume }) =>
+      notes.map((note) => (group.length > 1 ? `${volume}: ${note}` : note)),
+    ),
     target,
     stack: group.every((backup) => backup.stack === stack) ? stack : '',
     volumes: group.map((one) => ({
@@ -115,6 +149,7 @@ function restoreRun(group: readonly ChosenBackup[], { random, minNodes }: Fork):
       source: one.volume,
       backupId: one.id,
       stack: one.stack,
+      lostClaimId: one.copyOf && one.lostClaim?.id,
     })),
     totalBytes: group.reduce((sum, { bytes }) => sum + bytes, 0),
   });

@@ -6,10 +6,10 @@ import { stampOf } from '../../model/volumes/copy-state.ts';
 import { isLostData, lostNodeId } from '../../model/volumes/lost-data.ts';
 import type { ReadTx } from '../../store/types.ts';
 
-/** The volume records that a recovered cluster starts with. Their owners wait for the data. */
-export function lostClaims(tx: ReadTx): VolumeClaim[] {
+/** Gives the record with which a recovered cluster keeps a copy's services waiting for the data. */
+export function lostClaimMaker(tx: ReadTx): (claim: VolumeClaim) => VolumeClaim {
   const names = uniqueHostnames(tx);
-  return ownedClaims(tx).map((claim) => {
+  return (claim) => {
     if (isLostData(claim)) return claim;
     const [name, { volume }, stamp] = [names.get(claim.nodeId), claim, stampOf(claim)];
     // A record from an earlier recovery may have the hostname.
@@ -26,11 +26,11 @@ export function lostClaims(tx: ReadTx): VolumeClaim[] {
       isMissing: false,
       isReplaced: false,
     };
-  });
+  };
 }
 
 /** A remote volume has no owner, but without its driver options a task would create a local one. */
-function ownedClaims(tx: ReadTx): VolumeClaim[] {
+export function ownedClaims(tx: ReadTx): VolumeClaim[] {
   const claims = new Map(Array.from(tx.all('claim'), (claim) => [claim.id, claim]));
   const remote = [...claims.values()].filter(({ stamp }) => stamp?.isRemote);
   const homes = new Map(remote.map(({ volume, id }) => [volume, id]));

@@ -1,5 +1,6 @@
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import type { StatePlan } from '../../../common/docker/api-recovery.ts';
+import { splitReference } from '../../../common/docker/image-reference.ts';
 import { conflict, errorMessage } from '../../../common/errors.ts';
 import { newId } from '../../../common/ids.ts';
 import { truncatedList } from '../../../common/text.ts';
@@ -19,6 +20,7 @@ import { CommittedView } from '../../store/views.ts';
 import { chooseBackups, type Listing, type VolumeChoice } from './choose-backups.ts';
 import { type Fork, forkState } from './fork-state.ts';
 import { planRecovery } from './plan.ts';
+import { type UsedImage, usedImages } from './used-images.ts';
 
 const NAMES_SHOWN = 10;
 
@@ -27,7 +29,8 @@ export interface LostClusterComponents extends RestoreComponents, Pacing {
   readonly list: (target: BackupTargetSpec) => Promise<Listing['backups']>;
 }
 
-export interface RecoveryOptions extends Pick<Fork, 'target' | 'isRehearsal' | 'minNodes'> {
+export interface RecoveryOptions
+  extends Pick<Fork, 'target' | 'isRehearsal' | 'minNodes' | 'acceptsLoss'> {
   readonly availability: NodeSpec_Availability;
   /** This machine, as far as constraints can tell. */
   readonly description: NodeDescription;
@@ -35,6 +38,8 @@ export interface RecoveryOptions extends Pick<Fork, 'target' | 'isRehearsal' | '
   /** The volumes on this machine, and whether they may take the place of backups. */
   readonly localVolumes: readonly string[];
   readonly keepsVolumes: boolean;
+  /** The manifest digests of the images in the backup. */
+  readonly images: readonly string[];
 }
 
 export async function planFork(
@@ -45,7 +50,15 @@ export async function planFork(
   const { description, addr } = options;
   const node = Node.fromPartial({ role: NodeRole.MANAGER, description, status: { addr } });
   const found = await findVolumes(components, backup, options);
-  const plan = planRecovery(new CommittedView(backup.state.tables), { ...found, node });
+  const tx = new CommittedView(backup.state.tables);
+  const used = await new TimeSlices(components, 'recovery: list images').run(usedImages(tx));
+  const isStored = ({ reference }: UsedImage) =>
+    options.images.includes(splitReference(reference).digest ?? '');
+  const plan = planRecovery(
+    tx,
+    { ...found, node },
+    used.filter((one) => !isStored(one)),
+  );
   const kept = leftovers(found.volumes, options.localVolumes).map(
     (name) => `volume ${name} is on this machine, and takes precedence if it is the original`,
   );

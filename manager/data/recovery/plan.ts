@@ -1,30 +1,37 @@
-import type { StatePlan, UnmetConstraint } from '../../../common/docker/api-recovery.ts';
+import type {
+  LostVolume,
+  RegistryImages,
+  StatePlan,
+  UnmetConstraint,
+} from '../../../common/docker/api-recovery.ts';
+import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
+import { uploadOwner } from '../../../common/docker/uploaded-images.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { containersIn } from '../../../common/task-containers.ts';
 import { shellWord } from '../../../common/text.ts';
-import type { Node } from '../../../proto/gen/swarm/objects.ts';
+import type { Node, UnrestoredVolume } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { splitConstraint } from '../../model/constraint.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { routeConfigOf } from '../../model/routes/config.ts';
 import { satisfies } from '../../model/satisfies.ts';
+import { shortImage } from '../../model/spec-changes.ts';
 import { nameOf } from '../../model/specs.ts';
-import { usesOf } from '../../model/volumes/claims.ts';
-import {
-  firstTask,
-  isOnNodeDisk,
-  serviceVolumes,
-  stableName,
-  volumeMounts,
-} from '../../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
+import type { Restore } from './choose-backups.ts';
 import { type Fork, isRollingOut } from './fork-state.ts';
+import { unrestoredVolumes } from './unrestored.ts';
+import type { UsedImage } from './used-images.ts';
 
 const COUNTED = ['stack', 'service', 'secret', 'config', 'user', 'certificate'] as const;
 
-/** What a recovery will do with the state `tx`. */
+/** What a recovery will do with the state `tx`. `images` are those that its backup lacks. */
 export function planRecovery(
   tx: ReadTx,
   { node, volumes, listings }: Pick<Fork, 'node' | 'volumes' | 'listings'>,
+  images: readonly UsedImage[],
 ): StatePlan {
+  const unrestored = unrestoredVolumes(tx, volumes);
   const rollouts = [...tx.all('stack')].filter(isRollingOut).map(({ spec }) => nameOf(spec));
   const unreadable = listings.filter(({ error }) => error);
   return {
@@ -34,23 +41,22 @@ export function planRecovery(
       Role: role === NodeRole.MANAGER ? 'manager' : 'worker',
       Labels: spec?.annotations?.labels ?? {},
     })),
-    Volumes: volumes.groups.flat().map(({ volume, target, id, takenAtMs, bytes }) => ({
-      Name: volume,
-      Target: target,
-      BackupID: id,
-      TakenAt: new Date(takenAtMs).toISOString(),
-      Bytes: bytes,
+    Volumes: volumes.groups.flat().map((one) => ({
+      Name: one.volume,
+      Node: one.copyOf,
+      Target: one.target,
+      BackupID: one.id,
+      TakenAt: new Date(one.takenAtMs).toISOString(),
+      Bytes: one.bytes,
+      Notes: [...one.notes, ...newerSecrets(tx, one)],
     })),
-    LostVolumes: volumes.lost.flatMap(({ claim, reason }) => {
-      const users = new Set(usesOf(tx, claim).map(({ owner }) => owner.service));
-      if (users.size === 0 && claim.stamp?.isRemote) return [];
-      return [{ Name: claim.id, Reason: reason, Services: [...users] }];
-    }),
+    LostVolumes: unrestored.filter(({ claimId }) => claimId).map(asLost),
+    EmptyVolumes: unrestored.filter(({ claimId }) => !claimId).map(asLost),
+    Registries: registryImages(images),
     Constraints: unmetConstraints(tx, node),
     Warnings: [
       ...unreadable.map(({ target, error }) => `target ${target} cannot be read: ${error}`),
       ...rollouts.map((name) => `stack ${name} was being deployed: deploy it again`),
-      ...untrackedVolumes(tx),
     ],
   };
 }
@@ -88,16 +94,33 @@ function remedyOf(constraint: string, change: string): string {
   return `join a node that satisfies it, or ${change}`;
 }
 
-/** Those of global services, and those under the policy `any`: no slot owns them. */
-function untrackedVolumes(tx: ReadTx): string[] {
-  return [...tx.all('service')].flatMap((service) => {
-    const tracked = serviceVolumes(service).map(({ name }) => name);
-    return volumeMounts(service.spec?.task)
-      .filter((mount) => mount.source && isOnNodeDisk(mount))
-      .filter((mount) => !tracked.includes(stableName(mount, firstTask(service)) ?? ''))
-      .map(
-        ({ source }) =>
-          `service ${nameOf(service.spec)} gets an empty volume ${source}, as on any new node`,
-      );
-  });
+function asLost({ claimId, volume, reason, services }: UnrestoredVolume): LostVolume {
+  return { Name: claimId || volume, Reason: reason, Services: services };
+}
+
+/** A password that was rotated after the volume's backup is new in the secret, and old in the database. */
+function newerSecrets(tx: ReadTx, { copy, takenAtMs }: Restore): string[] {
+  const references = (copy?.services ?? [])
+    .flatMap((name) => tx.find('service', { name }))
+    .flatMap(({ spec }) => containersIn(spec?.task))
+    .flatMap(({ secrets }) => secrets);
+  const newer = references
+    .flatMap(({ secretId }) => tx.get('secret', secretId) ?? [])
+    .filter(({ meta }) => (meta?.createdAt?.getTime() ?? 0) > takenAtMs);
+  return [...new Set(newer)].map(
+    ({ spec }) =>
+      `secret ${nameOf(spec)} is newer than the backup, whose data may expect the former one`,
+  );
+}
+
+function registryImages(images: readonly UsedImage[]): RegistryImages[] {
+  const pulled = images
+    .filter(({ isCurrent, isLocalOnly }) => isCurrent && !isLocalOnly)
+    .map(({ reference }) => reference)
+    .filter((one) => uploadOwner(one) === undefined);
+  const registryOf = (reference: string) => splitDomain(splitReference(reference).name).domain;
+  return [...groupBy(pulled.sort(), registryOf)].map(([Registry, images]) => ({
+    Registry,
+    Images: images.map(shortImage),
+  }));
 }

@@ -12,34 +12,49 @@ import { isUpdatePaused } from '../../model/update-config.ts';
 import { taskVolumes } from '../../model/volumes/claims.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { isLostData, lostDataObstacle } from '../../model/volumes/lost-data.ts';
-import { isUnfinished, isUnfinishedRestore } from '../../model/volumes/restores.ts';
+import { isUnfinished, isUnfinishedRestore, lostCopyOfTask } from '../../model/volumes/restores.ts';
 import { type HealthOptions, healthOf } from '../../stacks/health.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { rejectionsOf } from './rejections.ts';
+import { currentLosses } from './unrestored.ts';
 
 type Outcome = Omit<RecoveryStep, 'Name'>;
 
 /** How far a recovered cluster is from running all its services with their data. */
 export function* recoveryStatus(tx: ReadTx, now: number): Steps<RecoveryStatus> {
   const [cluster] = tx.all('cluster');
-  if (!cluster?.ancestors.length)
-    throw failedPrecondition('this swarm was not recovered from a backup target');
+  const [parent] = cluster?.ancestors ?? [];
+  if (!parent) throw failedPrecondition('this swarm was not recovered from a backup target');
   const runs = [...tx.all('backupRun')].filter((run) => run.isRecovery || isUnfinishedRestore(run));
   const awaited = new Set(runs.filter(isUnfinished).flatMap(namesOf));
   // The clients of a database are expected to crash until it is restored.
   const sinceIndex = runs.reduce((last, { meta }) => Math.max(last, meta?.version?.index ?? 0), 0);
-  const services: RecoveryStep[] = [];
+  const outcomes = new Map<Service, Outcome>();
   for (const service of [...tx.all('service')]) {
     const outcome =
       dataOutcome(tx, service, awaited) ?? healthOutcome(tx, service, { now, sinceIndex });
-    if (outcome) services.push({ Name: nameOf(service.spec), ...outcome });
+    if (outcome) outcomes.set(service, outcome);
     yield;
   }
-  const restores = runs.map((run) => ({ Name: namesOf(run).join(', '), ...runOutcome(tx, run) }));
-  return { Restores: restores, Services: services };
+  // The registry may be one of the services, so only the rejections since the last start count.
+  const startedAt = [...outcomes]
+    .filter(([, { State }]) => State === 'done')
+    .flatMap(([{ id }]) => tx.find('task', { serviceId: id }).filter(isRunning))
+    .reduce((last, { meta }) => Math.max(last, meta?.version?.index ?? 0), sinceIndex);
+  const services = [...outcomes].map(([service, outcome]): RecoveryStep => {
+    const Message = outcome.State === 'failing' && rejectionsOf(tx, service, startedAt);
+    return { Name: nameOf(service.spec), ...(Message ? { State: 'blocked', Message } : outcome) };
+  });
+  const restores = runs.map((run) => ({ Name: titleOf(run), ...runOutcome(tx, run) }));
+  return { Restores: restores, Services: services, Unrestored: currentLosses(tx, parent) };
 }
 
 function namesOf({ volumes }: BackupRun): string[] {
   return volumes.map(({ name }) => name);
+}
+
+function titleOf(run: BackupRun): string {
+  return `${namesOf(run).join(', ')}${run.copyOf ? ` of ${run.copyOf}` : ''}`;
 }
 
 function runOutcome(tx: ReadTx, run: BackupRun): Outcome {
@@ -47,7 +62,13 @@ function runOutcome(tx: ReadTx, run: BackupRun): Outcome {
   const error = run.error.replaceAll('\n', '. ');
   const node = nodeName(tx, run.nodeId);
   if (phase === Phase.COMPLETED)
-    return { State: 'done', Message: run.warnings.join('; ') || `restored on ${node}` };
+    return {
+      State: 'done',
+      Message: [
+        ...(run.installingOn.length > 0 ? [`restored on ${node}`] : []),
+        ...run.warnings,
+      ].join('; '),
+    };
   // The services that still lack the data are blocked.
   if (!isUnfinished(run))
     return { State: 'done', Message: `not restored: ${error || 'cancelled'}` };
@@ -61,9 +82,12 @@ function dataOutcome(
   service: Service,
   awaited: ReadonlySet<string>,
 ): Outcome | undefined {
-  const unplaced = tx
-    .find('task', { serviceId: service.id })
-    .filter((task) => isRunnable(task) && !task.nodeId);
+  const wanted = tx.find('task', { serviceId: service.id }).filter(isRunnable);
+  const [copy] = wanted.flatMap((task) => lostCopyOfTask(tx, task) ?? []);
+  if (copy && awaited.has(copy.volume))
+    return { State: 'waiting', Message: `waiting for volume ${copy.volume}` };
+  if (copy) return { State: 'blocked', Message: lostDataObstacle(copy) };
+  const unplaced = wanted.filter(({ nodeId }) => !nodeId);
   const tasks = service.cronStatus ? [firstTask(service)] : unplaced;
   const volumes = tasks.flatMap((task) => taskVolumes(tx, task));
   const lost = volumes.find(({ name, claim }) => claim && isLostData(claim) && !awaited.has(name));

@@ -127,6 +127,7 @@ export function handOver(
     formerOwners: without(from.formerOwners, owners),
     isRestored: from.isRestored,
     isReplaced: from.isReplaced,
+    ...(from.provenance && { provenance: from.provenance }),
     isReleased: from.isReleased && owners.length === 0,
   });
 }

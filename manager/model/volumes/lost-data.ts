@@ -2,6 +2,8 @@
 
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { copyState } from './copy-state.ts';
 import { describeData } from './obstacles.ts';
 
 /** A real node ID has no dash. */
@@ -14,6 +16,15 @@ export function lostNodeId(name: string): string {
 
 export function isLostData({ nodeId }: Pick<VolumeClaim, 'nodeId'>): boolean {
   return nodeId.startsWith(PREFIX);
+}
+
+/** The lost copies of a per-node volume that have been neither restored nor given up. */
+export function awaitedCopies(tx: ReadTx, volume: string): VolumeClaim[] {
+  return tx.find('claim', { volume }).filter(isAwaited);
+}
+
+export function isAwaited(claim: VolumeClaim): boolean {
+  return claim.awaitedBy.length > 0 && !claim.isReleased && copyState(claim) !== 'stale';
 }
 
 export function lostDataObstacle({ id, volume, stamp }: VolumeClaim): string {

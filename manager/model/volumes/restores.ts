@@ -11,6 +11,7 @@ import type { ReadTx } from '../../store/types.ts';
 import { ownedCopy } from './claims.ts';
 import { copyState, isOnLostNode } from './copy-state.ts';
 import { slotOf, volumeNames } from './holds.ts';
+import { awaitedCopies } from './lost-data.ts';
 
 export function isUnfinished({ phase }: BackupRun): boolean {
   return phase < Phase.COMPLETED;
@@ -20,7 +21,7 @@ export function isUnfinishedRestore(run: BackupRun): boolean {
   return run.type === Type.RESTORE && isUnfinished(run);
 }
 
-/** A name has at most one unfinished restore. */
+/** A name has at most one unfinished restore, except that a recovery has one for each per-node copy. */
 export function restoreOf(tx: ReadTx, volume: string): BackupRun | undefined {
   return tx.find('backupRun', { volume }).find(isUnfinishedRestore);
 }
@@ -52,12 +53,29 @@ export function restoresOfTask(tx: ReadTx, task: Task): TaskRestore[] {
   return volumeNames(tx, task).flatMap((volume): TaskRestore[] => {
     const run = restoreOf(tx, volume);
     if (!run) return [];
+    // A hold keeps tasks off the node of this one.
+    if (run.copyOf) return [{ run, volume, copies: usableCopies(tx, task, volume) }];
     if (run.isRecovery || run.phase >= Phase.STOPPING || mayBeHalfInstalled(run))
       return [{ run, volume, copies: [] }];
     const own = ownedCopy(tx, volume, slotOf(task));
     const copies = own ? [own] : tx.find('claim', { volume });
     return [{ run, volume, copies: copies.filter((claim) => isAvailable(tx, claim)) }];
   });
+}
+
+/** The lost copy that a global service's task waits for, because its node has none. */
+export function lostCopyOfTask(tx: ReadTx, task: Task): VolumeClaim | undefined {
+  const { service, slot } = slotOf(task);
+  if (slot > 0) return undefined;
+  return volumeNames(tx, task)
+    .flatMap((volume) => awaitedCopies(tx, volume))
+    .find((lost) => lost.awaitedBy.includes(service) && !usableCopies(tx, task, lost.volume)[0]);
+}
+
+function usableCopies(tx: ReadTx, { nodeId }: Task, volume: string): VolumeClaim[] {
+  return tx
+    .find('claim', { volume })
+    .filter((claim) => (!nodeId || claim.nodeId === nodeId) && isAvailable(tx, claim));
 }
 
 /** Why a task waits, as "problem: remedy". */

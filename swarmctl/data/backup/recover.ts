@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import type { RecoveryPlan, RecoveryProgress } from '../../../common/docker/api-recovery.ts';
 import type { Info } from '../../../common/docker/api-types.ts';
 import { humanSize } from '../../../common/docker/units.ts';
+import { plural } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { addAddressOptions, type JoinFlags, printJoinCommand } from '../../commands/swarm/swarm.ts';
 import { type Context, print } from '../../context.ts';
@@ -9,7 +10,7 @@ import { parseCount, parseDuration } from '../../options/parse.ts';
 import { confirm } from '../../options/prompt.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { unlockText } from '../../swarm/unlock-key.ts';
-import { followRecovery, RESUME } from '../recovery/follow.ts';
+import { ACCEPT_FLAG, followRecovery, RESUME } from '../recovery/follow.ts';
 import { planLines } from '../recovery/plan.ts';
 import {
   type AccessFlags,
@@ -21,6 +22,7 @@ import {
 const NS_PER_MS = 1e6;
 
 interface RecoverFlags extends AccessFlags, JoinFlags {
+  readonly acceptDataLoss?: boolean;
   readonly backup?: string;
   readonly fromCluster?: string;
   readonly keepVolumes?: boolean;
@@ -39,6 +41,7 @@ export function register(backup: Command, context: Context): void {
     .description('Rebuild a lost swarm on this machine, with its images and volumes, from a target')
     .argument('[address]', ADDRESS_ARGUMENT[1]);
   addAddressOptions(addAccessOptions(command))
+    .option(ACCEPT_FLAG, 'exit with 0 although some volumes are not restored')
     .option('--backup <id>', "backup of the cluster's state (default: the latest)")
     .option('-d, --detach', 'do not wait for the volumes and services')
     .option('--dry-run', 'print the plan and change nothing')
@@ -60,12 +63,13 @@ export function register(backup: Command, context: Context): void {
         .argParser(parseDuration)
         .default(parseDuration('10m'), '10m'),
     )
-    .option('-y, --yes', 'do not prompt for confirmation')
+    .option('-y, --yes', 'do not prompt for confirmation; this accepts no loss of data')
     .action(async (address: string | undefined, flags: RecoverFlags) => {
       if (!flags.resume) await begin(context, address, flags);
       if (flags.dryRun) return;
-      if (flags.detach) print(context, `The recovery continues: follow it with ${RESUME}.`);
-      else await followRecovery(context, flags.timeout / NS_PER_MS);
+      if (flags.detach) return print(context, `The recovery continues: follow it with ${RESUME}.`);
+      const acceptsLoss = flags.acceptDataLoss === true;
+      await followRecovery(context, { timeoutMs: flags.timeout / NS_PER_MS, acceptsLoss });
     });
 }
 
@@ -97,17 +101,31 @@ async function begin(
   };
   const plan = await context.api.post<RecoveryPlan>('/swarm/recovery/plan', { body });
   for (const line of planLines(plan, Date.now())) print(context, line);
+  const hasShared = plan.Volumes.some(({ Node }) => !Node);
   const isActive = flags.availability === 'active';
-  if (isActive && flags.nodes <= 1 && plan.Nodes.length > 1 && plan.Volumes.length > 0)
+  if (isActive && flags.nodes <= 1 && plan.Nodes.length > 1 && hasShared)
     print(
       context,
       `Volumes go to this node if they can. To spread them, add --nodes ${plan.Nodes.length}.`,
     );
+  if (plan.Volumes.some(({ Node }) => Node))
+    print(
+      context,
+      'Each per-node copy needs a node: the one with its former hostname, or else any without a copy.',
+    );
   if (flags.dryRun) return;
+  const losses = plan.LostVolumes.length + (plan.EmptyVolumes ?? []).length;
+  const isAsked = losses > 0 && !flags.yes;
+  if (isAsked)
+    print(
+      context,
+      `By continuing, you accept the loss of the data of ${plural(losses, 'volume')}.`,
+    );
   await confirm(context, flags);
+  const AcceptDataLoss = isAsked || flags.acceptDataLoss;
   // Before the swarm exists: a daemon that restarts from then on is locked.
   if (plan.UnlockKey) print(context, `\n${unlockText(plan.UnlockKey)}`);
-  const nodeId = await createSwarm(context, { ...body, BackupID: plan.BackupID });
+  const nodeId = await createSwarm(context, { ...body, BackupID: plan.BackupID, AcceptDataLoss });
   print(context, `\nThe state is restored: current node (${nodeId}) is now a manager.\n`);
   await printJoinCommand(context, 'worker');
   if (!isActive)

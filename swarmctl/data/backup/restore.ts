@@ -33,7 +33,7 @@ export function register(backup: Command, context: Context): void {
     .option('--backup <id>', 'backup to restore (default: the latest)')
     .option(
       '--node <node>',
-      "node to restore on (default: the volume's, or one that can run its services)",
+      "node to restore on (default: the volume's, or one that can run its services); of a per-node volume, it also selects that node's backups",
     )
     .option('--target <name>', "target (default: that of the volume's policy, or the only one)")
     .option(
@@ -59,10 +59,15 @@ async function restore(context: Context, Volume: string, flags: RestoreFlags): P
 async function confirmed(context: Context, request: RestoreRequest): Promise<RestoreRequest> {
   const body = { ...request, DryRun: true };
   const { Backups, Slots, Warnings } = await context.api.post<RestorePlan>(PATH, { body });
-  const { ID, Target, CreatedAt, OtherCluster } = Backups[0] as BackupObject;
+  const { ID, Target, CreatedAt, OtherCluster, Node } = Backups[0] as BackupObject;
   const names = Backups.map(({ Volume }) => Volume).join(', ');
+  const copy = Node ? ` on ${request.Node ?? 'its node'}` : '';
+  const origin = Node ? ` It was taken on ${Node}.` : '';
   const when = `${CreatedAt.replace(/\.\d+/, '')} (${ago(CreatedAt, Date.now()).toLowerCase()})`;
-  print(context, `This replaces ${names} with the backup of ${when} from ${Target}.`);
+  print(
+    context,
+    `This replaces ${names}${copy} with the backup of ${when} from ${Target}.${origin}`,
+  );
   if (OtherCluster) print(context, 'That backup is from another cluster.');
   if (Slots.length > 0) print(context, `It restarts ${Slots.map(slotName).join(', ')}.`);
   print(context, 'The replaced data is kept.');

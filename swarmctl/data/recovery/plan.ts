@@ -1,4 +1,8 @@
-import type { RecoveryPlan } from '../../../common/docker/api-recovery.ts';
+import type {
+  LostVolume,
+  PlannedVolume,
+  RecoveryPlan,
+} from '../../../common/docker/api-recovery.ts';
 import { humanSize } from '../../../common/docker/units.ts';
 import { plural } from '../../../common/text.ts';
 import { ago, labelsText } from '../../output/human.ts';
@@ -7,6 +11,8 @@ import { escapeLine } from '../../output/text-output.ts';
 export function planLines(plan: RecoveryPlan, now: number): string[] {
   const backup = ({ BackupID, TakenAt }: Pick<RecoveryPlan, 'BackupID' | 'TakenAt'>) =>
     `backup ${BackupID.slice(0, 8)} of ${TakenAt.replace(/\.\d+/, '')} (${ago(TakenAt, now).toLowerCase()})`;
+  // A daemon of 0.3.0 sends neither these nor notes.
+  const { EmptyVolumes = [], Registries = [] } = plan;
   const counts = Object.entries({ ...plan.Objects, image: plan.Images })
     .filter(([, count]) => count > 0)
     .map(([kind, count]) => plural(count, kind));
@@ -24,20 +30,26 @@ export function planLines(plan: RecoveryPlan, now: number): string[] {
     ...section(
       'Volumes to restore',
       plan.Volumes.map(
-        (one) => `${one.Name}: ${humanSize(one.Bytes)} from ${one.Target}, ${backup(one)}`,
+        (one) => `${volumeName(one)}: ${humanSize(one.Bytes)} from ${one.Target}, ${backup(one)}`,
       ),
     ),
     ...section(
       'NOT restored; their services wait until you restore them or run "swarmctl volume release NAME"',
-      plan.LostVolumes.map(
-        ({ Name, Reason, Services }) => `${Name} (${Services.join(', ') || 'unused'}): ${Reason}`,
-      ),
+      plan.LostVolumes.map(lossLine),
+    ),
+    ...section('NOT restored; their services start WITHOUT this data', EmptyVolumes.map(lossLine)),
+    ...section(
+      'Images that are not in the backup; their services start only if the registry has them',
+      Registries.map(({ Registry, Images }) => `${Registry}: ${Images.join(', ')}`),
     ),
     ...section(
       'Waiting for a suitable node',
       plan.Constraints.map((one) => `${one.Subject} needs ${one.Constraint}: ${one.Remedy}`),
     ),
     ...section('Warnings', [
+      ...plan.Volumes.flatMap((one) =>
+        (one.Notes ?? []).map((note) => `volume ${volumeName(one)}: ${note}`),
+      ),
       ...plan.Warnings,
       ...(plan.Objects['user']
         ? ['credentials that were revoked since the backup are valid again']
@@ -46,7 +58,15 @@ export function planLines(plan: RecoveryPlan, now: number): string[] {
   ];
 }
 
-function section(title: string, items: readonly string[]): string[] {
+export function lossLine({ Name, Reason, Services }: LostVolume): string {
+  return `${Name} (${Services.join(', ') || 'unused'}): ${Reason}`;
+}
+
+function volumeName({ Name, Node }: PlannedVolume): string {
+  return Node ? `${Name} of ${Node}` : Name;
+}
+
+export function section(title: string, items: readonly string[]): string[] {
   if (items.length === 0) return [];
   return [`${title}:`, ...items.map((item) => `  - ${item}`)].map(escapeLine);
 }

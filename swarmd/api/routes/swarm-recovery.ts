@@ -49,6 +49,7 @@ async function recoveryFor(
     backupId: json.string('BackupID'),
     isRehearsal: json.boolean('Rehearsal'),
     keepsVolumes: json.boolean('KeepVolumes'),
+    acceptsLoss: json.boolean('AcceptDataLoss'),
     listenAddr: json.string('ListenAddr'),
     advertiseAddr: json.string('AdvertiseAddr'),
     dataPathAddr: json.string('DataPathAddr'),

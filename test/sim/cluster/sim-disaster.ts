@@ -42,8 +42,9 @@ export async function recoverCluster(
       volumes: chooseBackups(tx, listings, backup.takenAtMs),
       minNodes: 1,
       isRehearsal: false,
+      acceptsLoss: false,
     };
-    plan = planRecovery(tx, fork);
+    plan = planRecovery(tx, fork, []);
     Array.from(forkState(tables, fork));
   });
   return plan!;

@@ -1,18 +1,20 @@
 import type { StoredBackup } from '../../../../common/backups/stored-backup.ts';
 import type { StatePlan } from '../../../../common/docker/api-recovery.ts';
 import { systemRandom as random } from '../../../../common/random.ts';
+import { FEATURE_LEVEL } from '../../../../common/version.ts';
 import { generateJoinToken } from '../../../../manager/ca/index.ts';
 import { firstManagerNode } from '../../../../manager/cluster/setup.ts';
 import { chooseBackups, type Listing } from '../../../../manager/data/recovery/choose-backups.ts';
 import { forkState } from '../../../../manager/data/recovery/fork-state.ts';
 import { planRecovery } from '../../../../manager/data/recovery/plan.ts';
+import { usedImages } from '../../../../manager/data/recovery/used-images.ts';
 import { volumeAffinity } from '../../../../manager/scheduler/volume-affinity.ts';
 import { newTables } from '../../../../manager/store/table.ts';
 import { CommittedView } from '../../../../manager/store/views.ts';
 import { BackupTarget, TargetCredentials } from '../../../../proto/gen/swarm/backups.ts';
 import { Cluster, Node, Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../../../proto/gen/swarm/specs.ts';
-import { TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { volumeRecord } from '../../findings/volume-record.ts';
 
 export const STATE_AT = 100;
@@ -52,20 +54,35 @@ export class LostWorld {
   service(
     name: string,
     volumes: string[],
-    { constraints = [] as string[], pins = true } = {},
+    { constraints = [] as string[], pins = true, isGlobal = false, policy = '' } = {},
   ): void {
     const mounts = volumes.map((source) => ({
-      type: MountType.VOLUME,
+      type: source.startsWith('/') ? MountType.BIND : MountType.VOLUME,
+      volumeOptions: policy ? { labels: { 'swarm.volume.policy': policy } } : undefined,
       source,
       target: `/${source}`,
     }));
     const runtime = { $case: 'container' as const, container: { image: name, mounts } };
-    const mode = { $case: 'replicated', replicated: { replicas: 1 } } as const;
+    const mode = isGlobal
+      ? ({ $case: 'global', global: {} } as const)
+      : ({ $case: 'replicated', replicated: { replicas: 1 } } as const);
     const spec = { annotations: { name }, mode, task: { runtime, placement: { constraints } } };
     this.tables.service.set(Service.fromPartial({ id: name, spec, pinsByDefault: pins }));
     this.task(name, { id: name });
-    for (const volume of volumes)
-      this.tables.claim.set(volumeRecord('a', volume, { owners: [{ service: name, slot: 1 }] }));
+    const owners = isGlobal || policy === 'any' ? [] : [{ service: name, slot: 1 }];
+    for (const volume of volumes) this.tables.claim.set(volumeRecord('a', volume, { owners }));
+  }
+
+  /** A node that is ready. */
+  node(id: string, hostname: string): void {
+    const description = { hostname, featureLevel: FEATURE_LEVEL, engine: { engineVersion: '1' } };
+    this.tables.node.set(Node.fromPartial({ id, description, status: { state: NodeState.READY } }));
+  }
+
+  /** Changes the record of `data` on `alpha`. */
+  record(fields: Parameters<typeof volumeRecord>[2]): void {
+    const { owners } = this.tx.get('claim', 'a/data')!;
+    this.tables.claim.set(volumeRecord('a', 'data', { owners, ...fields }));
   }
 
   task(serviceId: string, fields: Parameters<typeof Task.fromPartial>[0]): void {
@@ -78,7 +95,12 @@ export class LostWorld {
 
   recover(
     backups: StoredBackup[],
-    { second = {} as Partial<Listing>, isRehearsal = false, clusterId = 'new' } = {},
+    {
+      second = {} as Partial<Listing>,
+      isRehearsal = false,
+      clusterId = 'new',
+      acceptsLoss = false,
+    } = {},
   ): StatePlan {
     const listings = [
       { target: 'offsite', backups },
@@ -88,11 +110,16 @@ export class LostWorld {
     const fork = {
       ...{ random, now: new Date(NOW), cluster: this.cluster, clusterId, listings, isRehearsal },
       minNodes: 1,
+      acceptsLoss,
       node: firstManagerNode('n', '', undefined),
       target: { name: 'offsite', address: '/moved', credentials },
       volumes: chooseBackups(this.tx, listings, STATE_AT),
     };
-    const plan = planRecovery(this.tx, fork);
+    const steps = usedImages(this.tx);
+    let step = steps.next();
+    while (!step.done) step = steps.next();
+    const images = step.value;
+    const plan = planRecovery(this.tx, fork, images);
     Array.from(forkState(this.tables, fork));
     return plan;
   }

@@ -4,6 +4,7 @@ import { TimeSlices } from '../../../../common/async/time-slices.ts';
 import { chooseNode } from '../../../../manager/data/operations/sources/restore/placement.ts';
 import { recoveryStatus } from '../../../../manager/index.ts';
 import { BackupRun_Phase as Phase } from '../../../../proto/gen/swarm/backups.ts';
+import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 import { backup, LostWorld } from './lost-world.ts';
 
@@ -25,4 +26,21 @@ test('a service is done only when it runs, and blocked without its data', async 
   world.tables.backupRun.set({ ...run!, phase: Phase.CANCELLED });
   world.task('web', { id: 'web', nodeId: 'n' });
   assert.deepEqual(await states(world), ['data done', 'db blocked', 'web done']);
+});
+
+test('the plan names the registry of an image, and tasks that are rejected again and again need a person', async () => {
+  const world = new LostWorld();
+  world.service('web', []);
+  assert.deepEqual(world.recover([]).Registries, [{ Registry: 'docker.io', Images: ['web'] }]);
+  const reject = (index: number) =>
+    world.task('web', {
+      id: `rejected-${index}`,
+      meta: { version: { index } },
+      desiredState: TaskState.SHUTDOWN,
+      status: { state: TaskState.REJECTED, err: 'manifest unknown' },
+    });
+  for (const index of [1, 2]) reject(index);
+  assert.deepEqual(await states(world), ['web failing']);
+  reject(3);
+  assert.deepEqual(await states(world), ['web blocked']);
 });

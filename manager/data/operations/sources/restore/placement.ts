@@ -30,6 +30,7 @@ import { namesOf, unfinishedRuns } from '../../../backups/records.ts';
 import { requireUp } from '../../checks.ts';
 import { slotsUsing } from '../../holds/holds.ts';
 import { misfitOn } from '../move/target-fit.ts';
+import { chooseCopyNode, fitsCopy } from './per-node.ts';
 
 /** A slot that is going to mount a restored volume. */
 interface Mounter {
@@ -52,6 +53,7 @@ export function homesOf(tx: ReadTx, volume: string): VolumeClaim[] {
 /** Throws a SwarmError that says why no node is suitable. */
 export function chooseNode(tx: ReadTx, run: BackupRun, excluded: readonly string[] = []): string {
   requireMinNodes(tx, run);
+  if (run.copyOf) return chooseCopyNode(tx, run, excluded);
   const home = homeNode(tx, run);
   const mounters = mountersOf(tx, namesOf(run));
   const fixed = home || run.requestedNodeId || siblingNode(tx, run, mounters);
@@ -72,6 +74,7 @@ export function chooseNode(tx: ReadTx, run: BackupRun, excluded: readonly string
 
 /** Whether the run belongs on another node by now: its home has returned, or a service has changed. */
 export function isMisplaced(tx: ReadTx, run: BackupRun): boolean {
+  if (run.copyOf) return !run.requestedNodeId && !fitsCopy(tx, run, requireUp(tx, run.nodeId));
   const home = homeNode(tx, run);
   if (home) return home !== run.nodeId;
   const mounters = mountersOf(tx, namesOf(run));

@@ -17,6 +17,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { isDown } from '../../../../model/nodes.ts';
+import { narrow } from '../../../../model/volumes/copy-state.ts';
 import { fullBackupOf, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
@@ -28,6 +29,7 @@ import type { ReadTx } from '../../../../store/types.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
 import { requireIdle } from '../../checks.ts';
+import { atOneCopy, backupsOfNode, restoresPerNode } from './per-node.ts';
 import { chooseNode } from './placement.ts';
 
 const LIST_HINT = '"swarmctl backup ls" lists the backups.';
@@ -62,7 +64,7 @@ export function planRestore(
       stack: currentOwner(tx, name) ?? backup.stack,
     };
   });
-  const run = BackupRun.fromPartial({
+  const planned = BackupRun.fromPartial({
     type: Type.RESTORE,
     target,
     volumes,
@@ -70,6 +72,8 @@ export function planRestore(
     requestedNodeId: nodeId,
     totalBytes: safeCount(group.reduce((sum, { bytes }) => sum + bytes, 0)),
   });
+  const isPerNode = !newName && group.every((backup) => restoresPerNode(tx, backup));
+  const run = isPerNode ? atOneCopy(tx, planned, group) : planned;
   chooseNode(tx, run);
   const warnings = group.flatMap((backup) => [
     ...sideEffects(tx, backup, newName || backup.volume),
@@ -94,9 +98,10 @@ function selectBackups(
   const visible = backups.filter(
     (one) => one.volume === volume && (!caller || maySeeBackup(tx, caller, one)),
   );
-  const matches = visible.filter((one) =>
-    backupId ? one.id.startsWith(backupId) : isOwnBackup(tx, one),
-  );
+  const own = visible.filter((one) => isOwnBackup(tx, one));
+  const matches = backupId
+    ? visible.filter(({ id }) => id.startsWith(backupId))
+    : backupsOfNode(tx, own, request.nodeId);
   const [newest, other] = matches;
   if (!newest) {
     const hint =
@@ -144,7 +149,10 @@ function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<
   const standbyAt = standbyOf(tx, name)?.copy?.takenAt?.getTime() ?? 0;
   if (standbyAt > backup.takenAtMs && homeOf(tx, name).state === 'lost')
     yield `the standby copy of ${name} is newer than this backup, and its node will keep it as volume ${name}.replaced-ID: to continue from it instead of restoring, run "swarmctl volume promote ${name}"`;
-  const [home] = homeCopies(tx, backup.volume);
+  const [home] = narrow(
+    homeCopies(tx, backup.volume),
+    ({ stamp }) => stamp?.id === backup.version?.dataId,
+  );
   const full = home && fullBackupOf(tx, home);
   if (full && !isEmptiedSince(tx, home, backup.version))
     yield `this backup of ${backup.volume} is from after it lost most of its files: the last full one is --backup ${full.slice(0, 8)}`;

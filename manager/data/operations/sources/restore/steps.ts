@@ -13,6 +13,8 @@ import { nodeName } from '../../../../model/node-name.ts';
 import { indexMounts } from '../../../../model/volumes/access.ts';
 import { claimId, restamp } from '../../../../model/volumes/claims.ts';
 import { narrow, pinnedUsers, stampOf } from '../../../../model/volumes/copy-state.ts';
+import { isAwaited } from '../../../../model/volumes/lost-data.ts';
+import { dataIdsOf, recordProvenance } from '../../../../model/volumes/provenance.ts';
 import { keepStandbys, replacingHome } from '../../../../model/volumes/replaced-home.ts';
 import { claimName } from '../../../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/restores.ts';
@@ -41,7 +43,10 @@ export function restoreJob(run: BackupRun): RestoreJob {
 /** Chooses the node of a queued restore, unless it has to wait or is no longer needed. */
 export function beginRestore(tx: WriteTx, run: BackupRun, now: number): void {
   if (isRecoveryObsolete(tx, run)) {
-    const warning = `not restored, because a node has joined with newer data: ${namesOf(run).join(', ')}`;
+    const cause = run.copyOf
+      ? 'it was released, or its node has joined'
+      : 'a node has joined with newer data';
+    const warning = `not restored, because ${cause}: ${namesOf(run).join(', ')}`;
     const ended = { ...run, warnings: [...run.warnings, warning] };
     endRun(tx, ended, { phase: Phase.COMPLETED, error: '' }, now);
   } else if (mayStart(tx, run, now)) placeRestore(tx, run);
@@ -62,11 +67,12 @@ export function placeRestore(tx: WriteTx, run: BackupRun, excluded: readonly str
 /** A machine of the lost cluster has joined with its disk, whose data is newer than any backup. */
 function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
   const isBack = (claim: VolumeClaim) => isAvailable(tx, claim) && pinnedUsers(claim).length > 0;
-  return (
-    run.isRecovery &&
-    !mayBeHalfInstalled(run) &&
-    namesOf(run).every((name) => homesOf(tx, name).some(isBack))
-  );
+  const isSettled = ({ name, lostClaimId }: RunVolume) => {
+    if (!run.copyOf) return homesOf(tx, name).some(isBack);
+    const lost = tx.get('claim', lostClaimId ?? '');
+    return lostClaimId !== undefined && !(lost && isAwaited(lost));
+  };
+  return run.isRecovery && !mayBeHalfInstalled(run) && run.volumes.every(isSettled);
 }
 
 /** Stops the writers. Starts over instead if the placement no longer holds. */
@@ -135,6 +141,7 @@ export function completeRestore(
   for (const volume of volumes) {
     const copy = { volume: volume.name, nodeId: run.nodeId };
     warnings.push(...replacingHome(tx, copy, () => claimCopy(tx, run, volume)));
+    recordSource(tx, run, volume);
     // A home without files to keep may have lost them before its node noticed.
     if (volume.isAtHome && !volume.keptAs)
       keepStandbys(tx, volume.name, tx.get('claim', claimId(run.nodeId, volume.name))?.stamp);
@@ -187,12 +194,12 @@ function requireSameOwners(tx: ReadTx, run: BackupRun): void {
 }
 
 /** Returns warnings. */
-function claimCopy(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): string[] {
+function claimCopy(tx: WriteTx, { nodeId, copyOf }: BackupRun, volume: RunVolume): string[] {
   const copy = { volume: volume.name, nodeId };
   const elsewhere = homesOf(tx, volume.name).filter((home) => home.nodeId !== nodeId);
   const claim = markRestored(tx, copy);
   const [former] = narrow(elsewhere, (home) => !isAvailable(tx, home));
-  if (!former || volume.isAtHome || !isInPlace(volume)) return [];
+  if (!former || copyOf || volume.isAtHome || !isInPlace(volume)) return [];
   const superseded = makeCurrent(tx, claim, former);
   fenceTasks(tx, former);
   // The lost node may have installed the next generation without reporting it.
@@ -201,6 +208,15 @@ function claimCopy(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): strin
   return superseded
     .filter((old) => tx.get('node', old.nodeId))
     .map((old) => `the replaced volume ${claimName(tx, old)} is kept until you remove it`);
+}
+
+/** A per-node copy also takes the place of the lost one, whose services then stop waiting. */
+function recordSource(tx: WriteTx, { nodeId }: BackupRun, volume: RunVolume): void {
+  const claim = requireObject(tx, 'claim', claimId(nodeId, volume.name));
+  const lost = tx.get('claim', volume.lostClaimId ?? '');
+  const dataIds = [...(lost ? [lost] : []), claim].flatMap((one) => dataIdsOf(tx, one));
+  recordProvenance(tx, claim.id, { backupId: volume.backupId, dataIds });
+  if (lost) tx.remove('claim', lost.id);
 }
 
 function reportedVersion(tx: ReadTx, { nodeId }: BackupRun, { name }: RunVolume): string {
