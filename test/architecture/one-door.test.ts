@@ -22,6 +22,7 @@ test('only install.ts swaps a directory, or gives a volume the stamp of other da
     ),
     [DOOR],
   );
+  assert.deepEqual(filesWith(/stamps\.renew\(/, 'worker', 'swarmd'), [DOOR]);
   assert.deepEqual(filesWith(/stamps\.(install|promote|restore)\(/, 'worker', 'swarmd'), [
     'worker/engine/data/install-rules.ts',
   ]);

@@ -170,6 +170,7 @@ function image(tag: string): ImageDetail {
 export class FakeVolumes implements VolumesApi {
   readonly stamps = new StampedVolumes(seededRandom(1)).stamps;
   readonly stampOf = (name: string) => this.stamps.reported(name);
+  readonly recreate = () => Promise.reject(new Error('only the agent recreates volumes'));
   readonly rename = () => Promise.reject(new Error('only the agent renames volumes'));
   readonly #volumes = new Map<string, VolumeInfo>();
   readonly users: VolumesApi['users'];

@@ -120,6 +120,10 @@ export class FakeVolumes implements VolumesApi {
     await this.remove(from, true);
   }
 
+  recreate(name: string): Promise<void> {
+    return this.stamps.renew(name, async () => this.contents.set(name, []));
+  }
+
   stampOf(name: string) {
     return this.stamps.reported(name);
   }

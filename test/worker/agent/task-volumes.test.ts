@@ -75,6 +75,18 @@ test('a task is rejected with missing, other or older data', async (t) => {
   assert.match((await desire('t4', TaskState.RUNNING))?.err ?? '', /data is missing on host-1/);
 });
 
+test('a task that expects no data starts with a new volume where one is gone', async (t) => {
+  const { volumes, assign } = await setUp(t);
+  await volumes.create({ name: 'data', stack: 'shop' });
+  const lost = volumes.stampOf('data')?.id;
+  volumes.contents.delete('data');
+  const volumePlacement = { owner, volumes: [{ name: 'data', isPinned: true }] };
+  assert.equal((await assign('t1', ['data'], { volumePlacement }))?.state, TaskState.RUNNING);
+  const { id = lost, origin, users } = volumes.stampOf('data') ?? {};
+  assert.notEqual(id, lost);
+  assert.deepEqual([origin?.stack, users], ['shop', [{ ...owner, isPinned: true }]]);
+});
+
 for (const [source, waits] of [
   ['data', true],
   ['/srv/db', true],

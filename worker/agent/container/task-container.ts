@@ -96,7 +96,7 @@ export class TaskContainer {
     const auth = this.spec.pullOptions?.registryAuth ?? '';
     const onPullState = (pullState: PullState) => reportProgress(pullProgressText(pullState));
     const Image = await puller.ensure(this.spec.image, auth, { signal, onPullState });
-    await volumes.check(this.#task, signal);
+    await volumes.admit(this.#task, signal);
     const slotVolumes = volumes.slotVolumes(this.#task, this.name);
     const permits = this.#task.volumePlacement?.permits;
     const endpoints = this.#sidecar ? [] : taskEndpoints(this.#task, () => newHexId(random));

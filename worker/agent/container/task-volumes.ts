@@ -49,15 +49,24 @@ export class TaskVolumes {
     return this.#components.engine.volumes.stamps;
   }
 
+  /** Before a container is created. A volume that is gone starts anew if the task expects no data in it. */
+  async admit(task: Task, signal: AbortSignal): Promise<void> {
+    await this.#check(task, signal);
+    for (const { name } of task.volumePlacement?.volumes ?? []) {
+      const isGone = !isBindName(name) && this.#stamps.missing.has(name);
+      if (isGone && !expectsData(task, name)) await this.#components.engine.volumes.recreate(name);
+    }
+  }
+
   /** Throws unless the node has the task's data: the engine would silently create it empty. */
-  async check({ volumePlacement }: Task, signal: AbortSignal): Promise<void> {
-    const { required = [], volumes = [] } = volumePlacement ?? {};
+  async #check(task: Task, signal: AbortSignal): Promise<void> {
+    const { required = [], volumes = [] } = task.volumePlacement ?? {};
     const stamps = this.#stamps;
     for (const name of new Set([...required, ...volumes.map((use) => use.name)])) {
       const { id = '', generation = 0, lineage } = volumes.find((use) => use.name === name) ?? {};
       await stamps.settle(name, this.#components.clock, signal);
       if (!(await stamps.verify(name))) {
-        if (id || required.includes(name)) throw this.#missing(name);
+        if (expectsData(task, name)) throw this.#missing(name);
         if (isBindName(name)) await stamps.remove(name);
       }
       const stamp = stamps.get(name);
@@ -102,7 +111,7 @@ export class TaskVolumes {
   ): Promise<void> {
     const uses = usesOf(task, container);
     if (uses.length === 0 && container.mounts.length === 0) return void (await start());
-    await this.check(task, signal);
+    await this.#check(task, signal);
     await this.#stampAll(task, container);
     const { volumes = [], keepsImageVolumes } = task.volumePlacement ?? {};
     const unlisted = uses.filter(
@@ -113,7 +122,7 @@ export class TaskVolumes {
       for (const use of unlisted) await this.#stamps.use(use);
       await this.#components.reported(signal);
     }
-    if (await this.#awaitWriters(container, signal)) await this.check(task, signal);
+    if (await this.#awaitWriters(container, signal)) await this.#check(task, signal);
     signal.throwIfAborted();
     const started = this.#stamps.whileStarting(uses, start);
     const ended = () => this.#starting.delete(container.id);
@@ -237,6 +246,11 @@ export class TaskVolumes {
     const { description, id } = this.#components.node();
     return description?.hostname || id;
   }
+}
+
+function expectsData({ volumePlacement }: Task, name: string): boolean {
+  const { required = [], volumes = [] } = volumePlacement ?? {};
+  return required.includes(name) || volumes.some((use) => use.name === name && use.id !== '');
 }
 
 function isWanted(task: Task | undefined): boolean {

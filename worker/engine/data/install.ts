@@ -134,6 +134,15 @@ export async function deleteVolume(
   await removeTree(parent, name).finally(() => parent.close());
 }
 
+/** Makes a volume whose `_data` is gone a new, empty one. Does nothing if it has returned. */
+export function recreateMissing(volumes: VolumeTable, name: string): Promise<void> {
+  return volumes.whileUnused(name, async () => {
+    const { mountpoint } = volumes.inspect(name);
+    await mkdir(volumes.directoryOf(name), { recursive: true, mode: 0o755 });
+    await volumes.stamps.renew(name, () => mkdir(mountpoint, { mode: 0o755 }));
+  });
+}
+
 export async function hasFiles(volumes: VolumeTable, name: string): Promise<boolean> {
   return volumes.has(name) && hasEntries(volumes.inspectPlain(name).mountpoint);
 }

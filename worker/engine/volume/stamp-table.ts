@@ -323,6 +323,21 @@ export class StampTable {
     }));
   }
 
+  /**
+   * Gives a missing volume a new ID. The stamp is stored before `create` makes the directory, or a crash
+   * would leave an empty volume that passes for the old data.
+   */
+  renew(name: string, create: () => Promise<unknown>): Promise<void> {
+    return this.#locks.run(name, async () => {
+      if ((await this.#storage.probe(name)) !== 'missing') return;
+      const entry = { stamp: this.#newStamp(this.get(name)?.origin), isProvisional: true };
+      await this.#storage.write(name, entry);
+      await create();
+      this.#unsaved.delete(name);
+      this.#publish(name, entry);
+    });
+  }
+
   /** For a removed volume, or a bind source that is about to be created again. */
   remove(name: string): Promise<void> {
     return this.#locks.run(name, () => this.#remove(name));

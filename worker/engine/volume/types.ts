@@ -36,6 +36,8 @@ export interface VolumesApi {
   }): Promise<VolumeInfo>;
   /** Gives an anonymous volume a name, also while containers run with it. It becomes provisional. */
   rename(from: string, to: Pick<VolumeInfo, 'name' | 'labels'>): Promise<void>;
+  /** For a volume whose directory is gone: makes it empty and provisional, with a new data ID. */
+  recreate(name: string): Promise<void>;
   list(): readonly VolumeInfo[];
   inspect(name: string): VolumeInfo;
   remove(name: string, force: boolean, reason?: DeleteReason): Promise<void>;

@@ -16,7 +16,7 @@ import { originFrom } from '../../../common/volume-origin.ts';
 import type { VolumeOrigin, VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import type { VolumeTable } from '../data/install.ts';
-import { deleteVolume } from '../data/install.ts';
+import { deleteVolume, recreateMissing } from '../data/install.ts';
 import type { EngineDatabase } from '../database.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import { diskUsage } from '../disk-usage.ts';
@@ -139,6 +139,10 @@ export class Volumes implements VolumeTable {
     if (!spec.isProvisional) await this.stamps.use({ name });
     events.emit('volume', 'create', name, { driver });
     return volume;
+  }
+
+  recreate(name: string): Promise<void> {
+    return recreateMissing(this, name);
   }
 
   list(): readonly VolumeInfo[] {
