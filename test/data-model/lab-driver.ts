@@ -219,7 +219,7 @@ export class LabDriver implements Driver {
         const { volume } = operation;
         const flags = ['--stop', '--force', '-i', this.#archive(volume)];
         return this.#forks.marking([volume], () =>
-          this.#manage('volume', 'restore', ...flags, `${node}/${volume}`),
+          this.#manage('volume', 'import', '--detach', ...flags, `${node}/${volume}`),
         );
       }
       case 'image':

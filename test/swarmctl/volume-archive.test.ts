@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { tempDir } from '../support/cleanup.ts';
 import { FakeEngine } from './fake-engine.ts';
 import { run } from './run.ts';
+import { crashingSlot } from './slot-routes.ts';
 
 test('an export that breaks off blames the stream, not the output file', async (t) => {
   const engine = await FakeEngine.start();
@@ -34,6 +35,19 @@ for (const name of ['import', 'restore']) {
     assert.equal(code, 0);
   });
 }
+
+test('an import fails if the task that it stopped does not run again', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const tar = join(await tempDir(t), 'tar');
+  await writeFile(tar, 'an archive');
+  const json = { Name: 'a/data', Owners: ['db.1'], Warnings: [] };
+  engine.serve({ 'PUT /volume-archive': { json }, ...crashingSlot() });
+  const args = ['volume', 'import', '--stop', '-i', tar, 'data'];
+  const { code, stderr } = await run(engine, args);
+  assert.match(stderr, /the data is imported, but db\.1 keeps failing/);
+  assert.deepEqual([code, (await run(engine, [...args, '--detach'])).code], [1, 0]);
+});
 
 test('the help lists only the new names', async (t) => {
   const engine = await FakeEngine.start();

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { VolumeMoveObject } from '../../common/docker/api-volume-move.ts';
 import { moveStatus } from '../../swarmctl/output/move-progress.ts';
 import { testCases } from './cases.ts';
+import { crashingSlot } from './slot-routes.ts';
 
 const MOVE = ['volume', 'move', 'data', '--to', 'b'];
 const Progress = { Pass: 1, Volume: 'data', Bytes: 25e5, TotalBytes: 1e7, Files: 1, TotalFiles: 4 };
@@ -39,6 +40,16 @@ testCases('volume move', [
     },
     code: 1,
     stderr: /the move failed: node b is down\nThe data stays on a\./,
+  },
+  {
+    args: [...MOVE, '--quiet'],
+    routes: {
+      ...begins,
+      ...crashingSlot(),
+      'GET /volume-moves/m1': { json: { ...copying, Phase: 'completed', Slots: ['db.1'] } },
+    },
+    code: 1,
+    stderr: /the data is moved, but db\.1 keeps failing: exit 3/,
   },
   { args: [...MOVE, '--detach'], routes: begins, stdout: ['m1'] },
   {

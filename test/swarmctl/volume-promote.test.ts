@@ -1,5 +1,6 @@
 import type { VolumePromotion } from '../../common/docker/api-volume-promotion.ts';
 import { testCases } from './cases.ts';
+import { crashingSlot } from './slot-routes.ts';
 
 const PROMOTE = ['volume', 'promote', 'data'];
 const PATH = '/volume-promotions/data';
@@ -56,6 +57,13 @@ testCases('volume promote', [
     code: 1,
     stdout: /Promoted/,
     stderr: /b is drained.*cannot start yet/s,
+  },
+  {
+    args: [...PROMOTE, '-y'],
+    routes: { ...routes({ Slots: ['db.1'] }), ...crashingSlot() },
+    code: 1,
+    stdout: /\nstarting db\.1\n$/,
+    stderr: /the data is in place, but db\.1 keeps failing/,
   },
   {
     args: PROMOTE,

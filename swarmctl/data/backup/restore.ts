@@ -10,8 +10,8 @@ import { type Context, print } from '../../context.ts';
 import { parseDuration } from '../../options/parse.ts';
 import { confirm } from '../../options/prompt.ts';
 import { ago } from '../../output/human.ts';
+import { slotName } from '../follow/slots.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';
-import { slotName } from '../runs/resumed-tasks.ts';
 
 interface RestoreFlags extends RunFlags {
   readonly alone?: boolean;

@@ -3,8 +3,7 @@ import type { BackupRunObject } from '../../../common/docker/api-backups.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { awaitRuns, type RunFlags } from '../runs/await-runs.ts';
-import { runPath } from '../runs/follow.ts';
+import { awaitRuns, type RunFlags, runPath } from '../runs/await-runs.ts';
 import { runStatus, runTitle, volumeNames } from '../runs/run-status.ts';
 
 const COLUMNS: readonly Column<BackupRunObject>[] = [

@@ -1,11 +1,18 @@
 import type { Command } from 'commander';
-import type { BackupRunObject } from '../../../common/docker/api-backups.ts';
+import { type BackupRunObject, hasRunEnded } from '../../../common/docker/api-backups.ts';
 import { type Context, print } from '../../context.ts';
-import { followRuns } from './follow.ts';
-import { type ResumeOptions, waitUntilResumed } from './resumed-tasks.ts';
+import { follow, type OperationKind } from '../follow/operations.ts';
+import { type ResumeOptions, waitUntilResumed } from '../follow/slots.ts';
+import { runOutcome, runStatus, runTitle } from './run-status.ts';
 
 export interface RunFlags extends ResumeOptions {
   readonly detach?: boolean;
+}
+
+const DEFAULT_TIMEOUT_NS = 300e9;
+
+export function runPath(reference: string): string {
+  return `/backup-runs/${encodeURIComponent(reference)}`;
 }
 
 export function addRunOptions(command: Command): Command {
@@ -14,17 +21,48 @@ export function addRunOptions(command: Command): Command {
     .option('-q, --quiet', 'suppress progress output');
 }
 
-/** Waits for the runs, and for the tasks that a restore starts. */
+/** Waits for the runs, and for the tasks that a restore starts. Sets the exit code unless all complete. */
 export async function awaitRuns(
   context: Context,
   runs: readonly BackupRunObject[],
   flags: RunFlags,
 ): Promise<void> {
-  if (runs.length === 0) return;
+  const [first, ...others] = runs;
+  if (!first) return;
   if (flags.detach) return print(context, runs.map(({ ID }) => ID).join('\n'));
   if (context.isTerminal && !flags.quiet)
     print(context, 'Runs continue if you press Ctrl-C: see `swarmctl backup runs`.');
-  for (const run of await followRuns(context, runs, flags)) {
-    if (run.Phase === 'completed') await waitUntilResumed(context, run, flags);
+  const { quiet = false, timeout = DEFAULT_TIMEOUT_NS } = flags;
+  const kind: OperationKind<BackupRunObject> = {
+    pathOf: ({ ID }) => runPath(ID),
+    hasEnded: hasRunEnded,
+    progressOf: (run) => [`${runTitle(run)}: ${runStatus(run, context.isTerminal)}`],
+    resumeHint: (left) =>
+      `Nothing was cancelled. On any manager: swarmctl backup wait ${left.map(({ ID }) => ID).join(' ')}`,
+    report: (run) => report(context, run, quiet),
+  };
+  for (const { Phase, Slots, Node, FinishedAt } of await follow(
+    context,
+    kind,
+    [first, ...others],
+    flags,
+  )) {
+    if (Phase !== 'completed') continue;
+    const resumption = {
+      slots: Slots,
+      nodeId: Node?.ID,
+      finishedAt: FinishedAt,
+      outcome: 'restored',
+    };
+    await waitUntilResumed(context, resumption, { quiet, timeout });
   }
+}
+
+function report(context: Context, run: BackupRunObject, quiet: boolean): void {
+  if (run.Phase !== 'completed') {
+    const outcome = run.Phase === 'failed' ? `failed: ${run.Error}` : 'was cancelled';
+    context.err.write(`the ${runTitle(run)} ${outcome}\n`);
+    context.exit.code = 1;
+  } else if (!quiet) for (const line of runOutcome(run)) print(context, line);
+  for (const warning of run.Warnings) context.err.write(`WARNING: ${warning}\n`);
 }

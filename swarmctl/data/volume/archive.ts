@@ -6,8 +6,10 @@ import { expandSparse } from '../../../common/tar/expand-sparse.ts';
 import { checkFree, readable, writeWhole } from '../../archive-files.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, describeError, print } from '../../context.ts';
+import { slotsNamed, waitSilently } from '../follow/slots.ts';
 
 interface Flags {
+  readonly detach?: boolean;
   readonly force?: boolean;
   readonly input?: string;
   readonly output?: string;
@@ -42,6 +44,7 @@ function addImport(command: Command, context: Context): void {
   command
     .description('Create or replace a volume of any node from a tar archive')
     .argument('<volume>', 'NAME, or NODE/NAME')
+    .option('-d, --detach', 'with --stop: exit without waiting for the tasks to run again')
     .option('-f, --force', 'replace a volume that is not empty; its files are kept')
     .option('-i, --input <file>', 'read from a file instead of stdin')
     .option('--stop', "stop the volume's tasks while its contents are replaced")
@@ -91,7 +94,7 @@ async function* explained(tar: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
 async function importVolume(
   context: Context,
   volume: string,
-  { force, input, stop }: Flags,
+  { detach, force, input, stop }: Flags,
 ): Promise<void> {
   if (!input && context.input.isTTY) {
     throw new CliError('stdin is a terminal: use -i FILE, or redirect it');
@@ -107,4 +110,6 @@ async function importVolume(
     print(context, `To remove it: swarmctl --cluster volume rm ${kept}`);
   }
   for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
+  if (stop && !detach)
+    await waitSilently(context, { slots: slotsNamed(Owners), outcome: 'imported' });
 }

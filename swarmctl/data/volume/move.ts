@@ -4,11 +4,11 @@ import { CliError } from '../../cli-error.ts';
 import { isNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
-import { Lines } from '../../output/lines.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { moveStatus } from '../../output/move-progress.ts';
+import { follow, type OperationKind } from '../follow/operations.ts';
+import { slotsNamed, waitSilently } from '../follow/slots.ts';
 import { hasMovedUnclaimed, isNode, listMoves, locateUnclaimed } from './move-lookup.ts';
-import { poll } from './poll.ts';
 
 interface MoveFlags {
   readonly to?: string;
@@ -60,7 +60,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
   const { Volumes, From, To } = begun;
   const names = Volumes.join(', ');
   say(`Moving ${names} from ${From.Name} to ${To.Name}. The move continues if you press Ctrl-C.`);
-  const { Phase, Slots, Error: reason } = await follow(context, begun, flags);
+  const [{ Phase, Slots, Error: reason }] = await follow(context, moves(context), [begun], flags);
   if (Phase !== 'completed') {
     const outcome = Phase === 'failed' ? `failed: ${reason}` : 'was cancelled';
     throw new CliError(`the move ${outcome}\nThe data stays on ${From.Name}.`);
@@ -68,6 +68,11 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
   say(`Moved ${names} to ${To.Name}${Slots.length > 0 ? `; starting ${Slots.join(', ')}` : ''}.`);
   say(
     `${From.Name} keeps the old copy. To remove it, run there: swarmctl volume rm ${Volumes.join(' ')}`,
+  );
+  await waitSilently(
+    context,
+    { slots: slotsNamed(Slots), nodeId: To.ID, outcome: 'moved' },
+    flags.quiet,
   );
 }
 
@@ -94,19 +99,13 @@ async function begin(
   }
 }
 
-async function follow(
-  context: Context,
-  begun: VolumeMoveObject,
-  { quiet = false }: MoveFlags,
-): Promise<VolumeMoveObject> {
-  const screen = new Lines(context, { quiet });
-  let current = begun;
-  while (!hasMoveEnded(current)) {
-    screen.show([moveStatus(current, context.isTerminal)]);
-    current = await poll(context, 'move', `/volume-moves/${begun.ID}`);
-  }
-  screen.show([]);
-  return current;
+function moves({ isTerminal }: Context): OperationKind<VolumeMoveObject> {
+  return {
+    pathOf: ({ ID }) => `/volume-moves/${ID}`,
+    hasEnded: hasMoveEnded,
+    progressOf: (each) => [moveStatus(each, isTerminal)],
+    resumeHint: () => 'The move continues. Repeat the command on any manager to follow it.',
+  };
 }
 
 async function cancel(context: Context, reference: string, { to }: MoveFlags): Promise<void> {

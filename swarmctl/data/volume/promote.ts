@@ -5,9 +5,8 @@ import { capitalize } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { prompt } from '../../options/prompt.ts';
-import { Lines } from '../../output/lines.ts';
-import { poll } from './poll.ts';
-import { waitForSlot } from './wait-for-slot.ts';
+import { follow, type OperationKind } from '../follow/operations.ts';
+import { slotsNamed, waitUntilResumed } from '../follow/slots.ts';
 
 interface PromoteFlags {
   readonly cancel?: boolean;
@@ -44,15 +43,8 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     });
   }
   if (flags.detach) return;
-  const {
-    Phase,
-    Error: reason,
-    Volumes,
-    Slots,
-    From,
-    To,
-    Kept,
-  } = await follow(context, path, begun);
+  const [ended] = await follow(context, promotionAt(path), [begun]);
+  const { Phase, Error: reason, Volumes, Slots, From, To, Kept } = ended;
   if (Phase === 'failed') throw new CliError(`the promotion failed: ${reason}`);
   print(context, `Promoted ${Volumes.join(', ')} on ${To.Name}.`);
   if (Kept.length > 0)
@@ -66,7 +58,8 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     throw new CliError(
       `the data is promoted, but its tasks cannot start yet: see "swarmctl why ${Slots[0]}"`,
     );
-  for (const slot of Slots) await waitForSlot(context, slot, To.ID);
+  const resumption = { slots: slotsNamed(Slots), nodeId: To.ID, outcome: 'in place' };
+  await waitUntilResumed(context, resumption, { isBrief: true });
 }
 
 function printPlan(context: Context, plan: VolumePromotion): void {
@@ -95,21 +88,17 @@ async function confirm(context: Context): Promise<void> {
   if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
 }
 
-async function follow(
-  context: Context,
-  path: string,
-  begun: VolumePromotion,
-): Promise<VolumePromotion> {
-  const screen = new Lines(context, {});
-  let current = begun;
-  while (current.Phase !== 'completed' && current.Phase !== 'failed') {
-    const [problem] = current.Error.split('\n');
-    const cancel = `to give up: swarmctl volume promote --cancel ${current.Volumes[0]}`;
-    screen.show(problem ? [`retrying: ${problem}`, cancel] : []);
-    current = await poll(context, 'promotion', path);
-  }
-  screen.show([]);
-  return current;
+function promotionAt(path: string): OperationKind<VolumePromotion> {
+  return {
+    pathOf: () => path,
+    hasEnded: ({ Phase }) => Phase === 'completed' || Phase === 'failed',
+    progressOf: ({ Error: error, Volumes }) => {
+      const [problem] = error.split('\n');
+      const cancel = `to give up: swarmctl volume promote --cancel ${Volumes[0]}`;
+      return problem ? [`retrying: ${problem}`, cancel] : [];
+    },
+    resumeHint: () => 'The promotion continues. Repeat the command on any manager to follow it.',
+  };
 }
 
 async function cancel(context: Context, path: string): Promise<void> {

@@ -1,0 +1,165 @@
+// Waits for the tasks that an operation has stopped.
+
+import type { VolumeSlot } from '../../../common/docker/api-backups.ts';
+import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
+import { formatDuration } from '../../../common/docker/duration.ts';
+import type { FindingKind } from '../../../common/findings.ts';
+import { CliError } from '../../cli-error.ts';
+import { filtersQuery, ignoreNotFound } from '../../client.ts';
+import { type Context, print } from '../../context.ts';
+import { Lines } from '../../output/lines.ts';
+import { describeFinding, serviceFindings } from '../../service/findings.ts';
+import { verifyPeriodMs } from '../../service/verify-period.ts';
+import { watch } from './watch.ts';
+
+export interface Resumption {
+  readonly slots: readonly VolumeSlot[];
+  /** Where they must run; any node by default. */
+  readonly nodeId?: string | undefined;
+  /** Earlier failures were without the data. By default, so are those that the first poll finds. */
+  readonly finishedAt?: string | undefined;
+  /** Completes "the data is". */
+  readonly outcome: string;
+}
+
+export interface ResumeOptions {
+  readonly quiet?: boolean | undefined;
+  /** Only names the slots that are starting. */
+  readonly isBrief?: boolean;
+  /** In nanoseconds; 0 for none. By default, the wait lasts while a task is starting. */
+  readonly timeout?: number | undefined;
+}
+
+interface SlotState extends VolumeSlot {
+  readonly runningId: string | undefined;
+  readonly status: string;
+  readonly isFailing: boolean;
+  readonly verifyMs: number;
+}
+
+/** Fewer may be a client that started before its database. */
+const FAILURES_MAX = 3;
+/** `--update-monitor` may be minutes long. */
+const VERIFY_MS_MAX = 5_000;
+/** Findings from before the data was back last until the task's next restart. */
+const FINDINGS_DELAY_MS = 60_000;
+const STARTING: readonly FindingKind[] = ['starting', 'slow-start', 'awaiting-port'];
+
+export function slotName({ Service, Slot }: VolumeSlot): string {
+  return `${Service}.${Slot}`;
+}
+
+/** The inverse of `slotName`. */
+export function slotsNamed(names: readonly string[]): VolumeSlot[] {
+  return names.flatMap((name) => {
+    const [, Service, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
+    return Service ? [{ Service, Slot: Number(slot) }] : [];
+  });
+}
+
+/**
+ * Resolves once the slots run steadily. Unlike `waitUntilConverged` it ignores other slots, and the
+ * state of the last update, which the loss of the data may have paused.
+ */
+export async function waitUntilResumed(
+  context: Context,
+  resumption: Resumption,
+  { quiet = false, isBrief = false, timeout }: ResumeOptions,
+): Promise<void> {
+  const screen = new Lines(context, { quiet });
+  const began = performance.now();
+  const runningSince = new Map<string, number>();
+  const readers = resumption.slots.map((slot) => slotReader(context, resumption, slot));
+  for await (const all of watch(() => Promise.all(readers.map((read) => read())))) {
+    const now = performance.now();
+    const states = all.filter((state) => state !== undefined);
+    const waiting = states.filter(({ runningId, verifyMs }) => {
+      if (!runningId) return true;
+      const since = runningSince.get(runningId) ?? now;
+      runningSince.set(runningId, since);
+      return now - since < verifyMs;
+    });
+    screen.show(
+      waiting.map((one) =>
+        isBrief ? `starting ${slotName(one)}` : `${slotName(one)}: ${one.status}`,
+      ),
+    );
+    for (const state of waiting.filter(({ runningId }) => !runningId)) {
+      const problem = await problemOf(context, state, now - began, timeout);
+      if (problem)
+        throw new CliError(`the data is ${resumption.outcome}, but ${slotName(state)} ${problem}`);
+    }
+    if (waiting.length > 0) continue;
+    if (!quiet && !isBrief && states.length > 0)
+      print(context, `Running: ${states.map(slotName).join(', ')}.`);
+    return;
+  }
+}
+
+/** Its result is undefined for a slot that is not meant to run: a job's, or one that is removed or scaled away. */
+function slotReader(
+  { api }: Context,
+  { nodeId, finishedAt }: Resumption,
+  slot: VolumeSlot,
+): () => Promise<SlotState | undefined> {
+  let earlierIds: readonly string[] | undefined;
+  return async () => {
+    const service = await api.get<ServiceObject>(`/services/${slot.Service}`).catch(ignoreNotFound);
+    const replicated = service?.Spec.Mode?.Replicated;
+    if (!service || !replicated || service.Stopped) return undefined;
+    const tasks = await api.get<TaskObject[]>('/tasks', filtersQuery([`service=${service.ID}`]));
+    const wanted = tasks.filter(({ DesiredState }) => /^(ready|running)$/.test(DesiredState));
+    const current = wanted.findLast(({ Slot }) => Slot === slot.Slot);
+    if (!current && new Set(wanted.map(({ Slot }) => Slot)).size >= (replicated.Replicas ?? 1))
+      return undefined;
+    const allFailed = tasks.filter(
+      ({ Slot, Status }) => Slot === slot.Slot && /^(failed|rejected)$/.test(Status.State),
+    );
+    earlierIds ??= allFailed
+      .filter(({ UpdatedAt }) => !finishedAt || Date.parse(UpdatedAt) <= Date.parse(finishedAt))
+      .map(({ ID }) => ID);
+    const failed = allFailed.filter(({ ID }) => !earlierIds?.includes(ID));
+    const { State = 'stopped', Err = failed.at(-1)?.Status.Err } = current?.Status ?? {};
+    const isRunning = State === 'running' && (!nodeId || current?.NodeID === nodeId);
+    return {
+      ...slot,
+      runningId: isRunning ? current?.ID : undefined,
+      status: isRunning ? 'verifying that it is stable' : Err || State,
+      isFailing: failed.length >= FAILURES_MAX,
+      verifyMs: Math.min(VERIFY_MS_MAX, verifyPeriodMs(service, failed.concat(current ?? []))),
+    };
+  };
+}
+
+/** Why to stop waiting for a slot that does not run; undefined if it may yet start. */
+async function problemOf(
+  context: Context,
+  { Service, isFailing, status }: SlotState,
+  waitedMs: number,
+  timeoutNs: number | undefined,
+): Promise<string | undefined> {
+  const hint = `See \`swarmctl why ${Service}\`.`;
+  if (isFailing) return `keeps failing: ${status}\n${hint}`;
+  if (timeoutNs !== undefined) {
+    const timeoutMs = timeoutNs / 1e6 || Infinity;
+    return waitedMs > timeoutMs
+      ? `is not running after ${formatDuration(timeoutMs)}: ${status}\n${hint}`
+      : undefined;
+  }
+  if (waitedMs <= FINDINGS_DELAY_MS) return undefined;
+  const findings = (await serviceFindings(context.api, Service)).filter(({ task }) => task);
+  if (findings.some(({ kind }) => STARTING.includes(kind))) return undefined;
+  return `does not run\n${findings.map(describeFinding)[0] ?? hint}`;
+}
+
+/** For a command that has said what it restarts, so only a terminal shows the wait. */
+export function waitSilently(
+  context: Context,
+  resumption: Resumption,
+  quiet = false,
+): Promise<void> {
+  return waitUntilResumed(context, resumption, {
+    quiet: quiet || !context.isTerminal,
+    isBrief: true,
+  });
+}
