@@ -58,6 +58,21 @@ testCases('backup target', [
     stdout: /Added target b, with a new repository/,
     stderr: /no backup of the cluster's state .* is scheduled/,
   },
+  {
+    args: target('update nas --s3-credentials -'),
+    routes,
+    env: { AWS_REGION: 'eu-west-1', AWS_DEFAULT_REGION: 'eu-west-1' },
+    stdin: 'AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=key\n',
+    stdout: ['nas'],
+    sent: { [UPDATE]: { Credentials } },
+  },
+  {
+    ...updated('--credentials', { Credentials: { ...Credentials, Region: 'eu-west-1' } }),
+    env: { ...KEYS, AWS_REGION: 'eu-west-1' },
+  },
+  refused('add b s3://bucket --s3-credentials -', /does not apply to credentials from a file/, {
+    AWS_ENDPOINT_URL: 'http://nas:9000',
+  }),
   refused('add b /b', /password is required/),
   refused('add b /c', /RESTIC_PASSWORD starts or ends with white space/, {
     RESTIC_PASSWORD: 'a\r',

@@ -8,7 +8,7 @@ import type { TargetAccess, TargetCredentialsObject } from '../../../common/dock
 import { CliError, withHint } from '../../cli-error.ts';
 import type { Context } from '../../context.ts';
 import { gatherPassword } from './password.ts';
-import { gatherS3, type S3Flags } from './s3.ts';
+import { gatherS3, keysFileOf, type S3Flags } from './s3.ts';
 import { gatherSftp, type SftpFlags } from './sftp.ts';
 
 export type CredentialFlags = S3Flags & SftpFlags;
@@ -29,7 +29,10 @@ const OPTIONS = {
       '--s3-credentials <file>',
       'env file or AWS credentials file with the access key, or - for standard input (default: $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY)',
     ),
-    new Option('--s3-region <region>', 'region of the bucket (default: $AWS_REGION)'),
+    new Option(
+      '--s3-region <region>',
+      'region of the bucket (default: that in the credentials file; without a file, $AWS_REGION)',
+    ),
   ],
   sftp: [
     new Option('--host-key <fingerprint>', "SHA256 fingerprint of the SFTP server's key").conflicts(
@@ -68,6 +71,15 @@ export async function gatherAccess(
   const address = withHint(() =>
     parseAddress(addressText, AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL),
   );
+  // Either guess could send the backups to the wrong provider.
+  if (
+    keysFileOf(context, flags) &&
+    formatAddress(address) !== formatAddress(parseAddress(addressText))
+  ) {
+    throw new CliError(
+      '$AWS_ENDPOINT_URL does not apply to credentials from a file: write the address as s3:https://HOST/BUCKET/PATH, or unset the variable for AWS',
+    );
+  }
   const Credentials = await gatherCredentials(context, address, flags);
   const Password = await gatherPassword(context, flags.passwordFile, mayBeNew);
   return { Address: formatAddress(address), Password, Credentials };

@@ -18,26 +18,39 @@ type Settings = Record<string, string | undefined>;
 
 export async function gatherS3(context: Context, flags: S3Flags): Promise<TargetCredentialsObject> {
   const { env } = context;
-  const keys = await gatherKeys(context, flags.s3Credentials);
+  const keys = await gatherKeys(context, flags);
+  const shell = keysFileOf(context, flags) ? {} : env;
   // Not AWS_CA_BUNDLE, which is usually the client's whole trust store.
   const caFile = flags.cacert ?? env.RESTIC_CACERT;
   return {
     ...keys,
-    Region: flags.s3Region ?? (keys.Region || env.AWS_REGION || env.AWS_DEFAULT_REGION),
+    Region: flags.s3Region ?? (keys.Region || shell.AWS_REGION || shell.AWS_DEFAULT_REGION),
     CACertificate: caFile && (await readSecretFile(context, '--cacert', caFile, parseCertificates)),
   };
 }
 
-async function gatherKeys(context: Context, file?: string): Promise<TargetCredentialsObject> {
-  const { env } = context;
-  const read = (source: string, path: string) =>
-    readSecretFile(context, source, path, (bytes) => parseS3Keys(bytes, env.AWS_PROFILE));
-  if (file !== undefined) return read('--s3-credentials', file);
-  if (env.AWS_ACCESS_KEY_ID || env.AWS_SECRET_ACCESS_KEY) return keysOf(env);
+/** The file with the access key, and what names it. The shell's region and endpoint are for other keys. */
+export function keysFileOf(
+  { env }: Context,
+  { s3Credentials }: S3Flags,
+): { source: string; path: string } | undefined {
+  if (s3Credentials !== undefined) return { source: '--s3-credentials', path: s3Credentials };
+  if (env.AWS_ACCESS_KEY_ID || env.AWS_SECRET_ACCESS_KEY) return undefined;
   if (env.AWS_SHARED_CREDENTIALS_FILE)
-    return read('AWS_SHARED_CREDENTIALS_FILE', env.AWS_SHARED_CREDENTIALS_FILE);
+    return { source: 'AWS_SHARED_CREDENTIALS_FILE', path: env.AWS_SHARED_CREDENTIALS_FILE };
   // Only on request: the default profile is a personal key, which does not belong on the nodes.
-  if (env.AWS_PROFILE) return read('AWS_PROFILE', join(homeDirectory(env), '.aws/credentials'));
+  if (!env.AWS_PROFILE) return undefined;
+  return { source: 'AWS_PROFILE', path: join(homeDirectory(env), '.aws/credentials') };
+}
+
+async function gatherKeys(context: Context, flags: S3Flags): Promise<TargetCredentialsObject> {
+  const { env } = context;
+  const file = keysFileOf(context, flags);
+  if (file)
+    return readSecretFile(context, file.source, file.path, (bytes) =>
+      parseS3Keys(bytes, env.AWS_PROFILE),
+    );
+  if (env.AWS_ACCESS_KEY_ID || env.AWS_SECRET_ACCESS_KEY) return keysOf(env);
   if (!context.input.isTTY || !context.isTerminal) {
     throw new CliError(
       'S3 requires an access key: use --s3-credentials FILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
