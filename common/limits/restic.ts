@@ -14,6 +14,11 @@ export const RESTIC_LIMITS = {
   },
   queryAttempts: { subject: 'attempts at a request that opens or lists a backup target', max: 3 },
   transferAttempts: { subject: 'attempts at a request of a transfer, over a minute', max: 7 },
+  transientErrors: {
+    subject: 'time for which a request is retried after temporary S3 errors, such as 500 or 503',
+    max: 60,
+    unit: 'seconds',
+  },
   lockWait: { subject: 'wait for an exclusive repository lock to end', max: 60, unit: 'seconds' },
   queries: { subject: 'concurrent listings of a repository on a node; the others wait', max: 2 },
   output: {

@@ -51,6 +51,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'recovery-drill': ['rclone'],
   'recovery-rehearsal': ['rclone'],
   'restic-faults': ['restic', 'rclone', 'sshd'],
+  'restic-outages': ['restic', 'rclone'],
   'restic-targets': ['restic', 'rclone', 'sshd'],
   'proxy-traffic': ['haproxy'],
   'routes-clients': ['haproxy'],

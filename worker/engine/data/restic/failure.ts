@@ -37,6 +37,11 @@ const FAILURES = {
     summary: 'the target rejects writes',
     hint: "Check whether it is full, and see the server's log.",
   },
+  unavailable: {
+    code: 'SWM_FAILED_PRECONDITION',
+    summary: 'the server keeps reporting a temporary error',
+    hint: "Retry later, or see the server's log or status page.",
+  },
   diskFull: { code: 'SWM_RESOURCE_EXHAUSTED', summary: "the node's disk is full" },
   hostKey: {
     code: 'SWM_FAILED_PRECONDITION',
@@ -87,33 +92,54 @@ const BY_EXIT_CODE: Readonly<Record<number, Failure>> = {
   12: 'password',
 };
 
-/** The first match wins. `Save(<…>)` is a write to the target. */
+/** A server that is out of space. "storage" and "quota" alone may be part of a name. */
+const NO_SPACE =
+  /no space left|insufficient storage|code \w*QuotaExceeded|quota (\w+ ){0,3}(exceeded|reached)|(exceed|reach)(s|ed)? (\w+ ){0,3}quota([ .,]|$)|storage (\w+ ){0,6}(full|free|cap|capacity)([ .,]|$)/;
+/** What S3 clients are to retry. restic prints the server's message, or else its code or HTTP status. */
+const TRANSIENT =
+  /internal (server )?error|reduce your (concurrent )?request rate|slow down|please (try again|retry)|(service|server) (\w+ ){0,2}(unavailable|busy)|too many requests|bad gateway|gateway time-?out|within the timeout period|code (SlowDown|Throttl|Request(Throttled|LimitExceeded|Timeout)|ServiceUnavailable)|: (408|429|499|50[0234]|52\d)( |$)/i;
+const ANY_URL = /\b(s3:)?(https?|sftp):\/\/[^\s"]*[^\s":]/g;
+/** Up to the cause, since a file's name may have spaces. */
+const PATH = /(?<=^|[\s"])\.?\/.*?(?=: |"|$)/g;
+
+/**
+ * The first match wins. `Save(<…>)` is a write to the target. Each pattern has a space or a colon, so that
+ * it matches no name of a host, bucket or volume.
+ */
 const BY_MESSAGE: readonly (readonly [Failure, RegExp])[] = [
-  ['targetFull', /(Save\(<|create repository).*(no space left|quota|storage.*(full|free|cap))/i],
+  ['targetFull', new RegExp(`(Save\\(<|create repository).*(${NO_SPACE.source})`, 'i')],
   ['diskFull', /no space left on device|disk quota exceeded/],
   ['hostKey', /Host key verification failed/],
   ['certificate', /x509: /],
   ['denied', /(access|permission) denied|signature we calculated|access key id|read-only file/i],
-  ['rejected', /Save\(<.*(internal error|SSH_FX_FAILURE)/i],
+  ['rejected', /Save\(<.*(internal error|\(SSH_FX_FAILURE\))/i],
   ['noSsh', /"ssh": executable file not found/],
   ['noConfig', /repository already contains/],
   ['unreachable', /dial tcp|ssh: (connect|could not)|connection (lost|reset|timed)|ssh command/i],
   // Go's HTTP client words every transport error this way.
-  ['unreachable', /\b(Get|Head|Put|Post|Delete) "https?:\S+": /],
-  ['damaged', /contains errors|ciphertext|decrypting blob|invalid data|not found in (index|repo)/],
+  ['unreachable', /\b(Get|Head|Put|Post|Delete) "[^"]*": /],
+  ['unavailable', TRANSIENT],
+  [
+    'damaged',
+    /contains errors|ciphertext verif|decrypting blob|invalid data|not found in (index|repo)/,
+  ],
 ];
 const PERMANENT: readonly Failure[] = ['targetFull', 'diskFull', 'certificate', 'denied'];
-const LOST_SNAPSHOT = /^Ignoring.*(invalid data|ciphertext|not exist|no such file|no matching ID)/;
+const LOST_SNAPSHOT =
+  /^Ignoring.*(invalid data|ciphertext verif|not exist|no such file|no matching ID)/;
 const DETAIL_LENGTH = 600;
 
 export class ResticError extends SwarmError {
   readonly failure: Failure;
+  /** The detail, for patterns. */
+  readonly wording: string;
 
   constructor(failure: Failure, access: RepositoryAccess, detail = '') {
     const { code, hint, summary }: Description = FAILURES[failure];
     const cause = abbreviate(redactSecrets(detail, access), DETAIL_LENGTH);
     super(code, [access.address, summary, cause].filter(Boolean).join(': '), { hint });
     this.failure = failure;
+    this.wording = withoutNames(cause, access);
   }
 }
 
@@ -132,16 +158,43 @@ export function errorOf(
   const all = messages.join('; ');
   if (known) return new ResticError(known, access, all.replace(/; storage ID.*/, ''));
   for (const [failure, pattern] of BY_MESSAGE) {
-    const message = messages.find((each) => pattern.test(each));
+    const message = messages.find((each) => pattern.test(withoutNames(each, access)));
     if (message) return new ResticError(failure, access, failure === 'damaged' ? all : message);
   }
   return new ResticError('other', access, all || `exit code ${exitCode}`);
 }
 
-/** The attempts that a request is worth. restic would retry any for 15 minutes. */
-export function attemptsFor({ failure }: ResticError, limit: number): number {
-  if (PERMANENT.includes(failure)) return 1;
-  return failure === 'rejected' ? RESTIC_LIMITS.queryAttempts.max : limit;
+/** A request that restic is about to repeat. */
+export interface FailedRequest {
+  readonly messages: readonly string[];
+  readonly attempts: number;
+  /** The sum of its backoffs so far. */
+  readonly waitedMs: number;
+}
+
+export function isTransient(access: RepositoryAccess, messages: readonly string[]): boolean {
+  return messages.some((message) => TRANSIENT.test(withoutNames(message, access)));
+}
+
+/** The error with which to give up; undefined to go on. restic would retry any request for 15 minutes. */
+export function finalError(
+  access: RepositoryAccess,
+  { messages, attempts, waitedMs }: FailedRequest,
+  maxAttempts: number,
+): ResticError | undefined {
+  const error = errorOf(access, messages);
+  if (PERMANENT.includes(error.failure)) return error;
+  if (isTransient(access, messages))
+    return waitedMs >= RESTIC_LIMITS.transientErrors.max * 1_000 ? error : undefined;
+  const limit = error.failure === 'rejected' ? RESTIC_LIMITS.queryAttempts.max : maxAttempts;
+  return attempts >= limit ? error : undefined;
+}
+
+/** Leaves the words of restic and the server: a user chooses the address, and the names of files. */
+function withoutNames(message: string, { address }: RepositoryAccess): string {
+  // A directory's address may contain the colon at which PATH ends.
+  const masked = message.replaceAll(address, address.startsWith('/') ? '/TARGET' : 'TARGET');
+  return masked.replace(ANY_URL, 'URL').replace(PATH, 'PATH');
 }
 
 /** `restic snapshots` exits with 0 even if it could load none. A lost one must not hide the others. */
@@ -152,7 +205,7 @@ export function omissionIn(
 ): ResticError | undefined {
   const omissions = warnings
     .filter((warning) => /^(Ignoring|could not load snapshots)/.test(warning))
-    .filter((warning) => isStrict || !LOST_SNAPSHOT.test(warning));
+    .filter((warning) => isStrict || !LOST_SNAPSHOT.test(withoutNames(warning, access)));
   return omissions.length > 0 ? errorOf(access, omissions) : undefined;
 }
 

@@ -6,18 +6,26 @@ import { unlessAborted } from '../../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import { readJsonLines } from '../../../../common/async/json-lines.ts';
+import { parseDurationNs } from '../../../../common/docker/duration.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
 import { atNormalPriority } from '../../../../common/process/priority.ts';
 import { ignoringErrors } from '../../../../common/system-errors.ts';
 import type { RepositoryAccess } from './access.ts';
 import { activityOf, StallDetector } from './activity.ts';
-import { attemptsFor, errorOf, messagesIn, ResticError } from './failure.ts';
+import {
+  errorOf,
+  type FailedRequest,
+  finalError,
+  isTransient,
+  messagesIn,
+  ResticError,
+} from './failure.ts';
 
 const SAMPLE_SECONDS = 2;
 /** For restic to remove its lock. */
 const GRACE_MS = 5_000;
 const MESSAGES_KEPT = 40;
-const RETRY = /^(.*) returned error, retrying after [^:]*(: .*)/;
+const RETRY = /^(.*) returned error, retrying after ([^:]*)(: .*)/;
 const RETRY_SUCCEEDED = /^(.*) operation successful after/;
 /** The daemon's OOM protection would be inherited, so that the kernel kills a workload instead. */
 const SETUP = [
@@ -59,10 +67,12 @@ export class ResticProcess {
   readonly #child: ChildProcess;
   readonly #stall = new StallDetector();
   /** By request. */
-  readonly #failedAttempts = new Map<string, number>();
+  readonly #failedRequests = new Map<string, Omit<FailedRequest, 'messages'>>();
   readonly #stop = new AbortController();
   #messages: string[] = [];
   #outputBytes = 0;
+  /** What is left of a backoff after a transient error, which is no stall. */
+  #backoffMs = 0;
   /** A slow source or reader is no stall of the target. */
   #waitsForCaller = false;
 
@@ -156,20 +166,23 @@ export class ResticProcess {
   #noteError(line: string): void {
     const [, recovered] = RETRY_SUCCEEDED.exec(line) ?? [];
     if (recovered) {
-      this.#failedAttempts.delete(recovered);
+      this.#failedRequests.delete(recovered);
       this.#messages = this.#messages.filter((message) => !message.startsWith(recovered));
       return;
     }
-    const [, request, cause] = RETRY.exec(line) ?? [];
+    const [, request, backoff = '', cause] = RETRY.exec(line) ?? [];
     const messages = messagesIn(request ? `${request}${cause}` : line);
     this.#messages.push(...messages);
     // The first messages have the cause, and the last the outcome.
     this.#messages.splice(MESSAGES_KEPT / 2, this.#messages.length - MESSAGES_KEPT);
     if (!request) return;
-    const attempts = (this.#failedAttempts.get(request) ?? 0) + 1;
-    this.#failedAttempts.set(request, attempts);
-    const error = errorOf(this.#spec.access, messages);
-    if (attempts >= attemptsFor(error, this.#spec.attempts)) this.#stop.abort(error);
+    const { access, attempts: maxAttempts } = this.#spec;
+    const { attempts: before = 0, waitedMs = 0 } = this.#failedRequests.get(request) ?? {};
+    const [attempts, backoffMs] = [before + 1, (parseDurationNs(backoff) ?? 0) / 1e6];
+    this.#failedRequests.set(request, { attempts, waitedMs: waitedMs + backoffMs });
+    if (isTransient(access, messages)) this.#backoffMs = Math.max(this.#backoffMs, backoffMs);
+    const error = finalError(access, { messages, attempts, waitedMs }, maxAttempts);
+    if (error) this.#stop.abort(error);
   }
 
   /** Counts samples, not time: a frozen daemon or machine is no stall. */
@@ -177,7 +190,9 @@ export class ResticProcess {
     const { access, stallSeconds } = this.#spec;
     for (let idle = 0; idle * SAMPLE_SECONDS < stallSeconds; ) {
       await sleep(this.#clock, SAMPLE_SECONDS * 1_000, this.#stop.signal);
-      if (this.#waitsForCaller) continue;
+      const isBackingOff = this.#backoffMs > 0;
+      this.#backoffMs = Math.max(0, this.#backoffMs - SAMPLE_SECONDS * 1_000);
+      if (this.#waitsForCaller || isBackingOff) continue;
       const { ioBytes, isRunnable } = await activityOf(this.#child.pid ?? 0);
       idle = this.#stall.sample({ ioBytes: ioBytes - this.#outputBytes, isRunnable });
     }

@@ -232,5 +232,5 @@ export class Repository {
 
 function cannotLock(error: unknown): error is ResticError {
   if (!(error instanceof ResticError)) return false;
-  return error.failure === 'locked' || /Save\(<lock\/|unable to create lock/.test(error.message);
+  return error.failure === 'locked' || /Save\(<lock\/|unable to create lock/.test(error.wording);
 }
