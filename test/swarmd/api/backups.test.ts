@@ -6,6 +6,8 @@ import type { BackupObject } from '../../../common/docker/api-backups.ts';
 import type { BackupExecutor } from '../../../manager/index.ts';
 import { BackupRun, BackupTarget } from '../../../proto/gen/swarm/backups.ts';
 import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
+import { KeptCopy_Reason as Reason } from '../../../proto/gen/swarm/volumes.ts';
 import { setCaller } from '../../../swarmd/api/access/caller.ts';
 import { clusterEvents } from '../../../swarmd/api/events/cluster-events.ts';
 import { clusterOf } from '../../../swarmd/api/lookup.ts';
@@ -13,6 +15,7 @@ import { apiBench, NODE_ID } from './bench.ts';
 
 const DEPLOYER: Caller = { Name: 'ann', Role: 'deployer', Stacks: ['a'], Via: 'token' };
 const PASSWORD = 'canary-password';
+const versionOf = (dataId: string) => ({ dataId, generation: 1, lineage: undefined });
 
 /** Stacks `a` and `b` each have a volume, a backup and a queued run. */
 async function benchAs(caller?: Caller) {
@@ -21,8 +24,8 @@ async function benchAs(caller?: Caller) {
       kind === 'cluster'
         ? [backup('state', { volume: '', stack: '', takenAtMs: 9 })]
         : [
-            backup('a2', { group: ['a_db', 'a_wal'] }),
-            backup('a1'),
+            backup('a2', { group: ['a_db', 'a_wal'], version: versionOf('a_db') }),
+            backup('a1', { version: versionOf('earlier') }),
             backup('b1'),
             backup('a0', { clusterId: 'other' }),
           ],
@@ -134,4 +137,26 @@ test('an ambiguous request starts and cancels nothing', async () => {
     ['/backup-runs/run/cancel', {}, /ambiguous/],
   ] as const)
     assert.match((await call('POST', url, body)).text, cause);
+});
+
+test('a list and a dry run of a removal say which backups are kept, earlier or the newest', async () => {
+  const { call, store } = await benchAs(DEPLOYER);
+  const backups = { target: 'nas', kept: [{ backupId: 'a1', reason: Reason.DIVERGED }] };
+  await store.update((tx) =>
+    tx.create('protection', VolumeProtection.fromPartial({ id: 'a_db', backups })),
+  );
+  const listed: BackupObject[] = (await call('GET', '/backups')).json;
+  assert.deepEqual(
+    listed.map(({ DataID, EarlierVolume, Kept }) => [DataID, EarlierVolume, Kept]),
+    [
+      ['a_db', false, undefined],
+      ['earlier', true, 'diverged'],
+    ],
+  );
+  const remove = (body: object) => call('POST', '/backups/remove', body);
+  const { json } = await remove({ IDs: ['a1'], DryRun: true });
+  // The later backup is incomplete.
+  assert.deepEqual([json.Backups, json.Newest], [listed.slice(1), ['a1']]);
+  assert.equal((await remove({ IDs: ['b1'], DryRun: true })).status, 404);
+  assert.equal((await remove({ IDs: ['a1'], Dry: true })).status, 400);
 });
