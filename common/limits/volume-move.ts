@@ -18,7 +18,7 @@ export const VOLUME_MOVE_LIMITS = {
   attempts: { subject: 'attempts, a second apart, at a step that cannot reach a node', max: 30 },
   stall: { subject: 'time without progress after which a move fails', max: 120, unit: 'seconds' },
   holdLease: {
-    subject: 'time for which tasks stay stopped after a backup or restore loses its manager',
+    subject: 'time for which tasks stay stopped after an export or import loses its manager',
     max: 30,
     unit: 'seconds',
   },
