@@ -1,4 +1,5 @@
 import { SwarmError } from '../../common/errors.ts';
+import { inspectHomes } from '../../manager/index.ts';
 import { withReplicas } from '../../manager/model/autoscale.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import { isUnfinished } from '../../manager/model/volumes/restores.ts';
@@ -147,7 +148,7 @@ export class SimDriver implements Driver {
       case 'no-standby':
         return control.updateVolumePolicies({ ...operation, labels: {}, remove: ['standby'] });
       case 'promote':
-        return control.promoteVolume(operation);
+        return this.#promote(operation.volume);
       case 'down':
         return stackDown(this.#cluster);
       case 'disaster':
@@ -232,6 +233,14 @@ export class SimDriver implements Driver {
     for (const { id } of this.#view((tx) => [...tx.all('node')])) {
       if (!current.includes(id)) await this.#control.removeNode({ nodeId: id, force: true });
     }
+  }
+
+  /** As the daemon's route does. */
+  async #promote(volume: string): Promise<unknown> {
+    const copier = this.#cluster.standbys.copierFor(this.#leader.life!.process);
+    const { signal } = new AbortController();
+    await inspectHomes(async (read) => this.#view(read), copier, volume, signal);
+    return this.#control.promoteVolume({ volume });
   }
 
   async #recoverCluster(): Promise<void> {

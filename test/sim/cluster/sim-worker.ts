@@ -123,7 +123,10 @@ export class SimWorker {
 
   /** `volume rm` */
   async removeVolume(name: string): Promise<void> {
-    await this.engine.volumes.disk.remove(name, false);
+    const { disk } = this.engine.volumes;
+    await disk.stamps.checkFiles(name);
+    await this.#agent?.flushVolumes();
+    await disk.remove(name, false);
     await this.#agent?.flushVolumes();
   }
 

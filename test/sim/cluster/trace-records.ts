@@ -20,6 +20,7 @@ function describeRecord(claim: VolumeClaim): string {
   return [id, stamps.join(' -> '), slots, `tentative=${tentative.length}`, ...flags].join(' ');
 }
 
-function describeStamp({ id, generation, state, users }: VolumeStamp): string {
-  return `${id.slice(0, 4)}@${generation} ${VolumeStamp_State[state]} [${users.map(ownerName)}]`;
+function describeStamp({ id, generation, state, users, lineage }: VolumeStamp): string {
+  const counts = lineage ? ` snapshots=${lineage.snapshots} full=${lineage.lastFull}` : '';
+  return `${id.slice(0, 4)}@${generation}${counts} ${VolumeStamp_State[state]} [${users.map(ownerName)}]`;
 }
