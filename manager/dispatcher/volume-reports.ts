@@ -23,8 +23,8 @@ import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
 import { claimId, includesOwner } from '../model/volumes/claims.ts';
 import { stampOf } from '../model/volumes/copy-state.ts';
-import { storesLineage } from '../model/volumes/lineage.ts';
-import { expectedAfter, reconcileData } from '../model/volumes/reconcile-copy.ts';
+import { expectedAfter } from '../model/volumes/lineage.ts';
+import { reconcileData } from '../model/volumes/reconcile-copy.ts';
 import { noteRestoredHome } from '../model/volumes/replaced-home.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
@@ -108,11 +108,11 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
     if (stored && !stored.isMissing && isDeepStrictEqual(stored.stamp, stamp)) return;
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     if (stored) noteRestoredHome(tx, stored, stamp);
-    const expected = stored && expectedAfter(stored, stamp);
+    const expected = stored && expectedAfter(tx, stored, nodeId, stamp);
     if (stored)
       tx.update('claim', {
         ...withReported(stored, stamp),
-        expected: expected && storesLineage(tx) ? expected : undefined,
+        expected,
       });
     else tx.create('claim', VolumeClaim.fromPartial({ id, volume: name, nodeId, stamp }));
   } else if (stored?.owners.length === 0) tx.remove('claim', id);

@@ -44,6 +44,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'backup-commands': ['rclone', 'sshd'],
   'backup-node-faults': ['rclone'],
   'backup-target-faults': ['rclone'],
+  'last-copies': ['rclone'],
   'port-forward': ['sshd'],
   import: ['sshd'],
   'import-cases': ['sshd'],

@@ -1,13 +1,12 @@
 // Corrects the store from the nodes' disks, after a failover, a restored store or a node that joined again.
 
-import { levelOf } from '../../../common/feature-level.ts';
-import { dataVersionOf, isBehind, LINEAGE_FEATURE_LEVEL } from '../../../common/lineage.ts';
+import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
 import { DataVersion } from '../../../proto/gen/swarm/volumes.ts';
 import { updateClaim } from '../../model/volumes/claims.ts';
 import { stampOf } from '../../model/volumes/copy-state.ts';
-import { storesLineage } from '../../model/volumes/lineage.ts';
+import { countsSnapshots, storesLineage } from '../../model/volumes/lineage.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
 import { hasReported, homeOf } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -49,13 +48,9 @@ export function suspectHome(tx: ReadTx, volume: string): VolumeClaim | undefined
   return stamp &&
     copy?.lineage &&
     isBehind(dataVersionOf(stamp), copy) &&
-    canInspect(tx, claim?.nodeId ?? '')
+    countsSnapshots(tx, claim?.nodeId ?? '')
     ? claim
     : undefined;
-}
-
-export function canInspect(tx: ReadTx, nodeId: string): boolean {
-  return (levelOf(tx.get('node', nodeId)?.description) ?? 0) >= LINEAGE_FEATURE_LEVEL;
 }
 
 /** Asks the node, which tells the two apart. */

@@ -1,16 +1,20 @@
 // What a home's lineage says about its standby copy and its backups. See docs/internals/lineage.md.
 
+import { levelOf } from '../../../common/feature-level.ts';
 import type { CopyVersion } from '../../../common/lineage.ts';
 import {
   dataVersionOf,
   descends,
+  isBehind,
   LINEAGE_FEATURE_LEVEL,
   wasEmptiedSince,
 } from '../../../common/lineage.ts';
 import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
+  type DataVersion,
   KeptCopy_Reason as Reason,
   VolumeStamp_State as State,
+  type VolumeStamp,
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel, supportsLevel } from '../cluster-level.ts';
@@ -22,6 +26,25 @@ export function storesLineage(tx: WriteTx): boolean {
   if (!supportsLevel(tx, LINEAGE_FEATURE_LEVEL)) return false;
   raiseRequiredLevel(tx, LINEAGE_FEATURE_LEVEL);
   return true;
+}
+
+export function countsSnapshots(tx: ReadTx, nodeId: string): boolean {
+  return (levelOf(tx.get('node', nodeId)?.description) ?? 0) >= LINEAGE_FEATURE_LEVEL;
+}
+
+/** What a record is to expect after the node `nodeId` has reported `stamp`. Undefined unless that is a step back. */
+export function expectedAfter(
+  tx: WriteTx,
+  { expected, stamp: former }: VolumeClaim,
+  nodeId: string,
+  stamp: VolumeStamp,
+): DataVersion | undefined {
+  const wasHome = former?.state === State.ACTIVE || former?.state === State.OUTGOING;
+  const known = [expected, wasHome ? dataVersionOf(former) : undefined].find(
+    (one) => one && isBehind(dataVersionOf(stamp), one),
+  );
+  // A node that was downgraded reports no lineage.
+  return known && countsSnapshots(tx, nodeId) && storesLineage(tx) ? known : undefined;
 }
 
 export function mayShrink(tx: ReadTx, volume: string): boolean {

@@ -1,14 +1,9 @@
 // Brings a copy's record in line with the stamps of all copies of its data. Every step is idempotent.
 
 import { createHash } from 'node:crypto';
-import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
 import { isSameVersion, isStale } from '../../../common/volume-stamp.ts';
 import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import {
-  type DataVersion,
-  VolumeStamp_State as State,
-  type VolumeStamp,
-} from '../../../proto/gen/swarm/volumes.ts';
+import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { isConfirmed } from './claim-lifecycle.ts';
 import {
@@ -30,7 +25,7 @@ import {
   stampOf,
 } from './copy-state.ts';
 import { learnFromStamp } from './learned-mounts.ts';
-import { storesLineage } from './lineage.ts';
+import { expectedAfter } from './lineage.ts';
 import { isActive, moveOfTransfer } from './moves.ts';
 
 /** A machine that joins again is marked down under its old node ID within this time. */
@@ -50,17 +45,6 @@ const STEPS: readonly Step[] = [
   recordUse,
   learnFromStamp,
 ];
-
-/** What a record is to expect after its node has reported `stamp`. Undefined unless that is a step back. */
-export function expectedAfter(
-  { expected, stamp: former }: VolumeClaim,
-  stamp: VolumeStamp,
-): DataVersion | undefined {
-  const wasHome = former?.state === State.ACTIVE || former?.state === State.OUTGOING;
-  return [expected, wasHome ? dataVersionOf(former) : undefined].find(
-    (known) => known && isBehind(dataVersionOf(stamp), known),
-  );
-}
 
 /** The record and the others of its data, in one transaction, so that no task is placed in between. */
 export function reconcileData(tx: WriteTx, id: string, now: number): void {
@@ -94,8 +78,8 @@ function resolveDuplicate(tx: WriteTx, claim: VolumeClaim, now: number): void {
   const former = isRecent && !isGone(claim) ? twins.find(isGone) : undefined;
   if (former) {
     handOver(tx, former, claim);
-    const expected = expectedAfter(former, stamp);
-    if (expected && storesLineage(tx)) updateClaim(tx, claim.id, { expected });
+    const expected = expectedAfter(tx, former, claim.nodeId, stamp);
+    if (expected) updateClaim(tx, claim.id, { expected });
     const { desiredStamp } = former;
     if (desiredStamp && isSameVersion(former.stamp, stamp)) restamp(tx, claim.id, desiredStamp);
     tx.remove('claim', former.id);

@@ -132,9 +132,9 @@ test('an emptied volume keeps its last full standby copy and backup, and gets it
   await standbyHas('first');
   await swarmctl('backup run s_vol');
   const [full = ''] = await backups();
-  await swarmctl('stack stop s');
+  await swarmctl('stack stop --project-name s');
   empty();
-  await swarmctl('stack start s');
+  await swarmctl('stack start --project-name s');
   await finding('volume-kept');
   for (const _ of [1, 2]) await swarmctl('backup run s_vol');
   assert.equal((await backups()).length, 2);
@@ -191,23 +191,28 @@ test('a home that was emptied since its last snapshot can be replaced, and keeps
 });
 
 test('recovered managers wait for the node that may have a promoted copy', { skip }, async () => {
-await swarmctl('volume update --standby 2s s_vol');
-await standbyHas('second');
-await swarmctl('swarm backup -o /run/swarm.tar');
-await lab.verb('poweroff', home);
-await finding('standby-promotable');
-assert.match(await swarmctl('volume promote --yes s_vol'), new RegExp(`Power ${home} off first`));
-[home, spare] = [spare, home];
-writeFileSync(`${dataOn(home)}/late`, '');
-await lab.verb('poweroff', home);
-await swarmctl('swarm leave --force');
-await swarmctl(`swarm recover /run/swarm.tar --yes --advertise-addr ${lab.address(lab.manager)}`);
-await lab.verb('restart', spare);
-await converges(async () => assert.match((await attempt('service ps --no-trunc s_db')).stdout, new RegExp(`may have a newer copy on ${home}`)));
-assert.equal(await lab.swarmctl(spare, 'ps', '-q'), '');
-await lab.verb('restart', home);
-await assertServes('second');
-await converges(() => swarmctl(`--cluster volume rm ${spare}/s_vol`));
+  await swarmctl('volume update --standby 2s s_vol');
+  await standbyHas('second');
+  await swarmctl('swarm backup -o /run/swarm.tar');
+  await lab.verb('poweroff', home);
+  await finding('standby-promotable');
+  assert.match(await swarmctl('volume promote --yes s_vol'), new RegExp(`Power ${home} off first`));
+  [home, spare] = [spare, home];
+  writeFileSync(`${dataOn(home)}/late`, '');
+  await lab.verb('poweroff', home);
+  await swarmctl('swarm leave --force');
+  await swarmctl(`swarm recover /run/swarm.tar --yes --advertise-addr ${lab.address(lab.manager)}`);
+  await lab.verb('restart', spare);
+  await converges(async () =>
+    assert.match(
+      (await attempt('service ps --no-trunc s_db')).stdout,
+      new RegExp(`may have a newer copy on ${home}`),
+    ),
+  );
+  assert.equal(await lab.swarmctl(spare, 'ps', '-q'), '');
+  await lab.verb('restart', home);
+  await assertServes('second');
+  await converges(() => swarmctl(`--cluster volume rm ${spare}/s_vol`));
 });
 
 test('a restore beside a running job fails without stopping the service', { skip }, async () => {

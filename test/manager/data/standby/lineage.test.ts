@@ -45,6 +45,16 @@ test('a rewound home can be replaced by its standby copy', async (t) => {
   assert.equal(bench.places(), 'db.1@b');
 });
 
+test('a downgraded home, which reports no lineage, is not behind', async (t) => {
+  const bench = await protectedBench(t);
+  await bench.changeNode('a', {
+    description: { hostname: 'a', featureLevel: 3, engine: { engineVersion: '1' } },
+  });
+  await bench.reportData({});
+  await bench.run(120_000);
+  assert.equal(bench.places(), 'db.1@a');
+});
+
 test('a home whose newer disk returns is current again', async (t) => {
   const bench = await protectedBench(t);
   await bench.reportData({ lineage: lineageAt(3) });

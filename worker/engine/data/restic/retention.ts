@@ -102,15 +102,22 @@ function lastFull(
   for (let at = series.length - 1; at > 0; at--) {
     const entry = series[at] as CatalogEntry;
     const version = versionIn(entry);
-    const next = series.findLast(
-      (one, index) => index < at && version.lineage && descends(versionIn(one), version) === 'yes',
-    );
+    const next = version.lineage && nextOf(series, at);
     if (!next || !wasEmptiedSince(versionIn(next), version) || isCovered(entry, dismissed))
       continue;
     const rival = fullest.get(version.dataId);
     if (!rival || isAsFull(version, versionIn(rival))) fullest.set(version.dataId, entry);
   }
   return [...fullest.values()];
+}
+
+/** The oldest of the newer backups that descends from the one at `at`. */
+function nextOf(series: readonly CatalogEntry[], at: number): CatalogEntry | undefined {
+  for (let index = at - 1; index >= 0; index--) {
+    const entry = series[index] as CatalogEntry;
+    if (isCovered(series[at] as CatalogEntry, [versionIn(entry)])) return entry;
+  }
+  return undefined;
 }
 
 function isCovered(entry: CatalogEntry, versions: readonly CopyVersion[]): boolean {

@@ -8,12 +8,12 @@ import { requireLevel } from '../../../../admission/feature-gate.ts';
 import type { Actor } from '../../../../admission/policy/authorize.ts';
 import { requireRight } from '../../../../admission/policy/refusals.ts';
 import { type ControlContext, writeOnce } from '../../../../admission/write.ts';
+import { countsSnapshots } from '../../../../model/volumes/lineage.ts';
 import { copyOwnership, volumeOwnership } from '../../../../model/volumes/ownership.ts';
 import { runningPromotion, standbyOf } from '../../../../model/volumes/standby.ts';
 import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import type { StandbyCopier } from '../../../standby/copier.ts';
-import { canInspect } from '../../../standby/inventory.ts';
 import { oldestSnapshotMs, planPromotion, promotedWith } from './plan.ts';
 import { abandonPromotion, beginPromotion } from './steps.ts';
 
@@ -34,7 +34,7 @@ export async function inspectHomes(
     (standbyOf(tx, volume)?.copy ? promotedWith(tx, volume) : [])
       .map((name) => homeOf(tx, name))
       .flatMap(({ state, claim }) =>
-        state === 'healthy' && canInspect(tx, claim.nodeId) ? claim : [],
+        state === 'healthy' && countsSnapshots(tx, claim.nodeId) ? claim : [],
       ),
   );
   // A home that does not answer is judged by its record.
