@@ -22,6 +22,7 @@ import { unheardNodes } from './lineage.ts';
 import type { SlotTask } from './local-volumes.ts';
 import { isLostData, lostDataObstacle } from './lost-data.ts';
 import { severalCopies, unheardNode, unreportedNode, unusableCopy } from './obstacles.ts';
+import { claimName } from './resolve-claim.ts';
 
 type Copies = readonly VolumeClaim[];
 
@@ -86,7 +87,11 @@ export function otherWriters(
 function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): VolumeLocation {
   const copies = [claim];
   // Also under `prefer`, which relies on other replicas that have their data.
-  if (isLostData(claim)) return blocked(copies, lostDataObstacle(claim));
+  if (isLostData(claim)) {
+    // A restored store may have missed the end of the recovery.
+    const [restored] = rivalsOf(tx, claim).filter((rival) => !isLostData(rival));
+    return blocked(copies, lostDataObstacle(claim, restored && claimName(tx, restored)));
+  }
   const node = tx.get('node', claim.nodeId);
   const isLost = isOnLostNode(tx, claim);
   if (node && !isLost && isUnreported(tx, node))

@@ -27,9 +27,12 @@ export function isAwaited(claim: VolumeClaim): boolean {
   return claim.awaitedBy.length > 0 && !claim.isReleased && copyState(claim) !== 'stale';
 }
 
-export function lostDataObstacle({ id, volume, stamp }: VolumeClaim): string {
+/** `rival` names a copy in this cluster that the same slot has used. */
+export function lostDataObstacle({ id, volume, stamp }: VolumeClaim, rival?: string): string {
   const problem = `${describeData(volume)} was lost with the former cluster`;
   const release = `"swarmctl volume release ${id}"`;
+  if (rival)
+    return `${problem}, but its tasks have used another copy: continue from it with "swarmctl volume adopt ${rival}"`;
   if (isBindName(volume)) return `${problem}: put its files in place, then run ${release}`;
   if (stamp?.origin?.hasOptions)
     return `${problem}: create it with its driver options, then run ${release}`;
