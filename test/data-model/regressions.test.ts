@@ -228,3 +228,29 @@ scenario('managers from before a promotion keep tasks off the old home while the
   { kind: 'recover' },
   { kind: 'power-on', host: { isEarliest: true }, delayMs: 6_000 },
 ]);
+
+for (const choice of [
+  { kind: 'restore-volume', volume: 'app_vol' },
+  { kind: 'adopt', volume: 'app_vol', host: 'n1' },
+] as const) {
+  scenario(`a restore that the managers have forgotten does not undo a later ${choice.kind}`, [
+    deploy([DB]),
+    { kind: 'back-up-volume', volume: 'app_vol' },
+    { kind: 'backup', delayMs: 300 },
+    { kind: 'power-off', host: HOME, delayMs: 6_000 },
+    { kind: 'restore-volume', volume: 'app_vol', delayMs: 6_000 },
+    { kind: 'power-off', host: HOME, delayMs: 300 },
+    { kind: 'recover' },
+    { kind: 'power-on', host: { isEarliest: true }, delayMs: 6_000 },
+    { ...choice, delayMs: 8_000 },
+  ]);
+}
+
+scenario('managers from the middle of a disaster recovery offer the restored volume', [
+  deploy([DB]),
+  { kind: 'back-up-volume', volume: 'app_vol' },
+  { kind: 'backup' },
+  { kind: 'disaster', delayMs: 0 },
+  { kind: 'backup', delayMs: 8_000 },
+  { kind: 'recover' },
+]);

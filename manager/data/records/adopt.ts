@@ -23,7 +23,7 @@ import {
   rivalsOf,
   stampOf,
 } from '../../model/volumes/copy-state.ts';
-import { storesLineage, unheardNodes } from '../../model/volumes/lineage.ts';
+import { overruleUnheardNodes, storesLineage } from '../../model/volumes/lineage.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
@@ -45,8 +45,7 @@ export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
 function acceptAsItIs(tx: WriteTx, chosen: VolumeClaim): void {
   const protection = tx.get('protection', chosen.volume);
   const acceptedLoss = chosen.stamp?.lineage?.lastFull;
-  if (unheardNodes(tx, chosen).length > 0 && storesLineage(tx))
-    updateClaim(tx, chosen.id, { isVerified: true });
+  overruleUnheardNodes(tx, chosen.id);
   if (protection && acceptedLoss && storesLineage(tx))
     tx.update('protection', { ...protection, acceptedLoss });
 }

@@ -9,14 +9,14 @@ import { type ControlContext, requireObject } from '../../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
 import { coverAllCopies } from '../../model/volumes/access.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../../model/volumes/claim-lifecycle.ts';
-import { claimId, restamp, updateClaim } from '../../model/volumes/claims.ts';
+import { claimId, restamp } from '../../model/volumes/claims.ts';
 import {
   copyState,
   highestGeneration,
   isOnLostNode,
   isRewound,
 } from '../../model/volumes/copy-state.ts';
-import { storesLineage, unheardNodes } from '../../model/volumes/lineage.ts';
+import { overruleUnheardNodes } from '../../model/volumes/lineage.ts';
 import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { WriteTx } from '../../store/types.ts';
@@ -32,6 +32,8 @@ export async function claimRestoredVolume(
   await context.store.update((tx) => {
     auditChange(context, tx);
     response = replacingHome(tx, request, () => claimRestored(tx, request));
+    if (response.elsewhere.length === 0)
+      overruleUnheardNodes(tx, claimId(request.nodeId, request.volume));
   });
   return response;
 }
@@ -75,8 +77,6 @@ export function markRestored(tx: WriteTx, { volume, nodeId }: RestoredVolumeRequ
   else tx.create('claim', claim);
   // The node has raised its own generation, which may have been rewound.
   if (isRewound(claim)) restamp(tx, id, { generation: highestGeneration(claim) + 1 });
-  if (unheardNodes(tx, claim).length > 0 && storesLineage(tx))
-    updateClaim(tx, id, { isVerified: true });
   if (
     claim.owners.length > 0 &&
     claim.stamp?.origin?.stack !== tx.get('volumeAccess', volume)?.stack

@@ -18,8 +18,12 @@ import {
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel, supportsLevel } from '../cluster-level.ts';
-import { stampOf } from './copy-state.ts';
+import { restamp, updateClaim } from './claims.ts';
+import { highestGeneration, stampOf } from './copy-state.ts';
 import { claimName } from './resolve-claim.ts';
+
+/** More than the moves, promotions and restores that a restored store can plausibly have missed. */
+const UNHEARD_GENERATIONS = 1_000;
 
 /** Whether this transaction may store lineages, which an older manager would drop. */
 export function storesLineage(tx: WriteTx): boolean {
@@ -107,6 +111,14 @@ export function hasOwnWrites(claim: VolumeClaim, current: VolumeClaim): boolean 
 export function unheardNodes(tx: ReadTx, { volume, stamp, isVerified }: VolumeClaim): Node[] {
   if (isVerified || !stamp || !(stamp.lineage || tx.get('protection', volume))) return [];
   return [...tx.all('node')].filter(({ predatesRestore }) => predatesRestore);
+}
+
+/** A user has chosen this copy. It outranks what those nodes may yet report, or they would undo the choice. */
+export function overruleUnheardNodes(tx: WriteTx, id: string): void {
+  const claim = tx.get('claim', id);
+  if (!claim || unheardNodes(tx, claim).length === 0 || !storesLineage(tx)) return;
+  updateClaim(tx, id, { isVerified: true });
+  restamp(tx, id, { generation: highestGeneration(claim) + UNHEARD_GENERATIONS });
 }
 
 /** The command that puts the files of a kept volume back. */

@@ -13,6 +13,7 @@ import { nodeName } from '../../../../model/node-name.ts';
 import { indexMounts } from '../../../../model/volumes/access.ts';
 import { claimId, restamp } from '../../../../model/volumes/claims.ts';
 import { narrow, pinnedUsers, stampOf } from '../../../../model/volumes/copy-state.ts';
+import { overruleUnheardNodes } from '../../../../model/volumes/lineage.ts';
 import { isAwaited } from '../../../../model/volumes/lost-data.ts';
 import { dataIdsOf, recordProvenance } from '../../../../model/volumes/provenance.ts';
 import { keepStandbys, replacingHome } from '../../../../model/volumes/replaced-home.ts';
@@ -141,6 +142,7 @@ export function completeRestore(
   for (const volume of volumes) {
     const copy = { volume: volume.name, nodeId: run.nodeId };
     warnings.push(...replacingHome(tx, copy, () => claimCopy(tx, run, volume)));
+    overruleUnheardNodes(tx, claimId(run.nodeId, volume.name));
     recordSource(tx, run, volume);
     // A home without files to keep may have lost them before its node noticed.
     if (volume.isAtHome && !volume.keptAs)
