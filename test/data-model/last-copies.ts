@@ -37,8 +37,8 @@ export class LastCopies {
       case 'remove-volume': {
         const { host, volume } = operation;
         const removed = volumes.filter((copy) => copy.host === host && copy.volume === volume);
-        // The copies that its moves left behind are given up with it.
-        this.#name(removed, (copy) => copy.kind === 'volume' && copy.volume === volume);
+        // Its standby copy, and the copies that its moves left behind, are given up with it.
+        this.#name(removed, (copy) => copy.kind !== 'backup' && copy.volume === volume);
         return;
       }
       case 'prune':

@@ -1,5 +1,6 @@
 import { type Datasets, hostsOf } from './datasets.ts';
 import type { Copy } from './driver.ts';
+import { contains } from './forks.ts';
 import type { Rewinds } from './rewinds.ts';
 import type { Operation } from './steps.ts';
 
@@ -17,6 +18,7 @@ export class Responses {
   #moves: 'none' | 'known' | 'forgotten' = 'none';
   #hasHostLeft = false;
   #hasLostCluster = false;
+  #hasRecovered = false;
   /** By volume name: how often its home was reported as behind. */
   readonly #behind = new Map<string, number>();
 
@@ -28,6 +30,7 @@ export class Responses {
   onRequest({ kind }: Operation): void {
     this.#hasHostLeft ||= kind === 'leave';
     this.#hasLostCluster ||= kind === 'disaster';
+    this.#hasRecovered ||= kind === 'recover';
     if ((kind === 'move' || kind === 'drain') && this.#moves === 'none') this.#moves = 'known';
     if ((kind === 'recover' || kind === 'rewind') && this.#moves === 'known')
       this.#moves = 'forgotten';
@@ -36,7 +39,7 @@ export class Responses {
   to(message: string, volumes: readonly string[], all: readonly Copy[]): Response {
     const datasets = this.#datasets;
     const named = volumes.filter((volume) => message.includes(volume));
-    if (message.includes('is behind')) return this.#toBehind(message, named);
+    if (message.includes('is behind')) return this.#toBehind(message, named, all);
     const copies = all.filter(({ kind }) => kind === 'volume');
     const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);
     const wasGivenUp = (volume: string) => datasets.named(volume).some((one) => one.isGivenUp);
@@ -44,6 +47,7 @@ export class Responses {
       new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1 ||
       (message.includes('replaced by other data') && wasGivenUp(volume)) ||
       this.#rewinds.volumes.has(volume) ||
+      (this.#hasRecovered && message.includes('lost with the former cluster')) ||
       (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
     if (/volume (release|adopt)/.test(message) && named.some((one) => this.#isGone(one, copies)))
       return 'wait';
@@ -84,17 +88,33 @@ export class Responses {
     return all.some(({ isGivenUp }) => isGivenUp) || (wasHit && all.length === 0);
   }
 
-  /** The message must offer both ways out. The user tries the newer copy first. */
-  #toBehind(message: string, named: readonly string[]): Response {
-    const [, command, volume = ''] =
-      /swarmctl (volume promote|backup restore) ([\w.-]*\w)/.exec(message) ?? [];
-    const host = /swarmctl volume adopt (n\d|worker-\d)[^/]*\//.exec(message)?.[1];
-    if (!host || !named.includes(volume) || !this.#rewinds.volumes.has(volume)) return undefined;
+  /** The message must offer both ways out, if there is a newer copy. The user tries that first. */
+  #toBehind(message: string, named: readonly string[], copies: readonly Copy[]): Response {
+    const [, node = '', volume = ''] =
+      /is behind.*?swarmctl volume adopt (n\d|worker-\d)[^/]*\/([\w.-]*\w)/.exec(message) ?? [];
+    if (!named.includes(volume) || !this.#rewinds.volumes.has(volume)) return undefined;
+    const host = node.replace('worker-', 'n');
+    const command = ['volume promote', 'backup restore'].find((one) =>
+      message.includes(`swarmctl ${one} ${volume}`),
+    );
+    if (!command) {
+      // Recovered managers may know nothing of the policy.
+      const isOmitted = !this.#hasRecovered && hasNewerSnapshot(host, volume, copies);
+      return isOmitted ? undefined : { kind: 'adopt', volume, host };
+    }
     const polls = this.#behind.get(volume) ?? 0;
     this.#behind.set(volume, polls + 1);
     if (polls === 0)
       return { kind: command === 'volume promote' ? 'promote' : 'restore-volume', volume };
     if (polls < POLLS_BEFORE_ADOPTION) return undefined;
-    return { kind: 'adopt', volume, host: host.replace('worker-', 'n') };
+    return { kind: 'adopt', volume, host };
   }
+}
+
+function hasNewerSnapshot(host: string, volume: string, copies: readonly Copy[]): boolean {
+  const own = copies.filter((copy) => copy.volume === volume);
+  const home = own.find((copy) => copy.kind === 'volume' && copy.host === host);
+  return own.some(
+    (copy) => copy.kind !== 'volume' && copy.origin === home?.origin && !contains(home, copy),
+  );
 }

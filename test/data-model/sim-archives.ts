@@ -58,6 +58,7 @@ export class SimArchives {
     const keptAs = keptName(volume, `import-${++this.#imports}`);
     const copy = { name: volume, labels, keptAs, data: this.#cluster.restic.onInstall(data) };
     await installCopies(disk, [{ ...copy, source: { kind: 'backup' } }]);
+    await worker.flushVolumes();
     return keptAs;
   }
 }

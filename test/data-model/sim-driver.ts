@@ -1,6 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import { inspectHomes } from '../../manager/index.ts';
 import { withReplicas } from '../../manager/model/autoscale.ts';
+import { nameOf } from '../../manager/model/specs.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import { isUnfinished } from '../../manager/model/volumes/restores.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
@@ -91,11 +92,7 @@ export class SimDriver implements Driver {
         .map(({ id, spec }) => ({
           name: spec?.annotations?.name ?? '',
           replicas: spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : 1,
-          reasons: tx
-            .find('task', { serviceId: id })
-            .filter(({ desiredState }) => desiredState <= TaskState.COMPLETE)
-            .flatMap(({ status }) => status?.err || [])
-            .join('; '),
+          reasons: reasonsOf(tx, id).join('; '),
         })),
     );
   }
@@ -318,4 +315,18 @@ export class SimDriver implements Driver {
     if (await this.#cluster.world.until(condition, TIMEOUT_MS)) return;
     throw new Violation(`timed out waiting for ${what}`);
   }
+}
+
+/** A task may wait for a one-off job, which waits in turn. */
+function reasonsOf(tx: ReadTx, serviceId: string): string[] {
+  const errors = (id: string) =>
+    tx
+      .find('task', { serviceId: id })
+      .filter(({ desiredState }) => desiredState <= TaskState.COMPLETE)
+      .flatMap(({ status }) => status?.err || []);
+  const own = errors(serviceId);
+  const jobs = [...tx.all('service')].filter(
+    ({ oneOff, spec }) => oneOff && own.some((error) => error.includes(nameOf(spec))),
+  );
+  return [...own, ...jobs.flatMap(({ id }) => errors(id))];
 }

@@ -70,11 +70,12 @@ export class SimStandbys {
       list: (nodeId) =>
         this.#call(caller, 'list', nodeId, (worker) => [...this.on(worker).values()]),
       inspect: (nodeId, name) =>
-        this.#call(caller, 'inspect', nodeId, async ({ engine }) => {
-          const { disk } = engine.volumes;
+        this.#call(caller, 'inspect', nodeId, async (worker) => {
+          const { disk } = worker.engine.volumes;
           if (await disk.stamps.verify(name))
             await disk.stamps.noteSize(name, sizeOfLog(disk.contents.get(name)));
           const stamp = disk.stampOf(name);
+          await worker.flushVolumes();
           return stamp && dataVersionOf(stamp);
         }),
       promote: (promotion) =>

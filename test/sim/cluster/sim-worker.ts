@@ -121,6 +121,11 @@ export class SimWorker {
     await this.#agent?.flushVolumes();
   }
 
+  /** Resolves once the managers know the stamps. */
+  async flushVolumes(): Promise<void> {
+    await this.#agent?.flushVolumes();
+  }
+
   /** `volume rm` */
   async removeVolume(name: string): Promise<void> {
     const { disk } = this.engine.volumes;
