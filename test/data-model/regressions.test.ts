@@ -254,3 +254,14 @@ scenario('managers from the middle of a disaster recovery offer the restored vol
   { kind: 'backup', delayMs: 8_000 },
   { kind: 'recover' },
 ]);
+
+scenario('managers from the middle of a promotion do not undo it while the new home is down', [
+  deploy([DB]),
+  { kind: 'standby', volume: 'app_vol' },
+  { kind: 'power-off', host: HOME, delayMs: 6_000 },
+  { kind: 'promote', volume: 'app_vol', delayMs: 50 },
+  { kind: 'backup' },
+  { kind: 'power-off', host: HOME, delayMs: 300 },
+  { kind: 'recover' },
+  { kind: 'power-on', host: { isEarliest: true }, delayMs: 12_000 },
+]);

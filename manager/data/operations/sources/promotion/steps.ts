@@ -119,7 +119,10 @@ export function abandonPromotion(tx: WriteTx, ref: Ref, error: string, now: numb
     // The home may have joined again, under another node ID.
     const from = tx.get('claim', claimId(part.fromNodeId, volume)) ?? claim;
     const isHome = from && !from.isMissing && from.stamp?.id === copy?.dataId;
-    if (phase === Phase.PROMOTING && isHome && (from === claim || isReported(tx, part))) {
+    // A restored store may have missed the completion, and tasks may have written to the promoted copy.
+    const mayHaveCompleted = tx.get('node', part.toNodeId)?.predatesRestore;
+    const isUndecided = phase === Phase.PROMOTING && !mayHaveCompleted;
+    if (isUndecided && isHome && (from === claim || isReported(tx, part))) {
       restamp(tx, from.id, { generation: generation + 1, state: State.ACTIVE, transfer: '' });
       reconcileData(tx, from.id, now);
     }
