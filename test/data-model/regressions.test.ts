@@ -256,6 +256,8 @@ scenario('managers from the middle of a disaster recovery offer the restored vol
 ]);
 
 scenario('managers from the middle of a promotion do not undo it while the new home is down', [
+  // A new standby copy there would reveal the promotion.
+  { kind: 'pause', host: 'n3', delayMs: 300 },
   deploy([DB]),
   { kind: 'standby', volume: 'app_vol' },
   { kind: 'power-off', host: HOME, delayMs: 6_000 },
