@@ -13,6 +13,7 @@ import { nodeName } from '../../model/node-name.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { requirePort } from '../operations/node-calls.ts';
 import { currentSnapshot } from './backup-plan.ts';
+import { damageError, damageIn, recordDamage } from './damage.ts';
 import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
 import { endRun, isBackup, namesOf } from './records.ts';
@@ -50,16 +51,20 @@ export async function runBackup(session: RunSession): Promise<void> {
       const stateRunIds =
         stored.length > 0 ? queueStateBackups(tx, run, session.components.random) : [];
       const done = { ...run, bytes: run.totalBytes, stateRunIds, ...result };
-      if (error) {
-        endRun(tx, done, { phase: Phase.FAILED, error }, now);
+      const failure = error || damageError(tx, run.target);
+      if (failure) {
+        endRun(tx, done, { phase: Phase.FAILED, error: failure }, now);
         return undefined;
       }
       recordSuccess(tx, run, now);
       return pruneOrEnd(tx, done, now);
     });
     await prune(session, expiry);
-  } catch (error) {
-    await session.end(Phase.FAILED, session.describe(error));
+  } catch (cause) {
+    const error = session.describe(cause);
+    await session.write((tx, run, now) =>
+      endRun(tx, { ...run, ...damageIn(tx, cause) }, { phase: Phase.FAILED, error }, now),
+    );
   }
 }
 
@@ -163,22 +168,26 @@ function recordSuccess(tx: WriteTx, run: BackupRun, now: number): void {
   }
 }
 
-/** The backup is stored, so a failure here is only a warning. */
+/** The backup is stored, so a failure here is only a warning, unless it shows damage. */
 async function prune(session: RunSession, first: GroupExpiry | undefined): Promise<void> {
   for (let next = first; next; ) {
     const { since: _, ...due } = next;
     const expiry: Expiry = { ...due, clusterId: session.clusterId };
-    const { kept, error } = await session
+    const { kept, error, cause } = await session
       .callTarget((target, options) => session.executor.expire(target, expiry, options))
       .then(
-        (found) => ({ kept: found, error: '' }),
-        (cause) => ({ kept: undefined, error: session.describe(cause) }),
+        (found) => ({ kept: found, error: '', cause: undefined }),
+        (cause) => ({ kept: undefined, error: session.describe(cause), cause }),
       );
     next = await session.write((tx, run, now) => {
       recordExpiry(tx, run.target, expiry, error);
       if (kept) recordKept(tx, run.target, expiry.volumes, kept);
       if (!error) return pruneOrEnd(tx, run, now);
-      const warnings = [...run.warnings, `old backups were not removed: ${error}`];
+      const damage = damageIn(tx, cause);
+      if (damage.foundDamage) recordDamage(tx, { ...run, ...damage }, error, now);
+      const failure = damageError(tx, run.target);
+      if (failure) return void endRun(tx, run, { phase: Phase.FAILED, error: failure }, now);
+      const warnings = [...run.warnings, `failed to clean up old backups: ${error}`];
       endRun(tx, { ...run, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
       return undefined;
     });

@@ -113,13 +113,13 @@ function seriesProblems(
     });
   }
   if (pruneError && keep) {
-    const summary = `old backups of ${subject} were not removed from ${target}`;
+    const summary = `the cleanup of old backups of ${subject} on ${target} failed`;
     found.push(
       problem(
         'backup-prune-failed',
         summary,
         pruneError,
-        'Fix the cause. The next backup removes them.',
+        'Fix the cause. The next backup repeats it.',
       ),
     );
   }

@@ -95,7 +95,9 @@ function recordVerification(tx: WriteTx, run: BackupRun): void {
   const target = targetNamed(tx, run.target);
   if (!target || run.phase === Phase.CANCELLED) return;
   if (target.failedVerification?.readsData && !run.readsData) return;
-  const failedVerification = run.phase === Phase.FAILED ? run : undefined;
+  // An unreachable target is still damaged.
+  const foundDamage = run.foundDamage ?? target.failedVerification?.foundDamage;
+  const failedVerification = run.phase === Phase.FAILED ? { ...run, foundDamage } : undefined;
   if (failedVerification !== target.failedVerification)
     tx.update('backupTarget', { ...target, failedVerification });
 }

@@ -48,7 +48,8 @@ describe('the backup commands', { skip: noLab }, () => {
     must(
       commandsOf(GUIDE, text)
         .join('\n')
-        .replace(/s3:\S+/g, s3.address),
+        .replace(/s3:\S+/g, s3.address)
+        .replace('CLUSTER_ID', () => "$(swarmctl info --format '{{.Swarm.Cluster.ID}}')"),
     );
   const fileOf = (volume: string) => lab.stateFile(WORKER, `volumes/${volume}/_data/file`);
   const contentOf = (volume: string) => readFile(fileOf(volume), 'utf8');

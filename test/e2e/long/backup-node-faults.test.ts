@@ -63,7 +63,7 @@ describe('a node fails during a transfer', { skip: noLab }, () => {
   test('the stale lock prevents only pruning, which is an alert', async () => {
     await subject.must('volume update --backup-keep last=1 db_a');
     const { code, stderr } = await subject.attempt('backup run db_a');
-    assert.match(stderr, /old backups were not removed: .*locked.*worker-1/);
+    assert.match(stderr, /failed to clean up old backups: .*locked.*worker-1/);
     assert.equal(code, 0);
     await converges(async () => {
       const alerts = await subject.must('alert ls');

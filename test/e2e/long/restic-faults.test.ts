@@ -128,6 +128,30 @@ test('faults on a node', AS_ROOT, async (t) => {
   });
 });
 
+test(
+  'a lost pack stops retention before the last restorable backup expires',
+  AS_ROOT,
+  async (t) => {
+    const address = await tempDir(t);
+    const target = targetAt({ address });
+    const node = await rig(t);
+    await node.executor.prepare(target, signal);
+    const packs = () =>
+      fs
+        .readdirSync(join(address, 'data'), { recursive: true, encoding: 'utf8' })
+        .filter((path) => path.includes('/'));
+    await node.write('db', 'first');
+    await node.backUp(target, ['db']);
+    const before = packs();
+    await node.write('db', randomBytes(MIB));
+    await node.backUp(target, ['db']);
+    for (const pack of packs()) if (!before.includes(pack)) fs.rmSync(join(address, 'data', pack));
+    const expiry = { clusterId: 'c', volumes: ['db'], keep: Retention.fromPartial({ last: 1 }) };
+    await assert.rejects(node.executor.expire(target, expiry, OPTIONS), { code: 'SWM_DAMAGED' });
+    assert.equal(fs.readdirSync(join(address, 'snapshots')).length, 2);
+  },
+);
+
 test('faults of a server', AS_ROOT, async (t) => {
   let speed = 1;
   const clock: Clock = {

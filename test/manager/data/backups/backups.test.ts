@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sleep } from '../../../../common/async/clock.ts';
+import { SwarmError } from '../../../../common/errors.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
 import { namesOf } from '../../../../manager/data/backups/records.ts';
 import { isUnfinished } from '../../../../manager/model/volumes/restores.ts';
@@ -187,4 +188,16 @@ test("the history is bounded, and scheduled runs do not evict a user's", async (
     [bench.runs().length, run().phase],
     [BACKUP_RUN_LIMITS.records.max, Phase.COMPLETED],
   );
+});
+
+test('a backup to a damaged target fails, and expires nothing until a verification passes', async (t) => {
+  const bench = await backupBench(t);
+  const { executor } = bench;
+  await bench.protect({ keep: { last: 1 } });
+  executor.steps.expire = () => Promise.reject(new SwarmError('SWM_DAMAGED', 'a pack is missing'));
+  for (const _ of [1, 2]) assert.match((await bench.backUp())().error, /may not be restorable/);
+  assert.equal(executor.callsOf('expire').length, 1);
+  executor.steps = {};
+  await bench.verify();
+  assert.equal((await bench.backUp())().error, '');
 });

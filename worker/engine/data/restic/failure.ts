@@ -121,8 +121,10 @@ const BY_MESSAGE: readonly (readonly [Failure, RegExp])[] = [
   ['unavailable', TRANSIENT],
   [
     'damaged',
-    /contains errors|ciphertext verif|decrypting blob|invalid data|not found in (index|repo)/,
+    /contains errors|ciphertext verif|decrypting blob|invalid data|not found in (index|repo)|packs from index missing|index is not complete|size does not match/,
   ],
+  // The index lists a pack that the target has lost.
+  ['damaged', /(?<!Save\()<data\/\w+>.*(no such file|not exist)/],
 ];
 const PERMANENT: readonly Failure[] = ['targetFull', 'diskFull', 'certificate', 'denied'];
 const LOST_SNAPSHOT =

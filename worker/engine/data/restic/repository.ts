@@ -4,6 +4,7 @@ import { PassThrough } from 'node:stream';
 import { onAbort } from '../../../../common/async/abort.ts';
 import type { Expiry } from '../../../../common/backups/jobs.ts';
 import type { BackupTags, StoredBackup } from '../../../../common/backups/stored-backup.ts';
+import { isSwarmError, SwarmError } from '../../../../common/errors.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
 import type { KeptCopy } from '../../../../proto/gen/swarm/volumes.ts';
@@ -188,11 +189,22 @@ export class Repository {
     const { expired, kept } = reviewBackups(catalog, expiry, nowMs);
     const ids = expired.slice(0, RESTIC_LIMITS.expired.max).map(({ id }) => id);
     if (ids.length === 0) return kept;
+    // A backup reuses whatever the index lists, so the newer ones are whole only if no pack is lost.
+    if (ids.some((id) => !expiry.named?.includes(id)))
+      await this.run(transfer(['prune', '--dry-run'], options));
     // Not `forget --prune`, which also deletes the data of a snapshot that it failed to remove.
     const warnings = await this.run(transfer(['forget', ...ids], options));
     if (warnings.some((warning) => warning.startsWith('unable to remove')))
       throw errorOf(this.#access, warnings);
-    await this.run(transfer(['prune'], options));
+    await this.run(transfer(['prune'], options)).catch((error: unknown) => {
+      if (!isSwarmError(error) || options.signal.aborted) throw error;
+      // Removing damaged backups is a step of a repair.
+      if (expiry.named && isFailure(error, 'damaged')) return;
+      const { code, hint, message } = error;
+      throw new SwarmError(code, `they are removed, but their space is not freed: ${message}`, {
+        hint,
+      });
+    });
     return kept;
   }
 

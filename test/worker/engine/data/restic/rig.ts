@@ -8,7 +8,7 @@ import type { TestContext } from 'node:test';
 import { pino } from 'pino';
 import { type Clock, systemClock } from '../../../../../common/async/clock.ts';
 import type { RestoreJob } from '../../../../../common/backups/jobs.ts';
-import type { JobOptions } from '../../../../../common/backups/snapshot.ts';
+import type { JobOptions, SnapshotVolume } from '../../../../../common/backups/snapshot.ts';
 import type { BackupTags, StoredBackup } from '../../../../../common/backups/stored-backup.ts';
 import { systemRandom } from '../../../../../common/random.ts';
 import { ignoringErrors } from '../../../../../common/system-errors.ts';
@@ -149,12 +149,14 @@ export async function rig(t: TestContext, init: { dir?: string; clock?: Clock } 
 /** Without writers, a volume is its own snapshot. */
 function inPlace(volumes: Volumes): BackupJobsComponents['snapshots'] {
   return {
-    use({ id, volumes: sources }, _purpose, options, action) {
-      const described = sources.flatMap(({ name }) => {
+    async use({ id, volumes: sources }, _purpose, options, action) {
+      const described: SnapshotVolume[] = [];
+      for (const { name } of sources) {
         const { labels, mountpoint } = volumes.inspect(name);
-        const stamp = volumes.stamps.get(name);
-        return stamp ? { name, labels, stamp, ...summarize(mountpoint) } : [];
-      });
+        const size = summarize(mountpoint);
+        const stamp = await volumes.stamps.countSnapshot(name, size, Date.now());
+        if (stamp) described.push({ name, labels, stamp, ...size });
+      }
       const dirOf = (name: string) => volumes.directoryOf(name);
       return action({ id, pausedMs: 0, volumes: described }, dirOf, options.signal);
     },
