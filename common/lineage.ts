@@ -108,3 +108,10 @@ export function withSnapshot(
     takenAtMs: Math.floor(takenAtMs),
   };
 }
+
+/** Whether a deletion may be under way, whose end would show a loss. */
+export function isShrinking(now: DataSize, before: DataSize): boolean {
+  return (
+    (now.files <= before.files * 0.99 && now.files < before.files) || now.bytes < before.bytes * 0.9
+  );
+}

@@ -114,6 +114,7 @@ export type {
   StandbyRef,
   StandbySync,
   StoredStandby,
+  SyncResult,
 } from './data/standby/copier.ts';
 export { scaleLimitOf } from './findings/autoscale-findings.ts';
 export { failedRelease } from './findings/canary-findings.ts';

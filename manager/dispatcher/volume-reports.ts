@@ -111,7 +111,7 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
     const expected = stored && expectedAfter(tx, stored, nodeId, stamp);
     if (stored)
       tx.update('claim', {
-        ...withReported(stored, stamp),
+        ...withReported(tx, stored, stamp),
         expected,
       });
     else tx.create('claim', VolumeClaim.fromPartial({ id, volume: name, nodeId, stamp }));
@@ -122,17 +122,22 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
 }
 
 /** The disk outranks the store: a desired stamp is dropped unless the node has yet to apply it. */
-function withReported(claim: VolumeClaim, stamp: VolumeStamp): VolumeClaim {
+function withReported(tx: ReadTx, claim: VolumeClaim, stamp: VolumeStamp): VolumeClaim {
   const desired = changedStamp(stamp, { expected: claim.stamp, desired: claim.desiredStamp });
   const isOtherData = claim.stamp && ![claim.stamp.id, stampOf(claim)?.id].includes(stamp.id);
   const isForeign =
     claim.owners.length > 0 && !stamp.users.some((user) => includesOwner(claim.owners, user));
+  // An older disk image can have a deleted volume of the same slot. Only a restored store may be the older one.
+  const wasPinned = claim.stamp?.users.some(
+    (user) => user.isPinned && includesOwner(claim.owners, user),
+  );
+  const isOfPredecessor = Boolean(wasPinned) && !tx.get('node', claim.nodeId)?.predatesRestore;
   return {
     ...claim,
     ...(isOtherData && { formerOwners: [], isReleased: false }),
     stamp,
     desiredStamp: desired === stamp ? undefined : desired,
     isMissing: false,
-    isReplaced: isForeign && (isOtherData || claim.isReplaced),
+    isReplaced: (isForeign || isOfPredecessor) && (isOtherData || claim.isReplaced),
   };
 }

@@ -1,7 +1,9 @@
 // Volumes that were emptied, and copies that stay until a user decides.
 
+import { humanSize } from '../../common/docker/units.ts';
 import type { Finding } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
+import { NO_SIZE } from '../../common/lineage.ts';
 import { plural } from '../../common/text.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { KeptCopy_Reason as Reason } from '../../proto/gen/swarm/volumes.ts';
@@ -73,11 +75,24 @@ function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
   const { standby, acceptedLoss } = tx.get('protection', volume) ?? {};
   if (copyState(home) !== 'current' || stamp?.lineage?.lastFull === acceptedLoss) return undefined;
   const [[kept], backup] = [fullVolumesOf(tx, home), fullBackupOf(tx, home)];
-  const remedies = [
-    kept && importCommand(tx, kept, home),
-    !kept && isEmptiedSince(tx, home, standby?.copy) && `swarmctl volume promote ${volume}`,
-    backup && `swarmctl backup restore --backup ${backup.slice(0, 8)} ${volume}`,
-  ].flatMap((command) => (command ? `"${command}"` : []));
+  const copies = [
+    kept && { ...kept.stamp?.kept?.version, command: importCommand(tx, kept, home) },
+    !kept &&
+      isEmptiedSince(tx, home, standby?.copy) && {
+        ...standby?.copy,
+        command: `swarmctl volume promote ${volume}`,
+      },
+    backup && {
+      ...backup.version,
+      command: `swarmctl backup restore --backup ${backup.backupId.slice(0, 8)} ${volume}`,
+    },
+  ];
+  // A copy may be from the middle of the deletion, so the user sees what each has.
+  const remedies = copies
+    .flatMap((copy) => (copy ? { command: copy.command, ...NO_SIZE, ...copy.lineage?.size } : []))
+    .map(
+      ({ command, files, bytes }) => `"${command}" (${plural(files, 'file')}, ${humanSize(bytes)})`,
+    );
   if (remedies.length === 0) return undefined;
   return {
     kind: 'volume-emptied',
@@ -90,6 +105,8 @@ function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
 
 function diverged(tx: ReadTx, claim: VolumeClaim): Problem | undefined {
   const current = currentCopyOf(tx, claim);
+  // Without a snapshot there was no promotion or restore, and a user has chosen between both copies.
+  if (!claim.stamp?.lineage && !tx.get('protection', claim.volume)) return undefined;
   // Only its node can confirm the writes, and it may never return.
   if (!current || claim.desiredStamp || isOnLostNode(tx, claim) || !hasOwnWrites(claim, current))
     return undefined;

@@ -7,7 +7,7 @@ import type { StandbyStatus } from '../../proto/gen/swarm/protection.ts';
 import { nodeName } from '../model/node-name.ts';
 import { isDown } from '../model/nodes.ts';
 import { usesOf } from '../model/volumes/claims.ts';
-import { copyState, isOnLostNode, isRewound } from '../model/volumes/copy-state.ts';
+import { copyState, isOnLostNode } from '../model/volumes/copy-state.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { claimName } from '../model/volumes/resolve-claim.ts';
 import { membersOf } from '../model/volumes/snapshot-group.ts';
@@ -104,7 +104,7 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
   const start = isDown(tx.get('node', copy.nodeId)) ? `, start ${node} and run` : '';
   const { claim } = home;
   const isInUse =
-    claim && !isOnLostNode(tx, claim) && (copyState(claim) === 'current' || isRewound(claim));
+    claim && !isOnLostNode(tx, claim) && !claim.isMissing && copyState(claim) !== 'stale';
   const keep = isInUse
     ? ` To keep the home's data instead: "swarmctl volume adopt ${claimName(tx, claim)}".`
     : '';

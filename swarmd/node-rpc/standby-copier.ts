@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { safeVersion } from '../../common/backups/safe-version.ts';
-import type { JobOptions, JobProgress, SnapshotResult } from '../../common/backups/snapshot.ts';
+import type { JobOptions, JobProgress } from '../../common/backups/snapshot.ts';
 import { safeCount } from '../../common/safe-count.ts';
 import type {
   Discarded,
@@ -10,6 +10,7 @@ import type {
   StandbyCopier,
   StandbySync,
   StoredStandby,
+  SyncResult,
 } from '../../manager/index.ts';
 import type { DataVersion } from '../../proto/gen/swarm/volumes.ts';
 import type { SnapshotOffer } from '../../worker/index.ts';
@@ -33,14 +34,11 @@ export class NodeStandbyCopier implements StandbyCopier {
     this.#nodes = nodes;
   }
 
-  sync(
-    request: StandbySync,
-    { onProgress, signal }: JobOptions,
-  ): Promise<SnapshotResult & { sentBytes: number }> {
-    const { snapshot, takenAtMs, toNodeId } = request;
+  sync(request: StandbySync, { onProgress, signal }: JobOptions): Promise<SyncResult> {
+    const { mayDefer, snapshot, takenAtMs, toNodeId } = request;
     // The nodes must tell two calls apart, even if they name the same snapshot.
     const id = randomUUID();
-    const sync = { id, snapshotId: snapshot.id, volumes: snapshot.volumes, takenAtMs };
+    const sync = { id, snapshotId: snapshot.id, volumes: snapshot.volumes, takenAtMs, mayDefer };
     const held = { ...request, snapshot: { ...snapshot, id } };
     let last: JobProgress = { step: 'snapshot', bytes: 0, totalBytes: 0 };
     const report: OnProgress = (progress) => {
@@ -65,9 +63,11 @@ export class NodeStandbyCopier implements StandbyCopier {
         const onBytes = (bytes: number) =>
           report({ step: 'transfer', bytes: Math.min(done + bytes, totalBytes), totalBytes });
         onBytes(0);
-        const changed = await onTarget<string[]>({ step: 'admit', sync, offer });
+        const changed = await onTarget<string[] | 'deferred'>({ step: 'admit', sync, offer });
+        const isDeferred = changed === 'deferred';
         for (const { bytes, name } of volumes) {
-          if (changed.includes(name)) sentBytes += await this.#pass(call, held, name, onBytes);
+          if (!isDeferred && changed.includes(name))
+            sentBytes += await this.#pass(call, held, name, onBytes);
           done += bytes;
         }
         return {
@@ -75,9 +75,10 @@ export class NodeStandbyCopier implements StandbyCopier {
           pausedMs: safeCount(Math.ceil(offer.pausedMs)),
           volumes,
           sentBytes,
+          isDeferred,
         };
       });
-      await onTarget({ step: 'commit', sync });
+      if (!result.isDeferred) await onTarget({ step: 'commit', sync });
       return result;
     });
   }

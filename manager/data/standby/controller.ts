@@ -26,6 +26,8 @@ import { errorText } from './status.ts';
 import { runSync } from './sync.ts';
 
 const CLEANUP_RETRY_MS = 60_000;
+/** How long a shrinking volume may hold back its standby copy. Less than the margin of the overdue alert. */
+const DEFERRAL_MAX_MS = 50_000;
 
 /** Has exclusive use of its volumes. */
 interface Job {
@@ -182,9 +184,13 @@ export class StandbyController implements Controller {
   #syncJob(volume: string, sync: Sync): Job {
     const { volumes } = sync.group;
     const run = async (context: JobContext) => {
+      const now = () => context.clock.monotonic();
+      const since = this.#memoryOf(volume).deferred?.since ?? now();
       const outcome = await this.#syncing.runAbortable(context.signal, () =>
-        runSync(context, sync),
+        runSync(context, sync, now() - since < DEFERRAL_MAX_MS),
       );
+      for (const name of volumes)
+        this.#memoryOf(name).deferred = outcome === 'deferred' ? { since, at: now() } : undefined;
       for (const { failedAt } of volumes.map((name) => this.#memoryOf(name))) {
         if (outcome === 'target-unusable') failedAt.set(sync.toNodeId, context.clock.monotonic());
         if (outcome === 'updated') failedAt.delete(sync.toNodeId);

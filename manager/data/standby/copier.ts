@@ -22,6 +22,8 @@ export interface StandbySync {
   readonly toNodeId: string;
   /** By the leader's clock, before the snapshot. */
   readonly takenAtMs: number;
+  /** The target may leave its copies as they are while a volume keeps shrinking. */
+  readonly mayDefer?: boolean;
 }
 
 /** A complete standby copy, as its node's disk has it. */
@@ -31,6 +33,11 @@ export interface StoredStandby extends CopyVersion {
   readonly takenAtMs: number;
 
   readonly bytes: number;
+}
+
+export interface SyncResult extends SnapshotResult {
+  readonly sentBytes: number;
+  readonly isDeferred?: boolean;
 }
 
 export interface Promotion extends StandbyRef {
@@ -51,7 +58,7 @@ export interface StandbyCopier {
    * Snapshots the source, and sends what differs from the target's standby copies. Those advance
    * together or not at all, also across a power loss. A new call for a volume cancels a running one.
    */
-  sync(sync: StandbySync, options: JobOptions): Promise<SnapshotResult & { sentBytes: number }>;
+  sync(sync: StandbySync, options: JobOptions): Promise<SyncResult>;
   /** A failover can leave the store one snapshot behind this. */
   list(nodeId: string, signal: AbortSignal): Promise<StoredStandby[]>;
   /**

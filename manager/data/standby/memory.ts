@@ -4,6 +4,8 @@ export interface VolumeMemory {
   readonly failedAt: Map<string, number>;
   /** Since when the copy's node has been down or ineligible. */
   unfitSince?: number | undefined;
+  /** Of the first and the last update in a row that its target deferred. */
+  deferred?: { readonly since: number; readonly at: number } | undefined;
   /** Set after a cleanup that left something behind. */
   cleanupAt?: number | undefined;
   /** The `surveyKey` of the last survey since the home was lost. */

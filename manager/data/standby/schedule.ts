@@ -24,6 +24,8 @@ import { chooseTarget, currentNodes, unfitness } from './target.ts';
 const RETRY = { initialMs: 2_000, maxMs: 15 * 60_000 };
 /** A node gets three intervals to return, within these bounds, since a new copy costs a full transfer. */
 const GRACE_MS = { min: 30_000, max: 10 * 60_000 };
+/** After an update that was deferred because the volume is shrinking. */
+const DEFERRED_MS = 5_000;
 const AVOID_MS = 6 * 3_600_000;
 /** Eligibility also depends on the nodes' tasks, which the controller does not watch. */
 const RECHECK_MS = 15_000;
@@ -60,7 +62,9 @@ export function nextSync(
   const target = targetOf(tx, group, everyMs, memory, clock.monotonic());
   if (typeof target !== 'string') return target;
   if (!hasReported(tx, target)) return { kind: 'wait', ms: RECHECK_MS };
-  const ms = dueIn(tx, source, target, everyMs, clock.now());
+  const deferredMs =
+    (memory.deferred?.at ?? -Infinity) + Math.min(everyMs, DEFERRED_MS) - clock.monotonic();
+  const ms = Math.max(dueIn(tx, source, target, everyMs, clock.now()), deferredMs);
   if (ms <= 0) return { kind: 'sync', group, request, toNodeId: target };
   return { kind: 'wait', ms: memory.unfitSince === undefined ? ms : Math.min(ms, RECHECK_MS) };
 }

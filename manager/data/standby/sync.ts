@@ -16,12 +16,16 @@ import { listAfterKeeping, mustKeep } from './keep.ts';
 import { isStillWanted, type Sync } from './schedule.ts';
 import { addPlacement, copyFrom, errorText, NO_ERROR, placementOf } from './status.ts';
 
-export type SyncOutcome = 'updated' | 'failed' | 'target-unusable';
+export type SyncOutcome = 'updated' | 'deferred' | 'failed' | 'target-unusable';
 
 type Stored = ReadonlyMap<string, StoredStandby>;
 
 /** Rejects only if it was aborted, or the outcome could not be stored. */
-export async function runSync(context: JobContext, sync: Sync): Promise<SyncOutcome> {
+export async function runSync(
+  context: JobContext,
+  sync: Sync,
+  mayDefer: boolean,
+): Promise<SyncOutcome> {
   const { store, clock, random, logger, signal } = context;
   const { group, request, toNodeId } = sync;
   let isAtTarget = true;
@@ -35,6 +39,7 @@ export async function runSync(context: JobContext, sync: Sync): Promise<SyncOutc
       fromNodeId: group.nodeId,
       toNodeId,
       takenAtMs: Math.floor(clock.now()),
+      mayDefer,
     };
     const result = await callCopier(context, (copier, limit, progressed) => {
       const onProgress = ({ step }: JobProgress) => {
@@ -43,6 +48,7 @@ export async function runSync(context: JobContext, sync: Sync): Promise<SyncOutc
       };
       return copier.sync(call, { signal: limit, onProgress });
     });
+    if (result.isDeferred) return 'deferred';
     await store.update((tx) => complete(tx, sync, result, call.takenAtMs));
     return 'updated';
   } catch (error) {

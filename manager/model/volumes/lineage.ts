@@ -12,6 +12,7 @@ import {
 import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
   type DataVersion,
+  type KeptCopy,
   KeptCopy_Reason as Reason,
   VolumeStamp_State as State,
   type VolumeStamp,
@@ -87,12 +88,12 @@ export function fullVolumesOf(tx: ReadTx, home: VolumeClaim): VolumeClaim[] {
   );
 }
 
-/** The ID of the last full backup of what `home` has lost. */
-export function fullBackupOf(tx: ReadTx, home: VolumeClaim): string | undefined {
+/** The last full backup of what `home` has lost. */
+export function fullBackupOf(tx: ReadTx, home: VolumeClaim): KeptCopy | undefined {
   const { kept = [], last } = tx.get('protection', home.volume)?.backups ?? {};
   return [...kept.filter(({ reason }) => reason === Reason.EMPTIED), last].find((one) =>
     isEmptiedSince(tx, home, one?.version),
-  )?.backupId;
+  );
 }
 
 /** Whether a superseded copy has writes that `current` may lack. Until its node has looked, it may. */

@@ -6,7 +6,14 @@ import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
-import { copyState, isRewound } from './copy-state.ts';
+import {
+  copyState,
+  generationsOf,
+  highestGeneration,
+  isOnLostNode,
+  isRewound,
+} from './copy-state.ts';
+import { policiesOf } from './protection.ts';
 import { claimName } from './resolve-claim.ts';
 
 const NODES_SHOWN = 10;
@@ -41,7 +48,9 @@ export function unheardNode(tx: ReadTx, claim: VolumeClaim, node: Node): string 
 export function recoveryRemedy(tx: ReadTx, volume: string): string | undefined {
   const { standby, backups } = tx.get('protection', volume) ?? {};
   if (standby?.copy) return `use its standby copy with "swarmctl volume promote ${volume}"`;
-  return backups?.lastSuccessAt && `restore it with "swarmctl backup restore ${volume}"`;
+  // A restored store may not know of the latest backups.
+  const mayHaveBackup = backups?.lastSuccessAt ?? policiesOf(tx.get('protection', volume)).backup;
+  return mayHaveBackup && `restore it with "swarmctl backup restore ${volume}"`;
 }
 
 export function unusableCopy(
@@ -57,7 +66,13 @@ export function unusableCopy(
     ? 'restore its files'
     : (recoveryRemedy(tx, claim.volume) ?? `restore it with "swarmctl volume import ${copy}"`);
   if (claim.isMissing) {
-    const other = rival ? `use another copy with ${adopt}, or ` : '';
+    const [stale] = generationsOf(tx, claim)
+      .filter((one) => copyState(one) === 'stale' && !one.isReleased && !isOnLostNode(tx, one))
+      .sort((a, b) => highestGeneration(b) - highestGeneration(a));
+    const earlier = stale
+      ? `go back to an earlier copy with "swarmctl volume adopt ${claimName(tx, stale)}", or `
+      : '';
+    const other = rival ? `use another copy with ${adopt}, or ` : earlier;
     return `${data} is missing on ${node}: ${other}${restore}, ${release}`;
   }
   if (isRewound(claim)) {

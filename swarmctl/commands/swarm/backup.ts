@@ -66,7 +66,9 @@ export function describeBackup(manifest: BackupManifest): string[] {
   const { clusterId, nodeId, createdAt, index, objects } = manifest;
   const counts = Object.entries(objects)
     .filter(([kind, count]) => count > 0 && kind !== 'cluster')
-    .map(([kind, count]) => plural(count, kind));
+    .map(([kind, count]) =>
+      kind.endsWith('s') ? plural(count, `${kind} record`) : plural(count, kind),
+    );
   return [
     `cluster ${clusterId}, from manager ${nodeId} at ${createdAt} (log index ${index})`,
     counts.join(', '),

@@ -55,6 +55,15 @@ test('a downgraded home, which reports no lineage, is not behind', async (t) => 
   assert.equal(bench.places(), 'db.1@a');
 });
 
+test('a task does not run on the deleted predecessor that an older disk image has', async (t) => {
+  const bench = await protectedBench(t);
+  await bench.reportData({ id: 'deleted' });
+  await bench.reportData({ id: 'deleted', lineage: lineageAt(1) });
+  assert.ok(bench.states().includes('a missing'));
+  await bench.adopt('a');
+  assert.ok(!bench.states().includes('a missing'));
+});
+
 test('a home whose newer disk returns is current again', async (t) => {
   const bench = await protectedBench(t);
   await bench.reportData({ lineage: lineageAt(3) });

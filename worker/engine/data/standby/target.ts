@@ -2,6 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { SnapshotSource } from '../../../../common/backups/snapshot.ts';
 import { invalid } from '../../../../common/errors.ts';
+import { isShrinking } from '../../../../common/lineage.ts';
 import { machineFiles } from '../../../../common/storage/files.ts';
 import { errorCode } from '../../../../common/system-errors.ts';
 import type { KeptCopy_Reason } from '../../../../proto/gen/swarm/volumes.ts';
@@ -26,6 +27,8 @@ export interface SyncRef {
   readonly snapshotId: string;
   readonly volumes: readonly SnapshotSource[];
   readonly takenAtMs: number;
+  /** The leader repeats a deferred update soon. */
+  readonly mayDefer?: boolean | undefined;
 }
 
 /** One volume of the sync `id`. */
@@ -53,6 +56,8 @@ export class StandbyTarget {
   readonly #components: PromoteComponents;
   /** By volume. A restart or a later `begin` ends an update. */
   readonly #updates = new Map<string, Update>();
+  /** By volume: the size at which its last update was deferred. */
+  readonly #deferred = new Map<string, TreeSize>();
 
   constructor(components: PromoteComponents) {
     this.#components = components;
@@ -74,7 +79,11 @@ export class StandbyTarget {
   }
 
   /** Checks the disk space, and returns the volumes that need a pass. */
-  admit(sync: SyncRef, offers: readonly OfferedVolume[], signal: AbortSignal): Promise<string[]> {
+  admit(
+    sync: SyncRef,
+    offers: readonly OfferedVolume[],
+    signal: AbortSignal,
+  ): Promise<string[] | 'deferred'> {
     return this.#step(sync.id, namesOf(sync), signal, async (updates, stop) => {
       const needed: TreeSize[] = [];
       for (const update of updates) {
@@ -87,6 +96,8 @@ export class StandbyTarget {
         if (isUnchanged(update)) update.growth = NOTHING;
         else needed.push(await this.#estimate(offer, update.base, stop));
       }
+      if (sync.mayDefer && this.#defers(updates)) return 'deferred';
+      for (const name of namesOf(sync)) this.#deferred.delete(name);
       await this.#checkSpace(sync, needed, updates);
       return updates.filter((update) => !isUnchanged(update)).map(({ source }) => source.name);
     });
@@ -141,6 +152,16 @@ export class StandbyTarget {
 
   cancel(volumes: readonly string[]): void {
     for (const volume of volumes) this.#updates.delete(volume);
+  }
+
+  /** A deletion that spans several updates would wear the copy down before it counts as a loss. */
+  #defers(updates: readonly Update[]): boolean {
+    const shrinking = updates.filter(({ base, offer, source }) => {
+      const before = this.#deferred.get(source.name) ?? base;
+      return base && offer && before && !source.mayShrink && isShrinking(offer, before);
+    });
+    for (const { offer, source } of shrinking) this.#deferred.set(source.name, offer as TreeSize);
+    return shrinking.length > 0;
   }
 
   /** Only a snapshot that descends from the copy, or has the same files, may change it in place. */

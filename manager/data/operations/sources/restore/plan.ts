@@ -153,7 +153,7 @@ function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<
     homeCopies(tx, backup.volume),
     ({ stamp }) => stamp?.id === backup.version?.dataId,
   );
-  const full = home && fullBackupOf(tx, home);
+  const full = home && fullBackupOf(tx, home)?.backupId;
   if (full && !isEmptiedSince(tx, home, backup.version))
     yield `this backup of ${backup.volume} is from after it lost most of its files: the last full one is --backup ${full.slice(0, 8)}`;
   const owner = currentOwner(tx, name) ?? backup.stack;

@@ -102,3 +102,22 @@ test('a cleanup keeps a copy that its successor does not contain', AS_ROOT, asyn
   await copier.discard({ nodeId: 'b', volumes: ['data'], successor }, 'standby', signal);
   assert.deepEqual([kept(), await b.standbys.list()], [['EMPTIED 10 good'], []]);
 });
+
+test(
+  'a deletion that spans several updates leaves the whole copy, and a smaller one is followed',
+  AS_ROOT,
+  async (t) => {
+    const { a, fill, kept, sources, standbyTrees, sync, trees } = await filledPair(t);
+    const remove = (file: number) => {
+      fs.rmSync(pathOn(a, 'data', `${file}`), { force: true });
+      return sync(`${file}-${kept().length}`, sources(), true);
+    };
+    for (const file of [9, 8, 7, 6, 5, 4]) await remove(file);
+    assert.deepEqual(kept(), ['EMPTIED 10 good']);
+
+    fill(10);
+    await sync('refilled', sources(), true);
+    assert.deepEqual([(await remove(9)).isDeferred, (await remove(9)).isDeferred], [true, false]);
+    assert.deepEqual(await standbyTrees(), trees(a));
+  },
+);

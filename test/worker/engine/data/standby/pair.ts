@@ -43,10 +43,10 @@ export async function standbyPair(t: Cleanup, names: readonly string[], options:
     copier,
     faults,
     sources,
-    sync(id: string, volumes = sources()) {
+    sync(id: string, volumes = sources(), mayDefer = false) {
       const request = { id, volumes, maxPauseMs: 1, hooks: [] };
       return copier.sync(
-        { snapshot: request, fromNodeId: 'a', toNodeId: 'b', takenAtMs: 1 },
+        { snapshot: request, fromNodeId: 'a', toNodeId: 'b', takenAtMs: 1, mayDefer },
         { signal, onProgress: () => {} },
       );
     },
