@@ -1,6 +1,6 @@
 import { type Datasets, hostsOf } from './datasets.ts';
 import type { Copy } from './driver.ts';
-import { contains } from './forks.ts';
+import { contains, forkNumber } from './forks.ts';
 import type { Rewinds } from './rewinds.ts';
 import type { Operation } from './steps.ts';
 
@@ -67,9 +67,10 @@ export class Responses {
     if (named.includes(volume) && isAmbiguous(volume)) {
       const data = datasets.current(volume);
       const isLost = !data || data.isGivenUp;
-      const [host = isLost ? copiesOf(volume)[0]?.host : undefined] = data
-        ? hostsOf(data, copies)
-        : [];
+      // An import or a restore may have replaced the data with a fork that no task has opened yet.
+      const isFork = ({ origin }: Copy) => forkNumber(origin) > forkNumber(data?.origin ?? '');
+      const other = copiesOf(volume).find((copy) => isLost || isFork(copy));
+      const [host = other?.host] = data ? hostsOf(data, copies) : [];
       return host ? { kind: 'adopt', volume, host } : undefined;
     }
     const hosts = new Set(named.flatMap(copiesOf).map(({ host }) => host));
