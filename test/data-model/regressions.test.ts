@@ -267,3 +267,12 @@ scenario('managers from the middle of a promotion do not undo it while the new h
   { kind: 'recover' },
   { kind: 'power-on', host: { isEarliest: true }, delayMs: 12_000 },
 ]);
+
+scenario('a task waits when a disk image brings back the deleted predecessor of its volume', [
+  deploy([DB]),
+  { kind: 'image', host: HOME },
+  { kind: 'down' },
+  deploy([DB]),
+  { kind: 'back-up-volume', volume: 'app_vol' },
+  { kind: 'rewind', host: PREVIOUS, delayMs: 0 },
+]);
