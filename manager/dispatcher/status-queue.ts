@@ -4,7 +4,7 @@ import { isSameReport } from '../../common/task-status.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../model/cluster-level.ts';
-import { stateOf } from '../model/tasks.ts';
+import { hasEnded, stateOf } from '../model/tasks.ts';
 import { confirmClaims, withdrawClaims } from '../model/volumes/claim-lifecycle.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
@@ -129,6 +129,7 @@ function write(tx: WriteTx, { taskId, nodeId, status }: Report): void {
 function advances(task: Task, status: TaskStatus): boolean {
   const old = task.status;
   if (!old) return true;
-  if (status.state !== old.state) return status.state > old.state;
+  // A node that boots from an older disk image reports another end for the tasks that ran then.
+  if (status.state !== old.state) return status.state > old.state && !hasEnded(task);
   return !isSameReport(old, status) && status.state < TaskState.ORPHANED;
 }

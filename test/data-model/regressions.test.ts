@@ -197,6 +197,13 @@ scenario('a task waits while its home is behind its standby copy', [
   { kind: 'rewind', host: PREVIOUS, delayMs: 6_000 },
 ]);
 
+scenario('a rewound node does not change how a task has ended', [
+  deploy([DB]),
+  { kind: 'image', host: HOME },
+  { kind: 'update', service: DB.name, order: 'stop-first' },
+  { kind: 'rewind', host: PREVIOUS, delayMs: 0 },
+]);
+
 scenario('the backups of a new volume do not expire those of a deleted one with its name', [
   deploy([DB]),
   { kind: 'back-up-volume', volume: 'app_vol' },
