@@ -204,6 +204,16 @@ scenario('a rewound node does not change how a task has ended', [
   { kind: 'rewind', host: PREVIOUS, delayMs: 0 },
 ]);
 
+for (const delayMs of [0, 6_000]) {
+  scenario(`an image from before a task's start does not start it again after ${delayMs} ms`, [
+    { kind: 'activate', host: 'n1' },
+    { ...deploy([DB]), delayMs: 50 },
+    { kind: 'image', host: 'n1' },
+    { kind: 'standby', volume: 'app_vol' },
+    { kind: 'rewind', host: PREVIOUS, delayMs },
+  ]);
+}
+
 scenario('the backups of a new volume do not expire those of a deleted one with its name', [
   deploy([DB]),
   { kind: 'back-up-volume', volume: 'app_vol' },

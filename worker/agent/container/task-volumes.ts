@@ -11,6 +11,7 @@ import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
 import { checkActive } from '../../engine/volume/stamp-rules.ts';
+import { TemporaryError } from '../controller.ts';
 import {
   ownerOf,
   predatesSlotVolumes,
@@ -40,6 +41,8 @@ export class TaskVolumes {
   readonly #components: TaskVolumesComponents;
   /** By container: the end of a start in progress. */
   readonly #starting = new Map<string, Promise<unknown>>();
+  /** By ID: the pinned tasks that the last run stored and did not start. */
+  readonly #unstarted = new Map<string, Task>();
 
   constructor(components: TaskVolumesComponents) {
     this.#components = components;
@@ -109,6 +112,7 @@ export class TaskVolumes {
     signal: AbortSignal,
     start: () => Promise<unknown>,
   ): Promise<void> {
+    this.#checkUnstarted(task.id);
     const uses = usesOf(task, container);
     if (uses.length === 0 && container.mounts.length === 0) return void (await start());
     await this.#check(task, signal);
@@ -134,12 +138,16 @@ export class TaskVolumes {
   /** At the agent's start: catches up with containers that an earlier release or run started. */
   async recover(tasks: readonly Task[]): Promise<void> {
     const byId = new Map(tasks.map((task) => [task.id, task]));
+    for (const task of tasks)
+      if (task.volumePlacement?.volumes.some(({ isPinned }) => isPinned))
+        this.#unstarted.set(task.id, task);
     const newestFirst = this.#components.engine
       .list()
       .toSorted((a, b) => b.createdAt - a.createdAt);
     for (const container of newestFirst) {
       const task = byId.get(container.taskId);
       if (!task || container.state.status === 'created') continue;
+      this.#unstarted.delete(task.id);
       await this.record(task, container);
       if (isWanted(task) || hasProcess(container)) await this.#keepAnonymous(task, container);
     }
@@ -159,6 +167,18 @@ export class TaskVolumes {
       const usedId = task.volumePlacement?.volumes.find((one) => one.name === name)?.id;
       if (hasProcess(container) || !usedId || usedId === stamp.id) await stamps.use(use);
     }
+  }
+
+  /** The disk may be an image from before the task ran. Only the managers know whether it did. */
+  #checkUnstarted(id: string): void {
+    const [stored, assigned] = [this.#unstarted.get(id), this.#components.assignedTask(id)];
+    if (!stored) return;
+    if (assigned === stored) throw new TemporaryError('waiting for a manager to confirm the task');
+    if ((assigned?.status?.state ?? TaskState.NEW) >= TaskState.RUNNING) {
+      const message = `the task has run before, but the disk of ${this.#host()} has no record of it`;
+      throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+    }
+    this.#unstarted.delete(id);
   }
 
   /** Stamps bind sources, and creates the slot volumes that the image no longer declares. */
