@@ -26,7 +26,7 @@ for (const leader of ['0.2.0', 'current']) {
     AS_ROOT,
     async (t) => {
       const old: VolumeNode = {
-        ...(await (await released('test/worker/engine/data/transfer/nodes.js')).volumeNode(t)),
+        ...(await (await released('test/worker/engine/transfer/nodes.js')).volumeNode(t)),
         serveTransfer: (await released('swarmd/node-rpc/serve-transfer.js')).serveTransfer,
       };
       const nodes = { old, new: await volumeNode(t) };
