@@ -50,8 +50,13 @@ export function isBehind(home: CopyVersion, known: CopyVersion): boolean {
 export function wasEmptiedSince(later: CopyVersion, copy: CopyVersion): boolean {
   return (
     (later.lineage?.lastFull ?? 0) >= (copy.lineage?.snapshots ?? Infinity) &&
-    descends(later, copy) === 'yes'
+    grewOutOf(later, copy)
   );
+}
+
+/** Like `descends`, but also across a restore that gave the data a new ID. */
+export function grewOutOf(later: CopyVersion, copy: CopyVersion): boolean {
+  return descends({ ...later, dataId: copy.dataId }, copy) === 'yes';
 }
 
 /** Why `successor` may not take the place of `copy`; undefined if it may. */

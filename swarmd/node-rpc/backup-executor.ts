@@ -61,7 +61,15 @@ export class ResticExecutor implements BackupExecutor {
     const request = { step: 'backup', access: await nodeAccess(target), job } as const;
     const stored = await this.#call<StoredBackup[]>(nodeId, request, options);
     const group = snapshot.volumes.map(({ name }) => name);
-    const shared = { clusterId, snapshotId: snapshot.id, group, takenAtMs };
+    const { node, series } = job;
+    const shared = {
+      clusterId,
+      snapshotId: snapshot.id,
+      group,
+      takenAtMs,
+      ...(node && { node }),
+      ...(series && { series }),
+    };
     const owners = new Map(Object.entries(job.stacks));
     // The result is stored, so the node supplies only what the job cannot.
     return group.map((volume, at) => ({

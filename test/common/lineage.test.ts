@@ -71,6 +71,7 @@ test('a loss counts against the peak, so that small steps add up', () => {
   });
   assert.deepEqual(flags, [false, false, true, true]);
   assert.equal(wasEmptiedSince(next(version), version), false);
+  assert.equal(wasEmptiedSince({ ...version, dataId: 'recovered' }, full), true);
 });
 
 test('a clean shutdown that removes two of three files is no loss', () => {

@@ -153,7 +153,10 @@ export class LabDriver implements Driver {
         await this.#addTarget();
         return this.#install(operation.volume, 'backup', 'restore', '--yes', '--timeout=20s');
       case 'down':
-        return this.#manage('stack', 'down', '--volumes', '--yes', '-p', STACK);
+        return this.#manage('stack', 'down', '--volumes', '--yes', '-p', STACK).catch((error) => {
+          // It exits with 1 if a node that is down has a copy, although it has deleted the others.
+          if (!/\bDeleted \S+ on /.test(error.message)) throw error;
+        });
       case 'stop':
       case 'start':
         return this.#manage('stack', operation.kind, '-p', STACK, keyOf(operation.service));

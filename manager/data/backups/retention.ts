@@ -99,7 +99,15 @@ export function recordKept(
   all: readonly KeptCopy[],
 ): void {
   for (const series of seriesOfGroup(tx, target, volumes)) {
-    const kept = all
+    // An expiry does not see the backups of the cluster from which this one was recovered.
+    const { kept: before, last } = series.status;
+    const inherited = before.filter(
+      ({ reason, version, backupId }) =>
+        reason === Reason.EMPTIED &&
+        version?.dataId !== last?.version?.dataId &&
+        !all.some((one) => one.backupId === backupId),
+    );
+    const kept = [...all, ...inherited]
       .filter(({ volume }) => volume === series.volume)
       .sort((a, b) => b.reason - a.reason)
       .slice(0, VOLUME_RECORD_LIMITS.keptBackups.max);

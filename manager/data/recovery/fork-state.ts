@@ -17,6 +17,7 @@ import {
   UnrestoredVolume,
 } from '../../../proto/gen/swarm/objects.ts';
 import type { BackupPolicy, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
+import { ScheduleStatus } from '../../../proto/gen/swarm/protection.ts';
 import {
   StackRevision_State as RevisionState,
   type Stack,
@@ -24,6 +25,7 @@ import {
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
 import type { Meta } from '../../../proto/gen/swarm/types.ts';
+import { KeptCopy_Reason } from '../../../proto/gen/swarm/volumes.ts';
 import { generateJoinToken, parseJoinToken } from '../../ca/index.ts';
 import { nameOf } from '../../model/specs.ts';
 import { policiesOf } from '../../model/volumes/protection.ts';
@@ -166,7 +168,11 @@ function forkProtection(protection: VolumeProtection, { isRehearsal }: Fork): Vo
   const manual: BackupPolicy | undefined = backup && { ...backup, schedule: '' };
   const assigned =
     isRehearsal && manual ? { ...protection.assigned, backup: manual } : protection.assigned;
-  return { ...protection, assigned, standby: undefined, backups: undefined };
+  // The last full backup of an emptied volume is as important to the new cluster.
+  const { target, kept = [] } = protection.backups ?? {};
+  const full = kept.filter(({ reason }) => reason === KeptCopy_Reason.EMPTIED);
+  const backups = full.length > 0 ? ScheduleStatus.fromPartial({ target, kept: full }) : undefined;
+  return { ...protection, assigned, standby: undefined, backups };
 }
 
 export function isRollingOut({ state }: Stack): boolean {

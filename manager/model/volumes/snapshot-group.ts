@@ -43,7 +43,11 @@ export type SnapshotPlan =
 export function homeCopies(tx: ReadTx, volume: string): readonly VolumeClaim[] {
   return narrow(
     tx.find('claim', { volume }).filter(({ isReleased }) => !isReleased),
-    (claim) => claim.owners.some((owner) => pins(tx, owner, claim)),
+    // The stamp of a restored copy does not list the removed services that own it.
+    (claim) =>
+      claim.owners.some(
+        (owner) => pins(tx, owner, claim) || (claim.isRestored && !useOf(tx, owner, volume)),
+      ),
     ({ owners }) => owners.length > 0,
     (claim) => copyState(claim) !== 'stale',
     ({ isRestored }) => isRestored,

@@ -3,7 +3,7 @@
 import { keptName } from '../../../common/backups/kept-name.ts';
 import type { SnapshotSource } from '../../../common/backups/snapshot.ts';
 import { conflict, failedPrecondition } from '../../../common/errors.ts';
-import { dataVersionOf } from '../../../common/lineage.ts';
+import { dataVersionOf, hasLostMost } from '../../../common/lineage.ts';
 import {
   type KeptCopy,
   KeptCopy_Reason as Reason,
@@ -53,13 +53,15 @@ export async function installCopies(
   copies: readonly SimCopy[],
   beforeSwap?: (copy: SimCopy) => void,
 ): Promise<void> {
-  for (const { name, keptAs, source } of copies) {
+  for (const { name, keptAs, source, data: staged } of copies) {
     const [own, data = []] = [disk.stamps.get(name), disk.contents.get(name)];
-    if (isContained(name, own, source) || data.length === 0) continue;
+    const isAncestor = isContained(name, own, source);
+    if (data.length === 0 || (isAncestor && !hasLostMost(sizeOfLog(staged), sizeOfLog(data))))
+      continue;
     if (!keptAs) throw conflict(`volume ${name} is not empty`);
     await keep(disk, keptAs, data, {
       volume: name,
-      reason: Reason.DIVERGED,
+      reason: isAncestor ? Reason.EMPTIED : Reason.DIVERGED,
       version: own && dataVersionOf(own),
       backupId: '',
     });

@@ -1,3 +1,4 @@
+import { keptName } from '../../../common/backups/kept-name.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
 import type {
@@ -183,7 +184,9 @@ export class SimTransfers {
         stamp: sealed.stamp,
         content: contentOf(target, volume),
       } as const;
-      await installCopies(target.disk, [{ ...sealed, name: volume, source, keptAs: '' }]);
+      await installCopies(target.disk, [
+        { ...sealed, name: volume, source, keptAs: keptName(volume, transfer.id) },
+      ]);
     }
     Object.assign(staging, { exists: false, sealed: undefined, isInstalled: true });
   }

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { keptName } from '../../../common/backups/kept-name.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { conflict } from '../../../common/errors.ts';
-import { dataVersionOf } from '../../../common/lineage.ts';
+import { dataVersionOf, hasLostMost } from '../../../common/lineage.ts';
 import { syncDirectory } from '../../../common/storage/atomic-file.ts';
 import {
   type KeptCopy,
@@ -21,6 +21,8 @@ import type { StampEntry } from '../volume/stamp-rules.ts';
 import type { DeleteReason, VolumeInfo, VolumesApi } from '../volume/types.ts';
 import type { CopySource } from './install-rules.ts';
 import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';
+import { dataPath } from './transfer/staged-index.ts';
+import { runOperation } from './transfer/transfer-process.ts';
 
 /** The node's volumes, as this module needs them. */
 export interface VolumeTable extends VolumesApi {
@@ -40,7 +42,7 @@ export interface StagedCopy {
   readonly dir: string;
   readonly labels: VolumeInfo['labels'];
   readonly source: CopySource;
-  /** The volume that is to keep the replaced files. If empty, files that would be lost are an error. */
+  /** The volume that is to keep the replaced files. If empty, files that the copy does not descend from are an error. */
   readonly keptAs: string;
   /** Its owner; by default, that of the replaced volume. */
   readonly stack?: string | undefined;
@@ -83,12 +85,15 @@ export async function checkInstallable(
  */
 export async function install(volumes: VolumeTable, copies: readonly StagedCopy[]): Promise<void> {
   for (const copy of copies) await checkInstallable(volumes, copy);
-  for (const { name, keptAs, source, stack } of copies) {
+  for (const copy of copies) {
+    const { name, keptAs, source, stack } = copy;
     const own = volumes.stamps.get(name);
-    if (isContained(name, own, source) || !(await hasFiles(volumes, name))) continue;
+    if (!(await hasFiles(volumes, name))) continue;
+    const isAncestor = isContained(name, own, source);
+    if (isAncestor && !(await isFuller(volumes, copy))) continue;
     const kept = {
       volume: name,
-      reason: Reason.DIVERGED,
+      reason: isAncestor ? Reason.EMPTIED : Reason.DIVERGED,
       version: own && dataVersionOf(own),
       backupId: '',
     };
@@ -145,6 +150,19 @@ export function recreateMissing(volumes: VolumeTable, name: string): Promise<voi
 
 export async function hasFiles(volumes: VolumeTable, name: string): Promise<boolean> {
   return volumes.has(name) && hasEntries(volumes.inspectPlain(name).mountpoint);
+}
+
+/** Whether the copy that a move left here is the last full one, because the data was emptied elsewhere. */
+async function isFuller(
+  volumes: VolumeTable,
+  { name, dir, keptAs, source }: StagedCopy,
+): Promise<boolean> {
+  if (!keptAs || (source.kind === 'standby' && source.sharesFiles)) return false;
+  const { signal } = new AbortController();
+  const sizeOf = (path: string) => runOperation('summarize', { dir: path }, { signal });
+  return hasLostMost(
+    ...(await Promise.all([sizeOf(dataPath(dir)), sizeOf(volumes.inspect(name).mountpoint)])),
+  );
 }
 
 async function hasEntries(path: string): Promise<boolean> {

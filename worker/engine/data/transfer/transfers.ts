@@ -1,6 +1,7 @@
 import { rm, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
+import { keptName } from '../../../../common/backups/kept-name.ts';
 import { conflict, SwarmError } from '../../../../common/errors.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
 import { withMeasured } from '../../../../common/lineage.ts';
@@ -230,7 +231,8 @@ export class VolumeTransfers {
       // Without an index, the replaced directory cannot pass for a staged copy after a crash.
       await rm(indexPath(dir), { force: true });
       const source = { kind: 'move', stamp, content } as const;
-      await install(this.#volumes, [{ name: volume, dir: staging, labels, source, keptAs: '' }]);
+      const keptAs = ref.mayShrink ? '' : keptName(volume, id);
+      await install(this.#volumes, [{ name: volume, dir: staging, labels, source, keptAs }]);
       await rm(indexPath(dir), { force: true });
     });
   }

@@ -8,6 +8,7 @@ import { conflict, failedPrecondition, invalid, SwarmError } from '../../../../.
 import { BACKUP_LIMITS } from '../../../../../common/limits/backups.ts';
 import { ENGINE_LIMITS } from '../../../../../common/limits/engine.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
+import { dataVersionOf, grewOutOf } from '../../../../../common/lineage.ts';
 import { safeCount } from '../../../../../common/safe-count.ts';
 import { belongsTo } from '../../../../../common/volume-origin.ts';
 import {
@@ -17,7 +18,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { isDown } from '../../../../model/nodes.ts';
-import { narrow } from '../../../../model/volumes/copy-state.ts';
+import { narrow, stampOf } from '../../../../model/volumes/copy-state.ts';
 import { fullBackupOf, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
@@ -156,6 +157,15 @@ function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<
   const full = home && fullBackupOf(tx, home)?.backupId;
   if (full && !isEmptiedSince(tx, home, backup.version))
     yield `this backup of ${backup.volume} is from after it lost most of its files: the last full one is --backup ${full.slice(0, 8)}`;
+  const current = home && stampOf(home);
+  const { version } = backup;
+  if (
+    current &&
+    version &&
+    current.id !== version.dataId &&
+    !grewOutOf(dataVersionOf(current), version)
+  )
+    yield `this backup is of an earlier volume named ${backup.volume}, not of the current one`;
   const owner = currentOwner(tx, name) ?? backup.stack;
   if (owner !== backup.stack)
     yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;

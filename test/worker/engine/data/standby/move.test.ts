@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { keptName } from '../../../../../common/backups/kept-name.ts';
 import type { Transfer } from '../../../../../manager/index.ts';
 import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
 import { copierOf } from '../transfer/nodes.ts';
-import { AS_ROOT, MIB, writeAt } from '../transfer/trees.ts';
+import { AS_ROOT, MIB, snapshot, writeAt } from '../transfer/trees.ts';
 import { pathOn, signal, standbyPair } from './pair.ts';
 
 const move: Transfer = {
@@ -87,3 +88,33 @@ for (const moment of ['before', 'during']) {
     },
   );
 }
+
+test(
+  'a move back keeps the copy that was left, if the volume was emptied meanwhile',
+  AS_ROOT,
+  async (t) => {
+    const { a, b, trees } = await standbyPair(t, ['data']);
+    fs.writeFileSync(pathOn(a, 'data', 'file'), 'good');
+    const [full] = trees(a);
+    const mover = copierOf({ a, b });
+    const transfer = async (one: Transfer) => {
+      await mover.copy(one, { isFinal: true, signal, onProgress: () => {} });
+      await mover.install(one, signal);
+    };
+    await transfer(move);
+    for (const [{ volumes }, state] of [
+      [a, State.MOVED],
+      [b, State.ACTIVE],
+    ] as const) {
+      const expected = volumes.stampOf('data') ?? assert.fail();
+      await volumes.stamps.change({
+        name: 'data',
+        expected,
+        desired: { ...expected, state, transfer: '' },
+      });
+    }
+    fs.rmSync(pathOn(b, 'data', 'file'));
+    await transfer({ ...move, id: 'back', fromNodeId: 'b', toNodeId: 'a' });
+    assert.deepEqual(snapshot(pathOn(a, keptName('data', 'back'))), full);
+  },
+);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../../../common/async/clock.ts';
 import { dataVersionOf } from '../../../../../common/lineage.ts';
+import { VolumeStamp } from '../../../../../proto/gen/swarm/volumes.ts';
 import { punchHole } from '../../../../../worker/runtime/file-syscalls.ts';
 import fc from '../../../../support/fast-check.ts';
 import { applyEdits, someEdits } from '../transfer/edits.ts';
@@ -33,7 +34,10 @@ test('a standby copy is no volume until it is promoted, with all metadata', AS_R
   await assert.rejects(promote('empty'), /no standby copy of volume data/);
   assert.deepEqual(await promote('full'), { kept: [] });
   assert.deepEqual(trees(b), trees(a));
-  assert.deepEqual(b.volumes.stampOf('data'), { ...stamp, generation: 5 });
+  assert.deepEqual(VolumeStamp.fromPartial({ ...b.volumes.stampOf('data') }), {
+    ...stamp,
+    generation: 5,
+  });
   assert.deepEqual(b.volumes.inspect('data').labels, { tier: 'db' });
   await assert.rejects(sync('late'), /newer generation/);
 });
