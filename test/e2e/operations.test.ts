@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rm, readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import { onEnd, tempDir } from '../support/cleanup.ts';
 import { launch, Tab } from './dashboard/browser.ts';
@@ -174,13 +174,13 @@ test('a backup to a directory restores a running service in place', { skip }, as
   assert.equal(await readFile(fileOf('notes'), 'utf8'), 'before');
   assert.equal(await readFile(fileOf(kept), 'utf8'), 'after');
 
-await swarmctl('volume update --backup nas --backup-keep last=1 notes');
-await swarmctl('backup run notes');
-await rm(fileOf('notes'));
-await swarmctl('backup run notes');
-const why = await lab.trySwarmctl(lab.manager, 'why', 'notes');
-assert.match(why.stdout, /has\s+lost\s+most\s+of\s+its\s+files.*backup\s+restore\s+--backup/s);
-await swarmctl(`volume adopt ${WORKER}/notes`);
+  await swarmctl('volume update --backup nas --backup-keep last=1 notes');
+  await swarmctl('backup run notes');
+  await rm(fileOf('notes'));
+  await swarmctl('backup run notes');
+  const why = await lab.trySwarmctl(lab.manager, 'why', 'notes');
+  assert.match(why.stdout, /has\s+lost\s+most\s+of\s+its\s+files.*backup\s+restore\s+--backup/s);
+  await swarmctl(`volume adopt ${WORKER}/notes`);
 });
 
 test('the dashboard logs in with a link, and scales a service', { skip }, async (t) => {

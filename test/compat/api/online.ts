@@ -42,7 +42,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /users')) await createUser(node);
     if (node.hasRoute('GET /owners')) await handOver(node);
     if (node.hasRoute('GET /swarm/leave')) await node.must('GET /swarm/leave');
-if (node.hasRoute('GET /audit')) await node.must('GET /audit');
+    if (node.hasRoute('GET /audit')) await node.must('GET /audit');
     if (hasRoutes) await waitForPolicies(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);

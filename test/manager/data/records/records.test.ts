@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { inventoryDigest } from '../../../../common/volume-stamp.ts';
 import { claimedVolumes } from '../../../../manager/dispatcher/claimed-volumes.ts';
 import { needsFullReport } from '../../../../manager/dispatcher/volume-reports.ts';
+import { updateClaim } from '../../../../manager/model/volumes/claims.ts';
+import { homeCopies } from '../../../../manager/model/volumes/snapshot-group.ts';
 import { VolumeMove_Phase as Phase } from '../../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
 import { recordBench, USED_BY_DB } from './record-bench.ts';
@@ -120,4 +122,19 @@ test('a report without news writes nothing, and the digest makes it unnecessary'
   await bench.send('a', { volumes, isFirst: true, isLast: true });
   await bench.run(3_600_000);
   assert.deepEqual([isNeeded(), bench.store.appliedIndex], [false, index]);
+});
+
+test('a restored copy of a removed service is the home, not a stale copy of other data', async (t) => {
+  const bench = await recordBench(t);
+  await bench.create();
+  await bench.report('a', { ...USED_BY_DB, state: State.SUPERSEDED });
+  await bench.report('b', { id: 'restored' });
+  const owners = [{ service: 'removed', slot: 1 }];
+  await bench.settled(
+    bench.store.update((tx) => updateClaim(tx, 'b/data', { owners, isRestored: true })),
+  );
+  assert.deepEqual(
+    bench.store.view((tx) => homeCopies(tx, 'data').map(({ id }) => id)),
+    ['b/data'],
+  );
 });
