@@ -32,7 +32,7 @@ const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
 
 after(async () => skip || (await script('down')));
 
-async function boot(fixture: Fixture): Promise<Lab> {
+export async function boot(fixture: Fixture): Promise<Lab> {
   process.env['SWARMD_FLAGS'] = USER_API_FLAGS;
   const lab = await Lab.up({ workers: 1, swarm: false, registry: false, clocks: true });
   const { unlockKey, level3 } = fixture.report();
@@ -53,7 +53,16 @@ async function boot(fixture: Fixture): Promise<Lab> {
 }
 
 async function changesSince(lab: Lab, recorded: Responses): Promise<string[]> {
-  return changedFields(recorded, await fetchResponses(lab, Object.keys(recorded)));
+  const current = await fetchResponses(lab, Object.keys(recorded));
+  // An update of the release's standby copy keeps that as a new volume.
+  const owners = current['/owners'];
+  const isKept = ({ Name }: { Name: string }) => Name.startsWith('mirrored.replaced-');
+  return changedFields(
+    recorded,
+    Array.isArray(owners)
+      ? { ...current, '/owners': owners.filter((one) => !isKept(one)) }
+      : current,
+  );
 }
 
 /** Boots this checkout on a fixture. Each test continues from the one before. */

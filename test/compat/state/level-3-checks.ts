@@ -49,8 +49,12 @@ export async function assertStandbyPromotes(lab: Lab, report: Level3Report): Pro
   const promote = ['volume', 'promote', '--yes', 'mirrored'];
   // Refused until the worker is marked down.
   const output = await converges(() => lab.swarmctl(lab.manager, ...promote));
-  assert.ok(output.includes(report.standbyTakenAt), output);
-  assert.equal(await readOnManager(lab, 'mirrored'), 'in the copy');
+  if (output.includes(report.standbyTakenAt))
+    return assert.equal(await readOnManager(lab, 'mirrored'), 'in the copy');
+  // A recovery of the manager can cause an update, which must not overwrite the release's copy.
+  assert.equal(await readOnManager(lab, 'mirrored'), 'after the copy');
+  const kept = 'cat /var/lib/swarm/volumes/mirrored.replaced-*/_data/file';
+  assert.equal(await lab.exec(lab.manager, 'sh', '-c', kept), 'in the copy');
 }
 
 /** The data as the service's task on the manager sees it. */

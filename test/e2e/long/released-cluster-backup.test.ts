@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RELEASE_FIXTURES, REPOSITORY } from '../../compat/state/fixture.ts';
-import { assertRoutesServe, readOnManager } from '../../compat/state/level-3-checks.ts';
+import {
+  assertRoutesServe,
+  assertStandbyPromotes,
+  readOnManager,
+} from '../../compat/state/level-3-checks.ts';
 import { BACKUP_PASSWORD } from '../../compat/state/level-3-workload.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { converges, IS_IPV6, Lab, noLab } from '../lab.ts';
+import { boot } from '../released-state-suite.ts';
 import { joinArgs } from '../upgrade-steps.ts';
 
 const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
@@ -12,6 +17,12 @@ const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
 for (const fixture of RELEASE_FIXTURES) {
   const { level3 } = fixture.report();
   if (!level3) continue;
+
+  test(`the standby copy of ${fixture.name} can be promoted`, { skip }, async (t) => {
+    const lab = await boot(fixture);
+    onEnd(t, () => lab.down());
+    await assertStandbyPromotes(lab, level3);
+  });
 
   test(`fresh machines recover from the repository of ${fixture.name}`, { skip }, async (t) => {
     const lab = await Lab.up({ workers: 1, swarm: false, registry: false, clocks: true });
