@@ -131,7 +131,8 @@ function withReported(tx: ReadTx, claim: VolumeClaim, stamp: VolumeStamp): Volum
   const wasPinned = claim.stamp?.users.some(
     (user) => user.isPinned && includesOwner(claim.owners, user),
   );
-  const isOfPredecessor = Boolean(wasPinned) && !tx.get('node', claim.nodeId)?.predatesRestore;
+  const isOfPredecessor =
+    Boolean(wasPinned) && !claim.isReleased && !tx.get('node', claim.nodeId)?.predatesRestore;
   return {
     ...claim,
     ...(isOtherData && { formerOwners: [], isReleased: false }),
