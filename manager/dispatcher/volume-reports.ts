@@ -132,7 +132,10 @@ function withReported(tx: ReadTx, claim: VolumeClaim, stamp: VolumeStamp): Volum
     (user) => user.isPinned && includesOwner(claim.owners, user),
   );
   const isOfPredecessor =
-    Boolean(wasPinned) && !claim.isReleased && !tx.get('node', claim.nodeId)?.predatesRestore;
+    Boolean(wasPinned) &&
+    !claim.isReleased &&
+    !claim.isMissing &&
+    !tx.get('node', claim.nodeId)?.predatesRestore;
   return {
     ...claim,
     ...(isOtherData && { formerOwners: [], isReleased: false }),
