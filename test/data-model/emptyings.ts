@@ -66,7 +66,7 @@ export class Emptyings {
   excuses(lost: Copy, copies: readonly Copy[]): boolean {
     const emptyings = this.#all.filter(({ full }) => isCopyOf(lost.volume, full.volume));
     const own = emptyings.filter(({ full }) => contains(full, lost));
-    if (own.some((each) => isUnnoticed(each, lost))) return true;
+    if (own.some(isUnnoticed)) return true;
     // A volume has one kept copy at most, however often it is emptied.
     const isKept = ({ full }: Emptying) =>
       rootOf(full.origin) !== rootOf(lost.origin) && copies.some((copy) => isPartOf(copy, full));
@@ -82,10 +82,8 @@ function isPartOf(copy: Copy, full: Copy): boolean {
   return copy.length > 0 && isCopyOf(copy.volume, full.volume) && contains(full, copy);
 }
 
-function isUnnoticed({ lastSnapshot, nextSnapshot, wasFoundEmpty }: Emptying, lost: Copy): boolean {
+function isUnnoticed({ lastSnapshot, nextSnapshot, wasFoundEmpty }: Emptying): boolean {
   if (lastSnapshot === 0) return true;
   if (wasFoundEmpty) return false;
-  // A move takes no snapshot, so it overwrites the copy that an earlier move left behind.
-  if (nextSnapshot === undefined) return lost.kind === 'volume';
-  return 2 * nextSnapshot >= lastSnapshot;
+  return nextSnapshot !== undefined && 2 * nextSnapshot >= lastSnapshot;
 }

@@ -212,7 +212,7 @@ export class LabDriver implements Driver {
       case 'export':
         return this.#manage(
           'volume',
-          'backup',
+          'export',
           '-f',
           '-o',
           this.#archive(operation.volume),

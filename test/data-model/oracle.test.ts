@@ -176,3 +176,21 @@ test('a one-off job may overlap with its service only with another command, and 
   assert.equal(verdict('other', true), 'two writers');
   assert.equal(verdict('own', false), 'two writers');
 });
+
+test('a write during a look at the disks is not taken for a deletion', async () => {
+  let length = 1;
+  const oracle = after();
+  const by = { id: 'app_db.1.a', service: 'app_db', slot: 1 };
+  const driver: Driver = {
+    perform: async () => undefined,
+    pass: async () => {},
+    services: async () => [],
+    async copies() {
+      const seen = copy('n1', length);
+      oracle.begin()({ ...copy('n1', ++length), by, isWrite: true });
+      return [seen];
+    },
+  };
+  await new ScenarioRun({ driver, oracle, log: () => {} }).run([]);
+  assert.equal(oracle.violation, undefined);
+});

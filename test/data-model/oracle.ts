@@ -82,8 +82,8 @@ export class Oracle {
     this.#identity.hideForks(copies.filter((copy) => copy.host === host && copy.kind === 'volume'));
   }
 
-  /** `passedMs`: since the last call. */
-  async checkDisks(read: () => Promise<readonly Copy[]>, passedMs = 0): Promise<void> {
+  /** `read` must begin after the call, since a lab's containers keep writing. `passedMs`: since the last call. */
+  async checkDisks(read: () => Promise<readonly Copy[]>, passedMs = 0): Promise<readonly Copy[]> {
     const acknowledged = this.#datasets.lengths();
     const copies = await read();
     for (const copy of copies) if (copy.kind === 'volume') this.#identity.noteFork(copy);
@@ -92,6 +92,7 @@ export class Oracle {
       this.#fail('deleted', `no host has the ${length} writes of ${data.host}/${data.volume}`);
     }
     this.#lastCopies.check(copies, passedMs);
+    return copies;
   }
 
   /** Where a volume was last accessed. */

@@ -113,8 +113,7 @@ export class ScenarioRun {
     const { driver, oracle, log } = this.#components;
     if (!this.#isPossible(operation)) return undefined;
     if ('file' in operation) this.#file = operation.file;
-    const before = await driver.copies();
-    await oracle.checkDisks(async () => before);
+    const before = await oracle.checkDisks(() => driver.copies());
     oracle.onRequest(operation, before);
     const refusal = await driver.perform(operation);
     const outcome = refusal === undefined ? '' : ` (refused: ${refusal})`;

@@ -28,7 +28,7 @@ import {
 import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
 
 const DAEMON = new URL(
-  `../../worker/engine/snapshot/dying-daemon${extname(import.meta.url)}`,
+  `../../worker/engine/data/snapshot/dying-daemon${extname(import.meta.url)}`,
   import.meta.url,
 );
 /** Far longer than a test may wait. */
