@@ -29,6 +29,7 @@ export type FindingKind =
   | 'restarts-exhausted'
   | 'job-failed'
   | 'task-stopped'
+  | 'task-lost'
   // Local volumes.
   | 'volume-unavailable'
   | 'volume-held'
@@ -66,6 +67,7 @@ export type FindingKind =
   | 'updating'
   | 'update-paused'
   | 'update-rolled-back'
+  | 'deploy-failed'
   // Canaries.
   | 'canary-running'
   | 'canary-awaiting-promotion'
@@ -84,6 +86,7 @@ export type FindingKind =
   | 'node-drained'
   | 'node-paused'
   | 'node-full'
+  | 'disk-nearly-full'
   | 'conntrack-full'
   | 'overlay-unreachable'
   | 'ingress-full'
@@ -132,6 +135,12 @@ export const SERVING_FAULTS: readonly FindingKind[] = [
 export const SEVERITIES = ['error', 'warning', 'info'] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
+/** Where the remedy lies. */
+export type Culprit = 'application' | 'spec' | 'platform';
+
+/** docs/guides/service-health.md defines each. */
+export type Verdict = 'healthy' | 'idle' | 'changing' | 'degraded' | 'unknown' | 'failing';
+
 /** The types of objects that can be diagnosed. */
 export const OBJECT_TYPES = ['service', 'node', 'task', 'host'] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
@@ -161,6 +170,8 @@ export interface Finding {
   readonly object: ObjectRef;
   /** `Diagnosis.serving` of the service: it tells an outage from a problem that clients do not see. */
   readonly serving?: boolean;
+  /** Absent before 0.4.0. */
+  readonly culprit?: Culprit;
   /** RFC 3339; absent if the store does not record it. */
   readonly since?: string | undefined;
   /** One line. */

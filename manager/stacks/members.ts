@@ -8,11 +8,11 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { isSleeping } from '../model/autoscale.ts';
 import { activeCanary, stableVersionOf } from '../model/canary.ts';
+import { healthOf } from '../model/health/convergence.ts';
 import { isJob } from '../model/modes.ts';
 import { servingOf } from '../model/serving.ts';
 import { nameOf } from '../model/specs.ts';
 import type { ReadTx } from '../store/types.ts';
-import { healthOf } from './health.ts';
 import { preStartOf } from './pre-start.ts';
 import { contentOf, findStack, serviceKey, serviceOf } from './revisions.ts';
 import { statusOf } from './status.ts';

@@ -22,11 +22,11 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { decodeCaller, restrictedCaller } from '../admission/origin.ts';
 import { writeOnce } from '../admission/write.ts';
+import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
 import { checkExternalVolumes } from './data/external-volumes.ts';
-import { healthOf } from './health.ts';
 import { SHARED_KINDS } from './leftovers.ts';
 import {
   commitRevision,

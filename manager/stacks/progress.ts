@@ -9,13 +9,13 @@ import {
   type StackDependency,
   type StackEntry,
 } from '../../proto/gen/swarm/stacks.ts';
+import { type Health, healthOf } from '../model/health/convergence.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { describeWritten, type OutgoingWriters, wantedData, writtenData } from './data/writers.ts';
-import { type Health, healthOf } from './health.ts';
 import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
 import { findByName } from './specs.ts';

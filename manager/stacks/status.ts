@@ -8,12 +8,12 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { activeCanary } from '../model/canary.ts';
+import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
-import { healthOf } from './health.ts';
 import { preStartOf } from './pre-start.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
 import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';

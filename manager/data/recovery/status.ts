@@ -3,6 +3,7 @@ import type { RecoveryStatus, RecoveryStep } from '../../../common/docker/api-re
 import { failedPrecondition } from '../../../common/errors.ts';
 import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { type HealthOptions, healthOf } from '../../model/health/convergence.ts';
 import { isJob } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { servingOf } from '../../model/serving.ts';
@@ -13,7 +14,6 @@ import { taskVolumes } from '../../model/volumes/claims.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { isLostData, lostDataObstacle } from '../../model/volumes/lost-data.ts';
 import { isUnfinished, isUnfinishedRestore, lostCopyOfTask } from '../../model/volumes/restores.ts';
-import { type HealthOptions, healthOf } from '../../stacks/health.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { rejectionsOf } from './rejections.ts';
 import { currentLosses } from './unrestored.ts';

@@ -11,6 +11,7 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import { activeCanary } from '../../model/canary.ts';
 import { isDirty } from '../../model/dirty.ts';
+import { healthOf } from '../../model/health/convergence.ts';
 import { isJob } from '../../model/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -18,7 +19,6 @@ import { isRunnable } from '../../model/tasks.ts';
 import { isUpdatePaused } from '../../model/update-config.ts';
 import { policyMounts, withoutPolicies } from '../../model/volumes/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { healthOf } from '../health.ts';
 import { findOwned } from '../ownership.ts';
 import { preStartName, preStartRun } from '../pre-start.ts';
 import { serviceOf } from '../revisions.ts';

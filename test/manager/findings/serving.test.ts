@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { healthOf } from '../../../manager/stacks/health.ts';
+import { healthOf } from '../../../manager/model/health/convergence.ts';
 import { type ListenStatus, TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import { AlertWorld } from '../alerts/alert-world.ts';
 import { World } from './world.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { STABILITY_MS } from '../../../manager/model/health/convergence.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
-import { STABILITY_MS } from '../../../manager/stacks/health.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import {
   NetworkSpec,

@@ -109,7 +109,7 @@ export const CLUSTER_FIELDS = {
     checks: { $: 'name state', summary: message },
     findings: {
       [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
-      $: 'kind severity serving since',
+      $: 'kind severity culprit serving since',
       object: objectRef,
       summary: message,
       details: message,

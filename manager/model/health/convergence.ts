@@ -1,19 +1,23 @@
-import { isListenWait } from '../../common/docker/task-errors.ts';
-import { groupBy } from '../../common/group-by.ts';
-import { containersIn } from '../../common/task-containers.ts';
-import { CanaryStatus_Phase as CanaryPhase } from '../../proto/gen/swarm/canary.ts';
-import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState, UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
-import { awakeMin, isSleeping } from '../model/autoscale.ts';
-import { activeCanary, rejectedCanary } from '../model/canary.ts';
-import { isDirty } from '../model/dirty.ts';
-import { awaitedJobs } from '../model/job-exclusion.ts';
-import { jobOutcome } from '../model/jobs.ts';
-import { isJob, replicasOf } from '../model/modes.ts';
-import { acceptsTasks } from '../model/nodes.ts';
-import { isExhausted } from '../model/restart-policy.ts';
-import { faultText, servingOf } from '../model/serving.ts';
-import { slotKey } from '../model/slots.ts';
+import { isListenWait } from '../../../common/docker/task-errors.ts';
+import { groupBy } from '../../../common/group-by.ts';
+import { containersIn } from '../../../common/task-containers.ts';
+import { CanaryStatus_Phase as CanaryPhase } from '../../../proto/gen/swarm/canary.ts';
+import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import {
+  TaskState,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../../proto/gen/swarm/types.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { awakeMin, isSleeping } from '../autoscale.ts';
+import { activeCanary, rejectedCanary } from '../canary.ts';
+import { isDirty } from '../dirty.ts';
+import { awaitedJobs } from '../job-exclusion.ts';
+import { jobOutcome } from '../jobs.ts';
+import { isJob, replicasOf } from '../modes.ts';
+import { acceptsTasks } from '../nodes.ts';
+import { isExhausted } from '../restart-policy.ts';
+import { faultText, servingOf } from '../serving.ts';
+import { slotKey } from '../slots.ts';
 import {
   byAge,
   endedByItself,
@@ -23,12 +27,11 @@ import {
   iterationOf,
   stateOf,
   stateSince,
-} from '../model/tasks.ts';
-import { isUpdatePaused, isUpdating } from '../model/update-config.ts';
-import { pinningClaims } from '../model/volumes/claims.ts';
-import { rivalsOf } from '../model/volumes/copy-state.ts';
-import { severalCopies } from '../model/volumes/obstacles.ts';
-import type { ReadTx } from '../store/types.ts';
+} from '../tasks.ts';
+import { isUpdatePaused, isUpdating } from '../update-config.ts';
+import { pinningClaims } from '../volumes/claims.ts';
+import { rivalsOf } from '../volumes/copy-state.ts';
+import { severalCopies } from '../volumes/obstacles.ts';
 
 /** A task whose spec has no health check counts as healthy when it has run for this long. */
 export const STABILITY_MS = 3_000;

@@ -1,0 +1,44 @@
+// Codes for the statuses that releases before 0.4.0 wrote. Their texts are frozen; no other code matches one.
+
+import { TaskReason, TaskState, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
+
+type Patterns = readonly (readonly [RegExp, TaskReason])[];
+
+// In each list, the first match applies.
+const MESSAGES: Patterns = [
+  [/^waiting for a listener on/, TaskReason.AWAITING_PORT],
+  [/^OOM kill/, TaskReason.OOM_KILLED],
+  [/^seed conflict/, TaskReason.SEED_CONFLICT],
+];
+
+const UNPLACED: Patterns = [
+  [/^no available IPv[46] addresses on network |no network address left/, TaskReason.NO_ADDRESS],
+  [/^no suitable node/, TaskReason.NO_NODE],
+];
+
+const ERRORS: Patterns = [
+  [/^post-start hook /, TaskReason.HOOK_FAILED],
+  [/^OOM kill/, TaskReason.OOM_KILLED],
+  [/^not listening on/, TaskReason.LISTEN_TIMEOUT],
+  [/^unhealthy container/, TaskReason.UNHEALTHY],
+  [/^exited with code 0$|non-zero exit/, TaskReason.EXITED],
+  [/a canary cannot keep the volume at/, TaskReason.CANARY_VOLUME],
+  [/^(volume|bind source) .*: .*"swarmctl volume (adopt|release) /, TaskReason.DATA_UNAVAILABLE],
+  [/no space left|disk (is )?full/i, TaskReason.DISK_FULL],
+  [/port is already|address already in use/i, TaskReason.PORT_IN_USE],
+  [/executable file not found|exec format error|exec: /i, TaskReason.BAD_COMMAND],
+  [/\b(mount|bind source|volume)\b/i, TaskReason.MOUNT_FAILED],
+  [/\b(image|manifest|registry|pull|repository)\b/i, TaskReason.IMAGE_UNAVAILABLE],
+];
+
+export function legacyReason({ state, err, message }: TaskStatus): {
+  reason: TaskReason;
+  sidecar: string;
+} {
+  if (state === TaskState.COMPLETE) return { reason: TaskReason.EXITED, sidecar: '' };
+  const whole = err || message;
+  const [, sidecar = '', text = whole] = /^sidecar ([\w-]+): (.*)$/s.exec(whole) ?? [];
+  const ofError = state < TaskState.ASSIGNED ? UNPLACED : ERRORS;
+  const match = (err ? ofError : MESSAGES).find(([pattern]) => pattern.test(text));
+  return { reason: match?.[1] ?? TaskReason.OTHER, sidecar };
+}

@@ -1,0 +1,23 @@
+// The times and counts behind every verdict. docs/guides/service-health.md states them.
+
+/** A task that runs this long has proven itself, unless its service's update monitor is shorter. */
+export const STABLE_MS = 5_000;
+/** Likewise, once it listens. A busy node takes over a second to report an exit. */
+export const STABLE_WHEN_READY_MS = 2_000;
+
+/** Failures in a row that make a crash loop. Fewer may be a client that started before its database. */
+export const CRASH_LOOP_FAILURES = 3;
+/** The least that a task must run before a crash loop counts as over, or as no outage. */
+export const RECOVERING_MS = 30_000;
+/** Once a task has run this long, the failures before it are forgotten. */
+export const FAILURES_SHOWN_MS = 10 * 60_000;
+
+export const SLOW_START_MS = 30_000;
+export const SLOW_LISTEN_MS = 10_000;
+/** How long a server may take to open its port. */
+export const NOT_LISTENING_MS = 3 * 60_000;
+
+/** Outlasts a daemon's restart, after which a task finds its data by itself. */
+export const DATA_WAIT_MS = 30_000;
+/** Outlasts a reboot. No remedy that gives up a node or its data is offered earlier. */
+export const NODE_LOST_MS = 5 * 60_000;
