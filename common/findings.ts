@@ -159,6 +159,8 @@ export interface TaskEvidence {
   /** The hostname; absent until the task is scheduled. */
   readonly node?: string;
   readonly error?: string;
+  /** The sidecar that the error is about. */
+  readonly sidecar?: string;
   readonly exitCode?: number;
   /** Absent if no container was created, and so there are no logs. */
   readonly containerId?: string;

@@ -7,6 +7,6 @@ export function isSameReport(a: TaskStatus, b: TaskStatus): boolean {
 }
 
 /** Encoded, because a decoded status has default values where the agent's has no field. */
-function detailsOf({ container, portStatus }: TaskStatus): Uint8Array {
-  return TaskStatus.encode(TaskStatus.create({ container, portStatus })).finish();
+function detailsOf({ container, portStatus, reason, sidecar }: TaskStatus): Uint8Array {
+  return TaskStatus.encode(TaskStatus.create({ container, portStatus, reason, sidecar })).finish();
 }

@@ -134,6 +134,7 @@ export { scheduleWarnings } from './model/cron-day-rule.ts';
 export { isDirty } from './model/dirty.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
+export { reasonOf, sidecarOf } from './model/health/reason.ts';
 export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';

@@ -12,6 +12,7 @@ import type {
   ServiceSpec,
   TaskTemplate,
 } from './api-service-spec.ts';
+import type { TaskReasonName } from './task-reason.ts';
 
 export type * from './api-service-spec.ts';
 
@@ -158,12 +159,18 @@ export interface TaskObject extends Versioned {
     readonly State: string;
     readonly Message?: string;
     readonly Err?: string;
+    /** Not Docker's: the code of `Err`, or else of `Message`. */
+    readonly Reason?: TaskReasonName;
+    /** Not Docker's: the sidecar that `Reason` is about. */
+    readonly Sidecar?: string;
     readonly ContainerStatus?: {
       readonly ContainerID: string;
       readonly PID: number;
       readonly ExitCode: number;
       /** Not Docker's: the running task was seen healthy, or listening on an expected port. */
       readonly Ready?: boolean;
+      /** Not Docker's: the requests in flight when the grace period of its stop ended. */
+      readonly RequestsCut?: number;
       /** Not Docker's. `ExitCode` is set once the sidecar has exited. */
       readonly Sidecars?: readonly {
         readonly Name: string;

@@ -3,7 +3,7 @@ import { formatDuration } from './duration.ts';
 import type { HookPhase } from './hooks.ts';
 import { binarySize } from './units.ts';
 
-/** Task status texts that agents write and managers recognize. */
+/** The texts of task statuses. They are for people: programs read `TaskStatus.reason`. */
 
 const OOM_KILL = 'OOM kill';
 const UNHEALTHY = 'unhealthy container';
@@ -100,6 +100,8 @@ export function isPostStartFailure(text: string): boolean {
   return text.startsWith('post-start hook ');
 }
 
+export const HOST_REBOOTED = 'the node rebooted';
+export const RUNTIME_FAILED = 'the container runtime failed';
 export const SIDECAR_COMPLETED = 'exited with code 0';
 
 /** `sidecar` is empty for the main container. */

@@ -12,9 +12,10 @@ import {
 } from '../controller/controller.ts';
 import { findIngress, isAllocated } from '../model/networks.ts';
 import { isPreempted, lacksAddress } from '../model/task-addresses.ts';
+import { changedStatus } from '../model/task-status.ts';
 import type { Store, StoreChange, WriteTx } from '../store/types.ts';
 import { Backlog, needsAllocation } from './backlog.ts';
-import { AddressesExhausted } from './errors.ts';
+import { AddressesExhausted, allocationFailure } from './errors.ts';
 import { allocateNetwork } from './network.ts';
 import { attachNode } from './node.ts';
 import { removePositions } from './position.ts';
@@ -146,13 +147,13 @@ export class Allocator implements Controller {
       if (error instanceof AddressesExhausted) exhausted.set(key, error);
       if (!isSwarmError(error)) this.#logger.error({ err: error, task: id }, 'allocation failed');
       this.#backlog.wait(id);
-      this.#explain(tx, task, errorMessage(error));
+      this.#explain(tx, task, error);
     }
   }
 
   #admit(tx: WriteTx, task: Task): void {
     const allocated = allocateTask(tx, task);
-    const status = this.#status(task, TaskState.PENDING, ALLOCATED, '');
+    const status = this.#status(task, { state: TaskState.PENDING, message: ALLOCATED, err: '' });
     const pending = { ...allocated, status };
     tx.update('task', pending);
     if (!task.nodeId) return;
@@ -164,14 +165,15 @@ export class Allocator implements Controller {
     }
   }
 
-  #explain(tx: WriteTx, task: Task, err: string): void {
-    if (task.status?.err === err || isPreempted(task)) return;
-    tx.update('task', { ...task, status: this.#status(task, TaskState.NEW, WAITING, err) });
+  #explain(tx: WriteTx, task: Task, error: unknown): void {
+    const failure = allocationFailure(error);
+    if (task.status?.err === failure.err || isPreempted(task)) return;
+    const status = this.#status(task, { state: TaskState.NEW, message: WAITING, ...failure });
+    tx.update('task', { ...task, status });
   }
 
-  #status(task: Task, state: TaskState, message: string, err: string): TaskStatus {
-    const timestamp = new Date(this.#clock.now());
-    return { appliedBy: '', ...task.status, state, message, err, timestamp };
+  #status(task: Task, change: Partial<TaskStatus>): TaskStatus {
+    return changedStatus(task.status, { ...change, timestamp: new Date(this.#clock.now()) });
   }
 }
 

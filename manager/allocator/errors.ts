@@ -1,5 +1,6 @@
-import { SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
+import { TaskReason, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { describeNetwork, enlargeAdvice, isIngress, networkName } from '../model/networks.ts';
 
 /** A request for addresses or ids that can never be met as it is. */
@@ -28,6 +29,7 @@ export function noFreeSubnet(family: 4 | 6, size: number, pools: readonly string
 /** Every address of a network is held by somebody. */
 export class AddressesExhausted extends SwarmError {
   readonly networkId: string;
+  readonly networkName: string;
 
   constructor(network: Network, family: 4 | 6, subnets: readonly string[]) {
     super(
@@ -41,7 +43,16 @@ export class AddressesExhausted extends SwarmError {
       },
     );
     this.networkId = network.id;
+    this.networkName = networkName(network);
   }
+}
+
+/** What the status of a task says about the error of its allocation. */
+export function allocationFailure(error: unknown): Pick<TaskStatus, 'err' | 'reason' | 'subject'> {
+  const err = errorMessage(error);
+  return error instanceof AddressesExhausted
+    ? { err, reason: TaskReason.NO_ADDRESS, subject: error.networkName }
+    : { err, reason: TaskReason.OTHER };
 }
 
 export function addressTaken(address: string, network: Network, holder: string): SwarmError {

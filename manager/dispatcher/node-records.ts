@@ -5,8 +5,10 @@ import {
   type NodeDescription,
   NodeState,
   type NodeStatus,
+  TaskReason,
   TaskState,
 } from '../../proto/gen/swarm/types.ts';
+import { changedStatus } from '../model/task-status.ts';
 import { mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { checkGossipIdentity } from './gossip-identity.ts';
@@ -119,14 +121,14 @@ async function orphan(
     if (!task || !mayBeRunning(task)) return;
     // The node may have registered since the tasks were listed.
     if (tx.get('node', task.nodeId)?.status?.state === NodeState.READY) return;
-    const status = {
-      ...task.status,
+    const status = changedStatus(task.status, {
       state: TaskState.ORPHANED,
+      reason: TaskReason.NODE_LOST,
       timestamp: now,
       message: `orphaned: ${reason}`,
       err: '',
       appliedBy: '',
-    };
+    });
     tx.update('task', { ...task, status });
   });
 }

@@ -37,17 +37,21 @@ export function reportedStatus(
   const { timestamp } = status;
   if (timestamp && Number.isNaN(timestamp.getTime()))
     throw unusable(taskId, 'its timestamp is invalid');
-  const { container, portStatus } = status;
+  const { container, portStatus, sidecar } = status;
   const isShort =
     (container?.containerId.length ?? 0) <= 100 &&
     !portStatus &&
+    !sidecar &&
     !container?.listening &&
     !container?.ephemeralVolume &&
     !container?.sidecars;
-  if (!isShort && sizeOf({ container, portStatus }) > BYTES_MAX) {
+  if (!isShort && sizeOf({ container, portStatus, sidecar }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }
-  return { ...status, message: cut(status.message), err: publicTaskError(task, cut(status.err)) };
+  // Only managers name a subject.
+  const { subject: _, ...reported } = status;
+  const short = { ...reported, message: cut(status.message), err: cut(status.err) };
+  return { ...short, err: publicTaskError({ ...task, status: short }) };
 }
 
 function sizeOf(facts: Partial<TaskStatus>): number {

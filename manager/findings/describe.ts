@@ -2,6 +2,7 @@ import type { ObjectRef, TaskEvidence } from '../../common/findings.ts';
 import { capitalize, truncatedList } from '../../common/text.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { sidecarOf } from '../model/health/reason.ts';
 import { isGlobal } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
@@ -42,6 +43,7 @@ export function evidenceOf(tx: ReadTx, task: Task): TaskEvidence {
     name: slotName(tx, task),
     ...(task.nodeId && { node: nodeName(tx, task.nodeId) }),
     ...(err && { error: err }),
+    ...(err && sidecarOf(task) && { sidecar: sidecarOf(task) }),
     ...(container?.containerId && { containerId: container.containerId }),
     ...(container && hasEnded(task) && { exitCode: container.exitCode }),
   };

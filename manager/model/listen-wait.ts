@@ -5,12 +5,12 @@ import {
   LISTEN_TIMEOUT_MAX_MS,
   parseListenTimeout,
 } from '../../common/docker/listen-timeout.ts';
-import { isListenTimeout } from '../../common/docker/task-errors.ts';
 import { isRoutedPort, openedPorts, targetOf, watchedPorts } from '../../common/net/listening.ts';
 import { routedPortsOf } from '../../common/net/routed-ports.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import type { ListenStatus } from '../../proto/gen/swarm/types.ts';
+import { type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from './dirty.ts';
+import { reasonOf } from './health/reason.ts';
 import { claimOf, routesOf } from './routes/hosts.ts';
 import { isRunnable, isRunning } from './tasks.ts';
 
@@ -56,7 +56,7 @@ export function listenWaitFor(service: Service, succession: Succession): ListenW
   const ports = currentTargets(service, old, inherited?.ports ?? openedPorts(listenStatusOf(old)));
   if (ports.length === 0) return undefined;
   const startupMs = (inherited ?? listenStatusOf(old))?.startupMs ?? 0;
-  const hasTimedOut = inherited?.timeoutMs === 0 || isListenTimeout(old.status?.err ?? '');
+  const hasTimedOut = inherited?.timeoutMs === 0 || reasonOf(old) === TaskReason.LISTEN_TIMEOUT;
   const timeoutMs = isRestart && hasTimedOut ? 0 : (configuredMs ?? defaultTimeoutMs(startupMs));
   return { ports, timeoutMs, startupMs };
 }

@@ -7,6 +7,7 @@ import {
 } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
+import { isOwnFailure } from './health/reason.ts';
 import { byAge, endedByItself, isRunnable, iterationOf, stateOf, stateSince } from './tasks.ts';
 
 const DEFAULT_RESTART_DELAY_MS = 5_000;
@@ -32,7 +33,7 @@ export function restartOf(policy: RestartPolicy | undefined): Restart {
 
 /**
  * What the restart policy says after the end of `task`, given all tasks of its slot. Attempts are
- * counted in the store, not in memory: those that ended by themselves with the same spec.
+ * counted in the store, not in memory: those with the same spec whose end was not the platform's failure.
  */
 export function mayRestart(task: Task, history: readonly Task[]): boolean {
   const policy = restartOf(task.spec?.restart);
@@ -40,7 +41,7 @@ export function mayRestart(task: Task, history: readonly Task[]): boolean {
   if (policy.condition === Condition.ON_FAILURE && stateOf(task) === TaskState.COMPLETE) {
     return false;
   }
-  if (policy.maxAttempts === 0 || !endedByItself(task)) return true;
+  if (policy.maxAttempts === 0 || !isOwnFailure(task)) return true;
   const end = stateSince(task);
   const ends = attempts(task, history).filter(
     (other) => policy.windowMs === 0 || end - stateSince(other) < policy.windowMs,
@@ -48,10 +49,10 @@ export function mayRestart(task: Task, history: readonly Task[]): boolean {
   return ends.length <= policy.maxAttempts;
 }
 
-/** The tasks of a slot that ended by themselves with the same spec as `task`. */
+/** The tasks of a slot that failed by their own fault, with the same spec as `task`. */
 function attempts(task: Task, history: readonly Task[]): Task[] {
   return history.filter(
-    (other) => endedByItself(other) && other.specVersion?.index === task.specVersion?.index,
+    (other) => isOwnFailure(other) && other.specVersion?.index === task.specVersion?.index,
   );
 }
 

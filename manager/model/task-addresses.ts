@@ -1,6 +1,7 @@
 import type { NetworkAttachment, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
+import { reasonOf, subjectOf } from './health/reason.ts';
 import { isAllocated, isOverlay } from './networks.ts';
 import { stateOf } from './tasks.ts';
 
@@ -15,14 +16,14 @@ export function isPreempted(task: Task): boolean {
   return stateOf(task) === TaskState.PENDING && task.networks.some(lacksAddress);
 }
 
-/** The name of the full network that the task's error names. */
-export function exhaustedNetworkOf({ status }: Task): string | undefined {
-  return /^no available IPv[46] addresses on network (\S+):/.exec(status?.err ?? '')?.[1];
+/** The name of the full network on which the task itself lacks an address. */
+export function exhaustedNetworkOf(task: Task): string | undefined {
+  return (waitsForAddress(task) && subjectOf(task)) || undefined;
 }
 
 /** The task, or a node that would fit it, lacks an address. */
 export function waitsForAddress(task: Task): boolean {
-  return Boolean(exhaustedNetworkOf(task) || task.status?.err.includes('no network address left'));
+  return reasonOf(task) === TaskReason.NO_ADDRESS;
 }
 
 /** The other tasks of the slot that have had a node. */

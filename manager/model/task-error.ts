@@ -1,16 +1,18 @@
 import { HIDDEN, withoutHiddenValues } from '../../common/docker/hidden-values.ts';
-import { isUnhealthy } from '../../common/docker/task-errors.ts';
 import { containersIn, sidecarsIn } from '../../common/task-containers.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskReason } from '../../proto/gen/swarm/types.ts';
+import { reasonOf, sidecarOf } from './health/reason.ts';
 import { mountsIn } from './specs.ts';
 
 /** Masking a short value or a plain word would garble other messages, and so reveal the value. */
 const DISTINCTIVE = /^(?=.*[=:/]).{8}/s;
 
-/** A node's error as every role may read it, also if it quotes the spec in an unknown wording. */
-export function publicTaskError(task: Task, error: string): string {
+/** The task's error as every role may read it, also if it quotes the spec in an unknown wording. */
+export function publicTaskError(task: Task): string {
+  const error = task.status?.err ?? '';
   // The API shows health check output by role.
-  if (error === '' || isUnhealthy(error)) return error;
+  if (error === '' || (reasonOf(task) === TaskReason.UNHEALTHY && !sidecarOf(task))) return error;
   return hiddenValuesOf(task)
     .filter((value) => error.includes(value) && DISTINCTIVE.test(value))
     .sort((a, b) => b.length - a.length)

@@ -3,7 +3,7 @@ import { failedPrecondition } from '../../common/errors.ts';
 import type { Empty, RemoveNodeRequest, UpdateNodeRequest } from '../../proto/gen/swarm/control.ts';
 import type { BlacklistedCertificate, Cluster, Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
-import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { NodeRole, NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { admitNode } from '../admission/node.ts';
 import { required } from '../admission/required.ts';
 import {
@@ -14,6 +14,7 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { drainAfterUpdate } from '../maintenance/operations.ts';
+import { changedStatus } from '../model/task-status.ts';
 import { hasEnded } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { losesQuorum } from './quorum.ts';
@@ -126,13 +127,13 @@ async function orphanTasks(context: ControlContext, nodeId: string): Promise<voi
   await store.batch(tasks, (tx, { id }) => {
     const task = tx.get('task', id);
     if (!task?.status || hasEnded(task)) return;
-    const status = {
-      ...task.status,
+    const status = changedStatus(task.status, {
       state: TaskState.ORPHANED,
+      reason: TaskReason.NODE_LOST,
       timestamp: now(context),
       message: 'orphaned: its node was removed from the swarm',
       err: '',
-    };
+    });
     tx.update('task', { ...task, status });
   });
 }

@@ -1,12 +1,13 @@
 import type { RunStatus } from '../../common/docker/api-stack-commands.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import { reasonOf } from '../model/health/reason.ts';
 import { nodeName } from '../model/node-name.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
-const EXITED = /non-zero exit/;
+const EXITS = [TaskReason.EXITED, TaskReason.OOM_KILLED];
 
 export function oneOffStatus(tx: ReadTx, { id, spec }: Service): RunStatus {
   const [task] = tx.get('service', id) ? tx.find('task', { serviceId: id }) : [];
@@ -18,7 +19,10 @@ export function oneOffStatus(tx: ReadTx, { id, spec }: Service): RunStatus {
 function progressOf(tx: ReadTx, task: Task): Pick<RunStatus, 'State' | 'ExitCode' | 'Message'> {
   const { err = '', container } = task.status ?? {};
   const state = stateOf(task);
-  if (state === TaskState.COMPLETE || (state === TaskState.FAILED && EXITED.test(err)))
+  if (
+    state === TaskState.COMPLETE ||
+    (state === TaskState.FAILED && EXITS.includes(reasonOf(task)))
+  )
     return { State: 'exited', ExitCode: container?.exitCode ?? 0 };
   if (hasEnded(task) || !isRunnable(task))
     return {

@@ -1,5 +1,5 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import {
   type Controller,
   type ControllerComponents,
@@ -8,6 +8,7 @@ import {
 } from '../controller/controller.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
 import { siblingsOf } from '../model/slots.ts';
+import { changedStatus } from '../model/task-status.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { MISPLACED, misplacedTasks } from './misplaced.ts';
 
@@ -40,14 +41,14 @@ export class ConstraintEnforcer implements Controller {
       const task = tx.get('task', id);
       if (!task?.status || task.status.state >= TaskState.COMPLETE) return;
       const now = new Date(clock.now());
-      const status = {
-        ...task.status,
+      const status = changedStatus(task.status, {
         state: TaskState.REJECTED,
         timestamp: now,
         appliedAt: now,
         message: 'task rejected by constraint enforcer',
         err: MISPLACED,
-      };
+        reason: TaskReason.MISPLACED,
+      });
       tx.update('task', { ...task, status });
     });
   }

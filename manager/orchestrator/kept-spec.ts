@@ -1,13 +1,13 @@
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
+import { reasonOf } from '../model/health/reason.ts';
 import { isJob } from '../model/modes.ts';
 import { isInvalid } from '../model/nodes.ts';
 import { awaitsUpdate, slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdating, monitorMs } from '../model/update-config.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
-import { MISPLACED } from './misplaced.ts';
 import type { Placement, Plan } from './plan.ts';
 
 /**
@@ -26,7 +26,7 @@ export function withKeptSpec(plan: Plan, task: Task, place: Placement): Placemen
 function keepsSpec(plan: Plan, task: Task): boolean {
   const { service, view } = plan;
   const key = slotKey(service, task);
-  if (!service.spec || isJob(service) || task.standby || task.status?.err === MISPLACED)
+  if (!service.spec || isJob(service) || task.standby || reasonOf(task) === TaskReason.MISPLACED)
     return false;
   if (!isDirty(service, task, plan.nodeOf(task))) return false;
   if (!awaitsUpdate(service, task, () => plan.slots.get(key) ?? [])) return false;

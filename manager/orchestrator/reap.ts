@@ -1,9 +1,17 @@
 import { groupBy } from '../../common/group-by.ts';
 import type { Cluster, Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { isOwnFailure } from '../model/health/reason.ts';
 import { isGlobal } from '../model/modes.ts';
 import { restartHistory } from '../model/restart-policy.ts';
-import { byAge, hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
+import {
+  byAge,
+  endedByItself,
+  hasEnded,
+  isRunnable,
+  iterationOf,
+  stateOf,
+} from '../model/tasks.ts';
 
 const DEFAULT_HISTORY_LIMIT = 5;
 
@@ -27,7 +35,8 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
   const isOver = (task: Task) => isRemoved(task) || (isLost(task) && hasEnded(task));
   const removed = tasks.filter(isOver);
   // A cron job has its own history: the orchestrator removes the tasks of runs that leave it.
-  if (service?.cronStatus) return removed;
+  if (service?.cronStatus)
+    return [...removed, ...surplusRetries(tasks.filter((task) => !isOver(task)))];
   const wanted = cluster?.spec?.orchestration?.taskHistoryRetentionLimit ?? DEFAULT_HISTORY_LIMIT;
   const limit = isStoreFull ? 0 : wanted;
   if (limit < 0) return removed;
@@ -38,6 +47,16 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
     .filter((task) => isHistoric(task, node) && !needed.has(task))
     .sort(byLastWrite);
   return [...removed, ...historic.slice(0, Math.max(0, kept.length - limit))];
+}
+
+/** No limit of attempts bounds the tasks of a run that the platform fails. */
+function surplusRetries(tasks: readonly Task[]): Task[] {
+  const lost = tasks.filter(
+    (task) => !isRunnable(task) && endedByItself(task) && !isOwnFailure(task),
+  );
+  return [...groupBy(lost.sort(byAge), iterationOf).values()].flatMap((run) =>
+    run.slice(0, -DEFAULT_HISTORY_LIMIT),
+  );
 }
 
 function isRemoved(task: Task): boolean {

@@ -1,4 +1,5 @@
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskReason } from '../../proto/gen/swarm/types.ts';
 import { addressFilter } from './filters/address.ts';
 import { capacityFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
@@ -36,6 +37,12 @@ const FILTERS: readonly Filter[] = [
   capacityFilter,
 ];
 
+export interface Summary {
+  /** "no suitable node (...)", or what keeps the task from its data. */
+  readonly summary: string;
+  readonly reason: TaskReason;
+}
+
 /** Every filter that has something to say about one task. */
 export class Pipeline {
   readonly #checks: { readonly filter: Filter; readonly check: Check }[] = [];
@@ -60,27 +67,30 @@ export class Pipeline {
   }
 
   /** One line on why all nodes refused the task. */
-  summarize(rejections: readonly NodeRejection[]): string {
+  summarize(rejections: readonly NodeRejection[]): Summary {
     // A hold ends by itself, so it must not prompt a user to release the volume.
     if (rejections.some(({ filter }) => filter === holdFilter.name)) return summarize(rejections);
     const reasonOf = (id: string) => {
       const found = rejections.find(({ nodeId }) => nodeId === id);
       return found && `wanted ${found.wanted}, found ${found.had}`;
     };
-    const explanations = this.#checks.map(({ check }) => check.explain?.(reasonOf));
-    return explanations.find(Boolean) ?? summarize(rejections);
+    const summary = this.#checks.map(({ check }) => check.explain?.(reasonOf)).find(Boolean);
+    return summary ? { summary, reason: TaskReason.DATA_UNAVAILABLE } : summarize(rejections);
   }
 }
 
 /** "no suitable node (A; B)", the reason that holds for the most nodes first. */
-export function summarize(rejections: readonly NodeRejection[]): string {
+export function summarize(rejections: readonly NodeRejection[]): Summary {
   const counts = new Map<string, number>();
   for (const { filter } of rejections) counts.set(filter, (counts.get(filter) ?? 0) + 1);
   const parts = FILTERS.filter(({ name }) => counts.has(name))
     .map((filter) => ({ filter, count: counts.get(filter.name) as number }))
     .sort((a, b) => b.count - a.count)
     .map(({ filter, count }) => filter.summary(count, rejections.filter(isBy(filter))));
-  return parts.length > 0 ? `no suitable node (${parts.join('; ')})` : 'no suitable node';
+  return {
+    summary: parts.length > 0 ? `no suitable node (${parts.join('; ')})` : 'no suitable node',
+    reason: counts.has(addressFilter.name) ? TaskReason.NO_ADDRESS : TaskReason.NO_NODE,
+  };
 }
 
 function isBy({ name }: Filter): (rejection: NodeRejection) => boolean {

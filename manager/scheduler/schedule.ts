@@ -3,7 +3,7 @@ import { type GenericResource, TaskState } from '../../proto/gen/swarm/types.ts'
 import { reservationsIn } from '../model/sidecars.ts';
 import type { FilterContext } from './filters/filter.ts';
 import { faultKey, type NodeInfo } from './node-info.ts';
-import { Pipeline, summarize } from './pipeline.ts';
+import { Pipeline, type Summary, summarize } from './pipeline.ts';
 import { claimGenerics } from './resources.ts';
 import { SpreadTree, spreadLabels } from './spread-tree.ts';
 
@@ -15,9 +15,7 @@ export interface Assignment {
 }
 
 /** Why there is no place. */
-export interface Explanation {
-  /** "no suitable node (...)". */
-  readonly summary: string;
+export interface Explanation extends Summary {
   /** One per node that refused. */
   readonly rejections: readonly NodeRejection[];
 }
@@ -66,9 +64,9 @@ export function confirm(
   task: Task,
   context: FilterContext,
 ): Assignment | Explanation {
-  if (!info) return { summary: summarize([]), rejections: [] };
+  if (!info) return { ...summarize([]), rejections: [] };
   const rejection = new Pipeline(task, context).reject(info);
-  if (rejection) return { summary: summarize([rejection]), rejections: [rejection] };
+  if (rejection) return { ...summarize([rejection]), rejections: [rejection] };
   return place(task, info);
 }
 
@@ -169,5 +167,5 @@ function explain(nodes: readonly NodeInfo[], pipeline: Pipeline): Explanation {
     const rejection = pipeline.reject(info);
     if (rejection) rejections.push(rejection);
   }
-  return { summary: pipeline.summarize(rejections), rejections };
+  return { ...pipeline.summarize(rejections), rejections };
 }

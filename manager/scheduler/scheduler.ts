@@ -7,11 +7,13 @@ import { groupBy } from '../../common/group-by.ts';
 import { type Logger, silentLogger } from '../../common/logger.ts';
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { allocationFailure } from '../allocator/errors.ts';
 import { attachNode, isAttachedFor } from '../allocator/node.ts';
 import { requireAddresses } from '../allocator/task.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { maySharePlace, placeSharedWith, siblingsOf } from '../model/slots.ts';
 import { taskName } from '../model/task-name.ts';
+import { changedStatus } from '../model/task-status.ts';
 import { isUnplaced } from '../model/tasks.ts';
 import { adoptFromPredecessor, claimTentatively } from '../model/volumes/claim-lifecycle.ts';
 import { holdAgainst, mountsData } from '../model/volumes/holds.ts';
@@ -215,8 +217,9 @@ export class Scheduler implements Startable {
       requireAddresses(current);
       if (!isAttachedFor(node, current)) attachNode(tx, node.id, [current]);
     } catch (error) {
-      const err = errorMessage(error);
-      if (current.status?.err !== err) tx.update('task', this.#withStatus(current, { err }));
+      const failure = allocationFailure(error);
+      if (current.status?.err !== failure.err)
+        tx.update('task', this.#withStatus(current, failure));
       return { current: tx.get('task', task.id), tryAtOnce: false };
     }
     const message = current.nodeId ? CONFIRMED : ASSIGNED;
@@ -237,10 +240,10 @@ export class Scheduler implements Startable {
     return seen.includes(nodeId) || preferred.some((id) => !seen.includes(id));
   }
 
-  #explain(tx: WriteTx, id: string, { summary, rejections }: Explanation): void {
+  #explain(tx: WriteTx, id: string, { summary, reason, rejections }: Explanation): void {
     const task = tx.get('task', id);
     if (!task || !isWaiting(task) || task.status?.err === summary) return;
-    tx.update('task', { ...this.#withStatus(task, { err: summary }), rejections });
+    tx.update('task', { ...this.#withStatus(task, { err: summary, reason }), rejections });
   }
 
   #retire(tx: WriteTx, id: string): void {
@@ -253,8 +256,7 @@ export class Scheduler implements Startable {
 
   #withStatus(task: Task, change: Partial<TaskStatus>): Task {
     const timestamp = new Date(this.#clock.now());
-    const status = task.status as TaskStatus;
-    return { ...task, status: { ...status, ...change, timestamp } };
+    return { ...task, status: changedStatus(task.status, { ...change, timestamp }) };
   }
 }
 
@@ -284,9 +286,9 @@ class Round {
   }
 
   /** Tasks that say the same already are left alone. */
-  explain(tasks: Iterable<Task>, { summary, rejections }: Explanation): void {
-    const detailed = { summary, rejections: representatives(rejections) };
-    const brief = { summary, rejections: [] };
+  explain(tasks: Iterable<Task>, { summary, reason, rejections }: Explanation): void {
+    const detailed = { summary, reason, rejections: representatives(rejections) };
+    const brief = { summary, reason, rejections: [] };
     let seen = 0;
     for (const { id, status } of tasks) {
       const explanation = seen++ < EXPLAINED_TASKS ? detailed : brief;

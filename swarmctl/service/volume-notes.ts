@@ -1,4 +1,5 @@
 import type { TaskObject } from '../../common/docker/api-types.ts';
+import { taskReasonOf } from '../../common/docker/task-reason.ts';
 import type { Context } from '../context.ts';
 import { wrapped } from '../output/wrap.ts';
 
@@ -11,9 +12,9 @@ interface NamedTask {
 }
 
 /** The reason why a task waits for a volume. It ends with commands, so it must be shown in full. */
-export function volumeWait({ DesiredState, Status }: TaskObject): string | undefined {
-  return WANTED.has(DesiredState) && /^(volume|bind source) /.test(Status.Err ?? '')
-    ? Status.Err
+export function volumeWait(task: TaskObject): string | undefined {
+  return WANTED.has(task.DesiredState) && taskReasonOf(task) === 'data-unavailable'
+    ? task.Status.Err
     : undefined;
 }
 

@@ -1,4 +1,5 @@
 /** What a deploy asks the cluster for the sake of relative bind mounts. */
+
 import { resolve } from 'node:path';
 import {
   CLUSTER_VOLUMES_PATH,
@@ -7,7 +8,8 @@ import {
 import type { StackPlan, StackSpec } from '../../common/docker/api-stack.ts';
 import type { NodeObject, TaskObject } from '../../common/docker/api-types.ts';
 import { containerSpecsOf } from '../../common/docker/sidecars.ts';
-import { isSeedConflict, SEED_CONFLICT_ADVICE } from '../../common/docker/task-errors.ts';
+import { SEED_CONFLICT_ADVICE } from '../../common/docker/task-errors.ts';
+import { taskReasonOf } from '../../common/docker/task-reason.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { ApiError, filtersQuery } from '../client.ts';
@@ -83,8 +85,8 @@ export async function warnOfSeedConflicts(
   const query = filtersQuery([stackFilter(stack), 'desired-state=running']);
   // The deploy has succeeded, whatever happens to this request.
   const tasks = await context.api.get<TaskObject[]>('/tasks', query).catch(() => []);
-  for (const message of new Set(tasks.map(({ Status }) => Status.Message ?? ''))) {
-    if (isSeedConflict(message))
-      context.err.write(`WARNING: ${escapeLine(message)}. ${SEED_CONFLICT_ADVICE}\n`);
+  const conflicted = tasks.filter((task) => taskReasonOf(task) === 'seed-conflict');
+  for (const message of new Set(conflicted.map(({ Status }) => Status.Message ?? ''))) {
+    context.err.write(`WARNING: ${escapeLine(message)}. ${SEED_CONFLICT_ADVICE}\n`);
   }
 }

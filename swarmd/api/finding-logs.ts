@@ -2,7 +2,6 @@ import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
-import { splitSidecarText } from '../../common/docker/task-errors.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Finding, TaskEvidence } from '../../common/findings.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
@@ -46,7 +45,7 @@ async function lastLines(
     // The wire has -n-1 for the last n lines.
     options: { streams: [], follow: false, tail: -lines - 1 },
   };
-  const { sidecar } = splitSidecarText(task.error ?? '');
+  const { sidecar = '' } = task;
   const late = () => new Error(`node ${task.node} did not respond within ${logTimeout.max} s`);
   try {
     return await within(clock, { ms: logTimeout.max * 1000, late }, async (signal) => {

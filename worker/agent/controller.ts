@@ -1,10 +1,15 @@
+import { sidecarText } from '../../common/docker/task-errors.ts';
+import { errorMessage } from '../../common/errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import type { ContainerStatus, PortStatus } from '../../proto/gen/swarm/types.ts';
+import type { ContainerStatus, PortStatus, TaskStatus } from '../../proto/gen/swarm/types.ts';
 
 export type StartOutcome = 'running' | 'complete';
 
+/** The code of a status's text, and the sidecar that it is about. */
+export type Cause = Pick<TaskStatus, 'reason' | 'sidecar'>;
+
 /** Reports the task's listening ports, and a new status message if one is given. */
-export type Report = (message?: string) => void;
+export type Report = (message?: string, cause?: Cause) => void;
 
 /** Runs one task. Operations come one at a time; an aborted one rejects with the signal's reason. */
 export interface Controller {
@@ -21,7 +26,7 @@ export interface Controller {
   /** The managers changed the task. May be called during an operation. */
   update?(task: Task): void;
   /** Why a pre-stop hook failed, which does not fail the task. */
-  stopWarning?(): string | undefined;
+  stopWarning?(): Error | undefined;
   /** True if no process of the task can have run. */
   neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */
@@ -37,6 +42,17 @@ export class TaskExitError extends Error {
     super([cause, `task: non-zero exit (${exitCode})`, reason].filter(Boolean).join(': '));
     this.name = 'TaskExitError';
     this.exitCode = exitCode;
+  }
+}
+
+/** The failure of a sidecar, which the message names. */
+export class SidecarError extends Error {
+  readonly sidecar: string;
+
+  constructor(sidecar: string, cause: unknown) {
+    super(sidecarText(sidecar, errorMessage(cause)), { cause });
+    this.name = 'SidecarError';
+    this.sidecar = sidecar;
   }
 }
 

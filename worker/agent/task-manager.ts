@@ -2,14 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Trigger } from '../../common/async/trigger.ts';
-import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { preparingMessage } from '../../common/docker/pull-progress.ts';
-import { isUnhealthy } from '../../common/docker/task-errors.ts';
-import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
-import { type Controller, TaskExitError, TemporaryError } from './controller.ts';
+import { TaskReason, TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
+import { type Cause, type Controller, TemporaryError } from './controller.ts';
+import { type FailureStatus, failureStatus } from './failure-status.ts';
 import { COMPLETED, failureState, nextStep, type Operation, type Step } from './next-step.ts';
 
 export interface TaskManagerComponents {
@@ -34,6 +32,7 @@ export class TaskManager {
   #task: Task;
   #status: TaskStatus;
   #toldAt = 0;
+  #isHostStopping = false;
   #inFlight: { step: Step; abort: AbortController } | undefined;
   #loop: Promise<void> = Promise.resolve();
 
@@ -66,8 +65,9 @@ export class TaskManager {
     this.#updated.fire();
   }
 
-  /** Stops the task without an order from the managers; resolves when it has ended. */
+  /** Stops the task for a host shutdown; resolves when it has ended. */
   async shutDown(): Promise<void> {
+    this.#isHostStopping ||= this.#task.desiredState < TaskState.SHUTDOWN;
     this.update({ ...this.#task, desiredState: TaskState.SHUTDOWN });
     const closing = this.#closing.signal;
     while (this.#status.state <= TaskState.RUNNING && !closing.aborted) {
@@ -121,15 +121,24 @@ export class TaskManager {
       this.#inFlight = undefined;
     }
     const { state, message } = outcome === 'complete' ? COMPLETED : step;
-    const err = withoutHiddenValues(this.#components.controller.stopWarning?.() ?? '');
-    this.#enter(state, { message, ...(state === TaskState.SHUTDOWN && { err }) });
+    this.#enter(state, { message, ...this.#endOf(state) });
+  }
+
+  #endOf(state: TaskState): Partial<FailureStatus> {
+    if (state === TaskState.COMPLETE) return { reason: TaskReason.EXITED };
+    if (state !== TaskState.SHUTDOWN) return {};
+    const warning = this.#components.controller.stopWarning?.();
+    const failure = warning && failureStatus(warning);
+    if (this.#isHostStopping) return { err: failure?.err ?? '', reason: TaskReason.HOST_REBOOTED };
+    return failure ?? {};
   }
 
   #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
     const { controller } = this.#components;
     if (operation === 'wait') this.#addEphemeralVolume();
     if (operation === 'start' || operation === 'wait') {
-      return (signal) => controller[operation](signal, (message) => this.#refresh(message));
+      return (signal) =>
+        controller[operation](signal, (message, cause) => this.#refresh(message, cause));
     }
     if (operation !== 'prepare') return (signal) => controller[operation](signal);
     this.#toldAt = this.#components.clock.monotonic();
@@ -153,7 +162,9 @@ export class TaskManager {
     this.#components.report(this.#task.id, this.#status);
   }
 
-  #refresh(message: string = this.#status.message): void {
+  #refresh(text?: string, cause: Cause = {}): void {
+    const message = text ?? this.#status.message;
+    const { reason, sidecar } = text === undefined ? this.#status : cause;
     const { container } = this.#status;
     const { listening, sidecars } =
       (container && this.#components.controller.status()?.container) ?? {};
@@ -163,21 +174,23 @@ export class TaskManager {
     this.#status = {
       ...this.#status,
       message,
+      reason,
+      sidecar: sidecar || undefined,
       container: container && { ...container, listening, ...(sidecars && { sidecars }) },
     };
     this.#components.report(this.#task.id, this.#status);
   }
 
-  #enter(state: TaskState, change: { message: string; err?: string; exitCode?: number }): void {
+  #enter(state: TaskState, change: { message: string } & Partial<FailureStatus>): void {
     // The client of a one-off job attaches to the container before it starts.
     const reportedFrom = this.#task.oneOff ? TaskState.READY : TaskState.STARTING;
     const known = state >= reportedFrom ? this.#components.controller.status() : undefined;
     const container = known?.container ?? this.#status.container;
-    const { exitCode } = change;
+    const { exitCode, ...texts } = change;
     const endsEarly = state > TaskState.RUNNING && this.#status.state < TaskState.RUNNING;
     const neverStarted = endsEarly && this.#components.controller.neverStarted?.();
     this.#status = {
-      ...TaskStatus.fromPartial({ state, message: change.message, err: change.err ?? '' }),
+      ...TaskStatus.fromPartial({ state, ...texts }),
       timestamp: new Date(this.#components.clock.now()),
       container: container && exitCode !== undefined ? { ...container, exitCode } : container,
       portStatus: known?.ports ?? this.#status.portStatus,
@@ -188,17 +201,14 @@ export class TaskManager {
   }
 
   #fail(error: unknown): void {
-    const err = errorMessage(error);
+    const failure = failureStatus(error);
     const state = failureState(this.#status.state);
-    this.#components.logger.info({ taskId: this.#task.id, err }, `task ${TaskState[state]}`);
+    this.#components.logger.info(
+      { taskId: this.#task.id, err: failure.err },
+      `task ${TaskState[state]}`,
+    );
     // The message stays what the task was doing when it failed, as `service ps` shows the error.
-    const message = this.#status.message;
-    const exit = error instanceof TaskExitError ? { exitCode: error.exitCode } : {};
-    this.#enter(state, {
-      message,
-      err: isUnhealthy(err) ? err : withoutHiddenValues(err),
-      ...exit,
-    });
+    this.#enter(state, { message: this.#status.message, ...failure });
   }
 
   async #pause(error: TemporaryError, failures: number): Promise<void> {

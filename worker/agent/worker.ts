@@ -8,7 +8,12 @@ import { longestTaskStopMs } from '../../common/task-containers.ts';
 import { isSameReport } from '../../common/task-status.ts';
 import type { AssignmentsMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { type ContainerStatus, TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
+import {
+  type ContainerStatus,
+  TaskReason,
+  TaskState,
+  TaskStatus,
+} from '../../proto/gen/swarm/types.ts';
 import { Assigned } from './assigned.ts';
 import { type Controller, TaskExitError } from './controller.ts';
 import { withHeldGrants } from './grants.ts';
@@ -228,6 +233,8 @@ function unresolved(status: TaskStatus, error: unknown, timestamp: Date): TaskSt
     timestamp,
     message: 'resolving controller failed',
     err: withoutHiddenValues(errorMessage(error)),
+    reason: TaskReason.OTHER,
+    sidecar: undefined,
   };
 }
 

@@ -63,6 +63,14 @@ export class DiskReserve implements Startable {
     });
   }
 
+  /** Whether less than a slice is free. */
+  isFull(): Promise<boolean> {
+    return this.#diskSpace().then(
+      ({ free, size }) => free < size / SLICES,
+      () => false,
+    );
+  }
+
   async #shrink(kept: (space: DiskSpace) => number): Promise<void> {
     const { logger } = this.#components;
     try {

@@ -92,6 +92,8 @@ export interface ContainerState {
   readonly startedAt: number; // milliseconds since the epoch, 0 for never
   readonly finishedAt: number;
   readonly health: 'none' | 'starting' | 'healthy' | 'unhealthy';
+  /** What its last run ended with, if not by itself: the host, its shim, or the last disk space. */
+  readonly lostWith?: 'host' | 'runtime' | 'disk' | undefined;
 }
 
 /** The result of one health check probe. */

@@ -1,4 +1,4 @@
-// Codes for the statuses that releases before 0.4.0 wrote. Their texts are frozen; no other code matches one.
+// Codes for the statuses that releases before 0.4.0 wrote or stored. Their texts are frozen; no other code matches one.
 
 import { TaskReason, TaskState, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
 
@@ -9,15 +9,20 @@ const MESSAGES: Patterns = [
   [/^waiting for a listener on/, TaskReason.AWAITING_PORT],
   [/^OOM kill/, TaskReason.OOM_KILLED],
   [/^seed conflict/, TaskReason.SEED_CONFLICT],
+  [/^orphaned: /, TaskReason.NODE_LOST],
 ];
 
 const UNPLACED: Patterns = [
   [/^no available IPv[46] addresses on network |no network address left/, TaskReason.NO_ADDRESS],
   [/^no suitable node/, TaskReason.NO_NODE],
+  [/^(volume|bind source) /, TaskReason.DATA_UNAVAILABLE],
 ];
 
 const ERRORS: Patterns = [
-  [/^post-start hook /, TaskReason.HOOK_FAILED],
+  [/^the node rebooted/, TaskReason.HOST_REBOOTED],
+  [/^the container runtime failed/, TaskReason.RUNTIME_FAILED],
+  [/^assigned node no longer meets constraints/, TaskReason.MISPLACED],
+  [/^(post-start|pre-stop) hook /, TaskReason.HOOK_FAILED],
   [/^OOM kill/, TaskReason.OOM_KILLED],
   [/^not listening on/, TaskReason.LISTEN_TIMEOUT],
   [/^unhealthy container/, TaskReason.UNHEALTHY],
@@ -41,4 +46,8 @@ export function legacyReason({ state, err, message }: TaskStatus): {
   const ofError = state < TaskState.ASSIGNED ? UNPLACED : ERRORS;
   const match = (err ? ofError : MESSAGES).find(([pattern]) => pattern.test(text));
   return { reason: match?.[1] ?? TaskReason.OTHER, sidecar };
+}
+
+export function legacySubject({ err }: TaskStatus): string {
+  return /^no available IPv[46] addresses on network (\S+):/.exec(err)?.[1] ?? '';
 }

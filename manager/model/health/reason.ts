@@ -4,7 +4,7 @@ import type { Culprit } from '../../../common/findings.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { endedByItself } from '../tasks.ts';
-import { legacyReason } from './legacy-reason.ts';
+import { legacyReason, legacySubject } from './legacy-reason.ts';
 
 const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.UNRECOGNIZED]: 'spec',
@@ -12,6 +12,7 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.NO_NODE]: 'spec',
   [TaskReason.NO_ADDRESS]: 'spec',
   [TaskReason.AWAITING_PORT]: 'application',
+  [TaskReason.AWAITING_DEPENDENCY]: 'platform',
   [TaskReason.EXITED]: 'application',
   [TaskReason.OOM_KILLED]: 'application',
   [TaskReason.UNHEALTHY]: 'application',
@@ -29,6 +30,9 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.REGISTRY_UNREACHABLE]: 'platform',
   [TaskReason.NETWORK_FAILED]: 'platform',
   [TaskReason.DATA_UNAVAILABLE]: 'platform',
+  [TaskReason.NODE_LOST]: 'platform',
+  [TaskReason.MISPLACED]: 'platform',
+  [TaskReason.HEALTH_UNKNOWN]: 'platform',
 };
 
 export function reasonOf({ status }: Task): TaskReason {
@@ -39,6 +43,12 @@ export function reasonOf({ status }: Task): TaskReason {
 export function sidecarOf({ status }: Task): string {
   if (!status) return '';
   return status.reason === undefined ? legacyReason(status).sidecar : (status.sidecar ?? '');
+}
+
+/** The name of the full network or of the awaited service; empty for other reasons. */
+export function subjectOf({ status }: Task): string {
+  if (!status) return '';
+  return status.reason === undefined ? legacySubject(status) : (status.subject ?? '');
 }
 
 export function culpritOf(task: Task): Culprit {

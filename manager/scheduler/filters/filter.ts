@@ -24,7 +24,7 @@ export interface Check {
   passes(info: NodeInfo): boolean;
   /** For a node that does not pass. */
   why(info: NodeInfo): Mismatch;
-  /** Replaces "no suitable node (...)" if only one node matters. `reasonOf` gives a node's rejection. */
+  /** Replaces "no suitable node (...)" if only the node with the task's data matters. `reasonOf` gives a node's rejection. */
   explain?(reasonOf: (nodeId: string) => string | undefined): string | undefined;
 }
 

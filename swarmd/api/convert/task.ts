@@ -1,7 +1,9 @@
 import type * as Api from '../../../common/docker/api-types.ts';
+import type { TaskReasonName } from '../../../common/docker/task-reason.ts';
+import { reasonOf, sidecarOf } from '../../../manager/index.ts';
 import type { NetworkAttachment, NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
-import { TaskState as State, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
+import { TaskState as State, TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { rfc3339 } from '../http/time.ts';
 import {
   annotationsToApi,
@@ -49,7 +51,7 @@ export function taskToApi(
     ...nonEmpty('ServiceID', task.serviceId),
     ...nonZero('Slot', task.slot),
     ...nonEmpty('NodeID', task.nodeId),
-    Status: statusToApi(task.status),
+    Status: statusToApi(task),
     DesiredState: taskStates.toWord(task.desiredState),
     ...nonEmptyList('NetworksAttachments', task.networks.map(attachmentToApi)),
     ...nonEmptyList('GenericResources', genericResourcesToApi(task.assignedGenericResources)),
@@ -75,13 +77,21 @@ export function taskListConverter(): (task: Task) => Api.TaskObject {
   return (task) => taskToApi(task, specToApi);
 }
 
-function statusToApi(status: TaskStatus | undefined) {
+function reasonName(reason: TaskReason): TaskReasonName | undefined {
+  if (reason <= TaskReason.OTHER) return undefined;
+  return TaskReason[reason]?.toLowerCase().replaceAll('_', '-') as TaskReasonName | undefined;
+}
+
+function statusToApi(task: Task) {
+  const { status } = task;
   const container = status?.container;
   return {
     Timestamp: rfc3339(status?.timestamp),
     State: taskStates.toWord(status?.state ?? State.NEW),
     ...nonEmpty('Message', status?.message ?? ''),
     ...nonEmpty('Err', status?.err ?? ''),
+    ...optional('Reason', reasonName(reasonOf(task))),
+    ...nonEmpty('Sidecar', sidecarOf(task)),
     ...optional(
       'ContainerStatus',
       container && {
@@ -89,6 +99,7 @@ function statusToApi(status: TaskStatus | undefined) {
         PID: container.pid,
         ExitCode: container.exitCode,
         ...optional('Ready', container.ready),
+        ...optional('RequestsCut', container.requestsCut),
         ...optional(
           'Sidecars',
           container.sidecars?.items.map(({ name, containerId, exitCode, hasExited }) => ({

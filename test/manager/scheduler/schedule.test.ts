@@ -8,6 +8,7 @@ import {
   NodeRole,
   NodeState,
   PortConfig_PublishMode as Publish,
+  TaskReason,
 } from '../../../proto/gen/swarm/types.ts';
 import {
   counts,
@@ -49,6 +50,7 @@ test('every filter refuses with what was wanted and what was found', () => {
   assert.deepEqual(explanation, {
     summary:
       'no suitable node (2 nodes not available for new tasks; insufficient resources on 1 node)',
+    reason: TaskReason.NO_NODE,
     rejections: [
       { nodeId: 'down', filter: 'Ready', wanted: 'ready and active', had: 'down and active' },
       { nodeId: 'drained', filter: 'Ready', wanted: 'ready and active', had: 'ready and drain' },
@@ -197,6 +199,7 @@ test('a full network still takes tasks on the nodes that are on it', () => {
   assert.equal(assigned[0]?.info.node.id, 'b');
   assert.deepEqual(explainTask(nodes, task, context), {
     summary: 'no suitable node (no network address left for 1 node)',
+    reason: TaskReason.NO_ADDRESS,
     rejections: [
       {
         nodeId: 'a',
@@ -269,6 +272,7 @@ test('a task with a given node is confirmed there or not at all', () => {
   assert.ok('info' in confirm(a, pinned, noContext));
   assert.deepEqual(confirm(undefined, pinned, noContext), {
     summary: 'no suitable node',
+    reason: TaskReason.NO_NODE,
     rejections: [],
   });
   const [drained] = infos(node('d', { spec: { availability: NodeSpec_Availability.DRAIN } }));

@@ -1,14 +1,25 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { unlessAborted } from '../../../common/async/abort.ts';
-import { sidecarText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { ContainerStatus, PortStatus } from '../../../proto/gen/swarm/types.ts';
-import { type Controller, type Report, type StartOutcome, TemporaryError } from '../controller.ts';
+import {
+  type ContainerStatus,
+  type PortStatus,
+  TaskReason,
+} from '../../../proto/gen/swarm/types.ts';
+import { withReason } from '../../engine/failure-reason.ts';
+import {
+  type Controller,
+  type Report,
+  SidecarError,
+  type StartOutcome,
+  TemporaryError,
+} from '../controller.ts';
+import { lostWithHost } from './exit-error.ts';
 import { portStatus } from './port-status.ts';
 import { PortWatch, type PortWatchComponents } from './port-watch.ts';
 import type { SecondWriters } from './second-writers.ts';
@@ -38,7 +49,7 @@ export class ContainerController implements Controller {
   #isListening = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
   #preStop: Promise<void> | undefined;
-  #stopWarning: string | undefined;
+  #stopWarning: Error | undefined;
 
   constructor(
     components: ContainerControllerComponents,
@@ -76,6 +87,8 @@ export class ContainerController implements Controller {
   }
 
   async wait(signal: AbortSignal, report: Report): Promise<void> {
+    // The record of a start is not synced, so a power cut may undo it.
+    if (this.#main.find()?.state.status === 'created') throw lostWithHost();
     // The previous daemon may have stored the task, but not the container.
     this.#reconcileMark();
     await this.#stoppingOnFailure(signal, (ended) => {
@@ -144,7 +157,7 @@ export class ContainerController implements Controller {
     };
   }
 
-  stopWarning(): string | undefined {
+  stopWarning(): Error | undefined {
     return this.#stopWarning;
   }
 
@@ -223,7 +236,7 @@ export class ContainerController implements Controller {
     } catch (error) {
       // An exited container loses its sandbox before its status changes.
       if (isSwarmError(error, 'SWM_NOT_FOUND')) return false;
-      throw error;
+      throw withReason(error, TaskReason.NETWORK_FAILED);
     }
   }
 
@@ -241,7 +254,7 @@ export class ContainerController implements Controller {
     for (const one of containers) {
       if (!one.isAlive) continue;
       await one.runHooks('pre-stop', unending).catch((error: unknown) => {
-        this.#stopWarning ??= sidecarText(one.name, errorMessage(error));
+        this.#stopWarning ??= one.name ? new SidecarError(one.name, error) : (error as Error);
         this.#warn(error, 'pre-stop hook failed');
       });
     }

@@ -1,12 +1,12 @@
 import { waitFor } from '../../../common/async/abort.ts';
 import { unhealthyText } from '../../../common/docker/task-errors.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { withReason } from '../../engine/failure-reason.ts';
 import type { Container, ContainerState, EngineApi } from '../../engine/types.ts';
 
-export class UnhealthyError extends Error {
-  constructor(container: Container | undefined) {
-    super(unhealthyText(container?.healthLog.findLast(({ exitCode }) => exitCode !== 0)));
-    this.name = 'UnhealthyError';
-  }
+export function unhealthyError(container: Container | undefined): Error {
+  const text = unhealthyText(container?.healthLog.findLast(({ exitCode }) => exitCode !== 0));
+  return withReason(new Error(text), TaskReason.UNHEALTHY);
 }
 
 type Health = ContainerState['health'];

@@ -5,6 +5,9 @@ import { decodeRegistryAuth } from '../../../common/docker/registry-auth.ts';
 import { checkImageOwner } from '../../../common/docker/uploaded-images.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { errorCode } from '../../../common/system-errors.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { causesOf, failedFor } from '../../engine/failure-reason.ts';
 import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
 
 export interface ImagePullerComponents {
@@ -62,7 +65,9 @@ export class ImagePuller {
     const notify: Listener = (pullState) => {
       for (const listener of listeners) listener(pullState);
     };
-    const done = this.#ensure(reference, auth, notify).finally(() => this.#pulls.delete(key));
+    const done = this.#ensure(reference, auth, notify)
+      .catch(pullFailed)
+      .finally(() => this.#pulls.delete(key));
     const pull = { done, listeners };
     this.#pulls.set(key, pull);
     return pull;
@@ -138,4 +143,14 @@ export class ImagePuller {
     this.#freshUntil.set(reference, this.#components.clock.monotonic() + FRESH_MS);
     return reference;
   }
+}
+
+/** A host name that does not exist is a mistake in the image's name. A rate limit counts as an outage. */
+function pullFailed(error: unknown): never {
+  const isOutage =
+    isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT', 'SWM_RESOURCE_EXHAUSTED') &&
+    !causesOf(error).some((one) => errorCode(one) === 'ENOTFOUND');
+  return failedFor(isOutage ? TaskReason.REGISTRY_UNREACHABLE : TaskReason.IMAGE_UNAVAILABLE)(
+    error,
+  );
 }

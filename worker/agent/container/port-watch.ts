@@ -11,8 +11,10 @@ import {
 } from '../../../common/net/listening.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { ListenWait, Task } from '../../../proto/gen/swarm/objects.ts';
-import type { ListenStatus } from '../../../proto/gen/swarm/types.ts';
+import { type ListenStatus, TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { withReason } from '../../engine/failure-reason.ts';
 import type { Container } from '../../engine/types.ts';
+import type { Report } from '../controller.ts';
 import { nextListenStatus } from './listen-status.ts';
 import type { PortPoller } from './port-poller.ts';
 
@@ -28,8 +30,6 @@ export interface PortWatchComponents {
   readonly poller: PortPoller;
   readonly netdriver: Pick<NetDriverApi, 'listeners' | 'setBackup'>;
 }
-
-export class ListenTimeoutError extends Error {}
 
 /** Tracks whether one task listens on its published ports, and keeps connections away while it does not. */
 export class PortWatch {
@@ -88,16 +88,17 @@ export class PortWatch {
   }
 
   /** Resolves when the ports of the task's wait are open. Requires `follow`. */
-  async untilOpen(signal: AbortSignal, report: (message: string) => void): Promise<void> {
+  async untilOpen(signal: AbortSignal, report: Report): Promise<void> {
     const { clock } = this.#components;
     const timeoutMs = this.#wait?.timeoutMs ?? 0;
     const deadline = clock.monotonic() + (timeoutMs || Infinity);
     while (this.#status && this.#missing().length > 0) {
       const [ports, found] = [this.#missing().join(', '), listeningText(this.#status)];
       if (clock.monotonic() >= deadline) {
-        throw new ListenTimeoutError(`${listenTimeoutText(ports, timeoutMs)}; ${found}`);
+        const error = new Error(`${listenTimeoutText(ports, timeoutMs)}; ${found}`);
+        throw withReason(error, TaskReason.LISTEN_TIMEOUT);
       }
-      report(`${listenWaitText(ports, timeoutMs)}; ${found}`);
+      report(`${listenWaitText(ports, timeoutMs)}; ${found}`, { reason: TaskReason.AWAITING_PORT });
       await this.#sampled.wait(signal);
     }
   }

@@ -1,6 +1,5 @@
 import { sleep } from '../../../common/async/clock.ts';
-import { SIDECAR_COMPLETED, sidecarText } from '../../../common/docker/task-errors.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { SIDECAR_COMPLETED } from '../../../common/docker/task-errors.ts';
 import { sidecarsIn } from '../../../common/task-containers.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -9,9 +8,10 @@ import {
   type ContainerSpec,
   type Sidecar,
 } from '../../../proto/gen/swarm/specs.ts';
-import type { SidecarStatus } from '../../../proto/gen/swarm/types.ts';
+import { type SidecarStatus, TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { EXPOSED_TIMEOUT_MS } from '../../engine/container/expected-server.ts';
-import { type Report, TaskExitError, TemporaryError } from '../controller.ts';
+import { withReason } from '../../engine/failure-reason.ts';
+import { type Report, SidecarError, TemporaryError } from '../controller.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';
 
 const LISTEN_POLL_MS = 50;
@@ -79,7 +79,8 @@ export class Sidecars {
   during<T>(work: Promise<T>, signal: AbortSignal, report?: Report): Promise<T> {
     const watch = async ({ sidecar, container }: Member) => {
       await container.wait(signal, report);
-      if (sidecar.completion === Completion.NEVER) throw new Error(SIDECAR_COMPLETED);
+      if (sidecar.completion === Completion.NEVER)
+        throw withReason(new Error(SIDECAR_COMPLETED), TaskReason.EXITED);
       report?.();
     };
     const watches = this.#members
@@ -148,9 +149,6 @@ async function named(
     await work;
   } catch (error) {
     if (error === signal.reason || error instanceof TemporaryError) throw error;
-    // Tasks share the error of a pull, so it is not edited in place.
-    const failure =
-      error instanceof TaskExitError ? new TaskExitError(error.exitCode) : new Error();
-    throw Object.assign(failure, { message: sidecarText(name, errorMessage(error)), cause: error });
+    throw new SidecarError(name, error);
   }
 }

@@ -10,13 +10,15 @@ import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
-import { type Report, TaskExitError, TemporaryError } from '../controller.ts';
+import { type Report, TemporaryError } from '../controller.ts';
 import { stopTimeoutOf } from './create-body.ts';
 import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
+import { exitError } from './exit-error.ts';
 import { type Dependencies, injectedFiles } from './files.ts';
-import { UnhealthyError, watchHealth } from './health.ts';
+import { unhealthyError, watchHealth } from './health.ts';
 import { hooksOf, hookTimeoutMs } from './hooks.ts';
 import type { ImagePuller } from './image-puller.ts';
 import { mainBody, networkPeers, sidecarBody } from './shared-network.ts';
@@ -181,23 +183,28 @@ export class TaskContainer {
   async wait(signal: AbortSignal, report: Report = () => {}): Promise<void> {
     const { engine } = this.#components;
     const container = this.require();
-    if (container.seedConflicts) report(seedConflictText(container.seedConflicts));
+    if (container.seedConflicts)
+      report(seedConflictText(container.seedConflicts), { reason: TaskReason.SEED_CONFLICT });
     const oomKill = oomKillText(
       (this.#sidecar ?? this.#task.spec)?.resources?.limits?.memoryBytes ?? 0,
     );
     // The victim may be a child process, which the container survives.
     const unsubscribe = engine.onEvent(({ id, action }) => {
-      if (id === container.id && action === 'oom') report(sidecarText(this.name, oomKill));
+      if (id === container.id && action === 'oom')
+        report(sidecarText(this.name, oomKill), {
+          reason: TaskReason.OOM_KILLED,
+          sidecar: this.name,
+        });
     });
     try {
       const { exitCode, error } = await Promise.race([
         engine.wait(container.id, 'not-running', signal),
         watchHealth(engine, container.id, 'unhealthy', signal).then(() => {
-          throw new UnhealthyError(this.find());
+          throw unhealthyError(this.find());
         }),
       ]);
       if (exitCode === 0) return;
-      throw new TaskExitError(exitCode, error, this.find()?.state.oomKilled ? oomKill : undefined);
+      throw exitError(this.#task, { ...this.find()?.state, exitCode, error }, oomKill);
     } finally {
       unsubscribe();
     }

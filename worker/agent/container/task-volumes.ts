@@ -7,8 +7,9 @@ import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isBindName, isSameSlot } from '../../../common/volume-stamp.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
+import { withReason } from '../../engine/failure-reason.ts';
 import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
 import { checkActive } from '../../engine/volume/stamp-rules.ts';
 import { TemporaryError } from '../controller.ts';
@@ -82,8 +83,8 @@ export class TaskVolumes {
         continue;
       }
       const host = this.#host();
-      throw new SwarmError(
-        'SWM_FAILED_PRECONDITION',
+      throw refusal(
+        TaskReason.DATA_UNAVAILABLE,
         `volume ${name} on ${host} has ${stamp?.id === id ? 'older' : 'other'} data than the task last used: restore the data, or accept this copy with "swarmctl volume adopt ${host}/${name}"`,
       );
     }
@@ -97,7 +98,7 @@ export class TaskVolumes {
         const names = slotVolumesFor(task, targets, sidecar);
         // Once it existed, the volume would also pin the slot of the stable version.
         const [target] = task.canary ? names.keys() : [];
-        if (target) throw new SwarmError('SWM_FAILED_PRECONDITION', canaryVolumeText(target));
+        if (target) throw refusal(TaskReason.CANARY_VOLUME, canaryVolumeText(target));
         if (!predatesSlotVolumes(task)) return names;
         // Older managers do not know these volumes, and may overlap a task with its predecessor.
         return new Map([...names].filter(([, name]) => this.#isVacant(name)));
@@ -176,7 +177,7 @@ export class TaskVolumes {
     if (assigned === stored) throw new TemporaryError('waiting for a manager to confirm the task');
     if ((assigned?.status?.state ?? TaskState.NEW) >= TaskState.RUNNING) {
       const message = `the task has run before, but the disk of ${this.#host()} has no record of it`;
-      throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+      throw refusal(TaskReason.HOST_REBOOTED, message);
     }
     this.#unstarted.delete(id);
   }
@@ -256,8 +257,8 @@ export class TaskVolumes {
     const problem = isBindName(name)
       ? `bind source ${name} is missing on ${host}: restore it`
       : `volume ${name} is missing on ${host}: restore it with "swarmctl volume import ${host}/${name}"`;
-    return new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    return refusal(
+      TaskReason.DATA_UNAVAILABLE,
       `${problem}, or give up the data with "swarmctl volume release ${host}/${name}"`,
     );
   }
@@ -266,6 +267,10 @@ export class TaskVolumes {
     const { description, id } = this.#components.node();
     return description?.hostname || id;
   }
+}
+
+function refusal(reason: TaskReason, message: string): SwarmError {
+  return withReason(new SwarmError('SWM_FAILED_PRECONDITION', message), reason);
 }
 
 function expectsData({ volumePlacement }: Task, name: string): boolean {

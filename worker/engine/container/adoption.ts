@@ -114,7 +114,8 @@ async function settle(
     const isSameBoot = io.exist();
     if (isSameBoot) starter.connect(entry, io, log, { fresh: false });
     const exitCode = isSameBoot ? KILLED_EXIT_CODE : LOST_EXIT_CODE;
-    const exit = ended ?? { exitCode, exitedAt: clock.now() };
+    const lostWith: 'runtime' | 'host' = isSameBoot ? 'runtime' : 'host';
+    const exit = ended ?? { exitCode, exitedAt: clock.now(), lostWith };
     await exits.finish(entry, exit, { io, log }, { atBoot: true });
   } else if (status === 'restarting' || status === 'removing') {
     await table.updateState(entry, { status: status === 'removing' ? 'dead' : 'exited' });

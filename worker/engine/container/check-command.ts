@@ -1,8 +1,10 @@
 import { posix } from 'node:path';
 import { invalid } from '../../../common/errors.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { unlessMissing, using } from '../../runtime/held-file.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
+import { withReason } from '../failure-reason.ts';
 
 /** The kernel's limit. */
 const LINKS_MAX = 40;
@@ -43,9 +45,10 @@ export function checkCommand(
     exists ||= stats !== undefined;
   }
   const pathProblem = exists ? 'permission denied' : 'no such file or directory';
-  throw invalid(
+  const error = invalid(
     `exec: ${JSON.stringify(command)}: ${isPath ? pathProblem : 'executable file not found in $PATH'}`,
   );
+  throw withReason(error, TaskReason.BAD_COMMAND);
 }
 
 /** Follows symlinks, also to what does not exist. Undefined if the path enters a mount, or at a limit. */

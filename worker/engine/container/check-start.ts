@@ -13,6 +13,7 @@ import { checkCommand } from './check-command.ts';
 import { devicesOf } from './devices.ts';
 import { type ContainerRecord, volumesOf } from './record.ts';
 import { findInit } from './spec-input.ts';
+import { mountFailed } from './start-reason.ts';
 
 export interface StartCheckComponents {
   readonly runtime: Runtime;
@@ -39,7 +40,7 @@ export async function checkStart(
   const cdiEdits = await parts.cdi.editsFor(hostConfig);
   await devicesOf(hostConfig);
   if (hostConfig.Init) await findInit();
-  await checkMounts(parts, record, init);
+  await checkMounts(parts, record, init).catch(mountFailed);
   const rootfs = await parts.runtime.snapshots.mounts(record.id);
   const root = openRootfs(readOnlyMounts(rootfs), join(init.dir, 'check'));
   try {

@@ -47,6 +47,7 @@ import { withLinkedIds } from './links.ts';
 import { writeMarkerFile } from './marker-file.ts';
 import { type ContainerRecord, newState, volumesOf } from './record.ts';
 import { withIds } from './shared-namespaces.ts';
+import { mountFailed } from './start-reason.ts';
 import type { ContainerTable } from './table.ts';
 import { withoutUnsupported } from './unsupported-limits.ts';
 import { validate } from './validate.ts';
@@ -223,10 +224,14 @@ export class Creator {
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
     await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
-    const mounts = await makeMountPoints(requests, { ...context, permits: task?.permits }, undo);
-    await this.#parts.writeGate.run(asPopulated(mounts), () =>
-      populateVolumes(requests, mounts, { ...context, rootfs }),
-    );
+    const mounts = await makeMountPoints(
+      requests,
+      { ...context, permits: task?.permits },
+      undo,
+    ).catch(mountFailed);
+    await this.#parts.writeGate
+      .run(asPopulated(mounts), () => populateVolumes(requests, mounts, { ...context, rootfs }))
+      .catch(mountFailed);
     undo.push(() => files.remove(id));
     const written = await files.write(id, task?.files ?? []);
     const { injected, seeds } = splitSeeds(requests, task?.files ?? [], written);

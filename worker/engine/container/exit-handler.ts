@@ -12,6 +12,7 @@ import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import { StdinGate } from '../exec/stdin-gate.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import type { ContainerState } from '../types.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import type { ContainerEntry, Run } from './container.ts';
 import type { HealthChecks } from './health.ts';
@@ -89,9 +90,11 @@ export class ExitHandler {
     try {
       const ended = runtime.tasks.wait(entry.id, '', signal);
       const seen = await runtime.watchdog.watch(entry.id, parts.pid, ended);
-      const { exitCode = KILLED_EXIT_CODE, exitedAt = clock.now() } = (await ended) ?? {};
+      const reported = await ended;
+      const { exitCode = KILLED_EXIT_CODE, exitedAt = clock.now() } = reported ?? {};
+      const lostWith = reported || seen !== undefined ? undefined : 'runtime';
       await announced;
-      await this.finish(entry, { exitCode: seen ?? exitCode, exitedAt }, parts);
+      await this.finish(entry, { exitCode: seen ?? exitCode, exitedAt, lostWith }, parts);
     } catch (error) {
       // The daemon is stopping; the container keeps running unwatched.
       if (signal.aborted) return;
@@ -108,7 +111,7 @@ export class ExitHandler {
    */
   async finish(
     entry: ContainerEntry,
-    exit: ProcessExit,
+    exit: ProcessExit & Pick<ContainerState, 'lostWith'>,
     parts: Pick<Run, 'io' | 'log'> | undefined,
     { atBoot }: { atBoot: boolean } = { atBoot: false },
   ): Promise<void> {
@@ -116,6 +119,7 @@ export class ExitHandler {
     health.stop(entry);
     const endpoints = entry.record.sandbox?.info.endpoints ?? [];
     const oomKilled = await this.#wasOutOfMemory(entry);
+    const isDiskFull = exit.exitCode !== 0 && (await this.#parts.reserve.isFull());
     await starter.clear(entry.record).catch((error: unknown) => {
       // The process has exited regardless. The next start or the removal retries the cleanup.
       logger.error({ err: error, id: entry.id }, 'failed to clean up exited container process');
@@ -146,6 +150,7 @@ export class ExitHandler {
         pid: 0,
         exitCode: exit.exitCode,
         oomKilled,
+        lostWith: exit.lostWith ?? (isDiskFull ? 'disk' : undefined),
         finishedAt: exit.exitedAt,
       },
     });

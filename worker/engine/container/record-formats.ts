@@ -15,6 +15,7 @@ const state = is.object<ContainerState>({
   startedAt: is.number,
   finishedAt: is.number,
   health: is.oneOf('none', 'starting', 'healthy', 'unhealthy'),
+  lostWith: is.optional(is.oneOf('host', 'runtime', 'disk')),
 });
 
 const mount = is.object<MountPoint>({

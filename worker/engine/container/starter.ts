@@ -30,6 +30,7 @@ import { type ContainerRecord, volumesOf } from './record.ts';
 import type { SharedMemory } from './shared-memory.ts';
 import { sharedNamespace } from './shared-namespaces.ts';
 import { specInput } from './spec-input.ts';
+import { mountFailed, networkFailed, withStartReason } from './start-reason.ts';
 import type { ContainerTable } from './table.ts';
 
 export interface StarterComponents {
@@ -113,7 +114,7 @@ export class Starter {
         throw error;
       });
     } catch (error) {
-      throw startError(error);
+      throw withStartReason(startError(error), entry.record);
     }
   }
 
@@ -132,10 +133,10 @@ export class Starter {
       entry.freshRootfs = undefined;
       if (!freshRootfs) await this.clear(record);
       const rootfs = freshRootfs ?? (await runtime.snapshots.mounts(record.id));
-      const sandbox = await sandboxes.open(entry);
+      const sandbox = await sandboxes.open(entry).catch(networkFailed);
       undo.push(() => sandboxes.close(entry));
       undo.push(() => volumes.release(volumesOf(record), record.id));
-      await volumes.acquire(volumesOf(record), record.id, signal);
+      await volumes.acquire(volumesOf(record), record.id, signal).catch(mountFailed);
       const filesDir = join(this.#init.containersDir, record.id);
       const accounts = await this.#accounts.read(rootfs, join(filesDir, 'rootfs'));
       entry.seedConflicts = await seedVolumes(this.#parts, record, accounts, signal);
@@ -143,7 +144,7 @@ export class Starter {
       undo.push(() => sources.release());
       const mounts = await withImagesMounted(runtime, record.mounts, () =>
         sources.hold(record.mounts, signal),
-      );
+      ).catch(mountFailed);
       undo.push(() => sharedMemory.close(record));
       undo.push(() => this.#parts.apiSockets.close(record.id));
       await this.#parts.apiSockets.open(record);

@@ -1,10 +1,12 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { hookFailureText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { killProcessGroup } from '../../runtime/cgroup.ts';
 import { cgroupDirectory } from '../../runtime/oci/cgroups-path.ts';
 import type { ContainerEntry } from '../container/container.ts';
 import type { ContainerTable } from '../container/table.ts';
+import { withReason } from '../failure-reason.ts';
 import type { HookRun } from '../types.ts';
 import type { Execs } from './execs.ts';
 
@@ -52,12 +54,16 @@ export async function runHooks(
       })
       .catch((error: unknown) => {
         if (isSwarmError(error, 'SWM_UNAVAILABLE')) throw error;
-        throw new Error(hookFailureText(name, errorMessage(error)));
+        throw hookFailed(hookFailureText(name, errorMessage(error)), error);
       });
     const hasSucceeded = !timedOut && exitCode === 0;
     await note(hasSucceeded ? index + 1 : index);
     signal.throwIfAborted();
     if (!hasSucceeded)
-      throw new Error(hookFailureText(name, output, timedOut ? { timeoutMs } : { exitCode }));
+      throw hookFailed(hookFailureText(name, output, timedOut ? { timeoutMs } : { exitCode }));
   }
+}
+
+function hookFailed(message: string, cause?: unknown): Error {
+  return withReason(new Error(message, { cause }), TaskReason.HOOK_FAILED);
 }

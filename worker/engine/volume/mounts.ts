@@ -5,8 +5,10 @@ import { invalid } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { cleanPath } from '../../../common/volume-stamp.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { checkPath } from '../container/check-limits.ts';
 import type { ContainerRecord } from '../container/record.ts';
+import { withReason } from '../failure-reason.ts';
 import { checkVolumeName } from '../names.ts';
 import type {
   ContainerConfig,
@@ -267,6 +269,7 @@ function request(
   };
 }
 
-const invalidMount = (why: string) => invalid(`invalid mount config: ${why}`);
+const invalidMount = (why: string) =>
+  withReason(invalid(`invalid mount config: ${why}`), TaskReason.MOUNT_FAILED);
 
 const invalidSpec = (text: string) => invalid(`invalid volume specification: '${text}'`);

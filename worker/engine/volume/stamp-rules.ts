@@ -1,8 +1,11 @@
 // What a node may do with a copy, given its stamp.
+
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { isProtected } from '../../../common/volume-stamp.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import { withReason } from '../failure-reason.ts';
 
 /** A stamp as a node stores it. */
 export interface StampEntry {
@@ -34,7 +37,7 @@ export function checkActive(name: string, stamp: VolumeStamp | undefined): void 
   const message = isMoving(stamp)
     ? `volume ${name} is being moved: wait for the move to end or, if none is running, ${adopt}`
     : `volume ${name} on this node is stale, because ${cause}: use the current copy (see "swarmctl volume ls --cluster"), remove this one, or ${adopt}`;
-  throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+  throw withReason(new SwarmError('SWM_FAILED_PRECONDITION', message), TaskReason.DATA_UNAVAILABLE);
 }
 
 export function checkSendable(

@@ -26,6 +26,13 @@ export const isShimGone = (error: unknown): boolean => /ttrpc: closed/.test(call
 /** containerd or the shim died while it worked on the call. */
 export const isInterrupted = (error: unknown): boolean => isUnavailable(error) || isShimGone(error);
 
+/** The shim or the OCI runtime is missing, or died without an error of its own. */
+export const isRuntimeBroken = (error: unknown): boolean =>
+  isInterrupted(error) ||
+  /failed to (start shim|resolve runtime path)|did not terminate successfully|fork\/exec |exec: "runc"/.test(
+    callMessage(error),
+  );
+
 /** The call was made, and failed. */
 export const isCallFailure = (error: unknown): boolean =>
   typeof (error as Partial<ServiceError> | undefined)?.code === 'number';

@@ -114,7 +114,7 @@ export const CLUSTER_FIELDS = {
       summary: message,
       details: message,
       advice: message,
-      task: { $: 'id name node exitCode containerId', error: message },
+      task: { $: 'id name node sidecar exitCode containerId', error: message },
       logs: unless('logs', omit),
       logsError: unless('logs', omit),
     },

@@ -92,11 +92,11 @@ export const WORKLOAD_FIELDS = {
     Version: 'Index',
     Spec: taskSpec,
     Status: {
-      $: 'Timestamp State',
+      $: 'Timestamp State Reason Sidecar',
       Message: message,
       Err: message,
       ContainerStatus: {
-        $: 'ContainerID PID ExitCode Ready',
+        $: 'ContainerID PID ExitCode Ready RequestsCut',
         Sidecars: 'Name ContainerID ExitCode',
       },
       PortStatus: { Ports: port },
