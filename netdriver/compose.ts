@@ -11,7 +11,14 @@ import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
-import { checkPaths, hasDataPath, livePeers, tryEncryption } from './diagnostics/path-checks.ts';
+import {
+  checkPaths,
+  hasDataPath,
+  livePeers,
+  probeDataPath,
+  probePaths,
+  tryEncryption,
+} from './diagnostics/path-checks.ts';
 import { Tracer } from './diagnostics/tracer.ts';
 import { deviceWatch } from './drift/device-watch.ts';
 import { FirewallWatch } from './drift/firewall-watch.ts';
@@ -175,6 +182,13 @@ export function compose(
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };
   const routeReport = new RouteReport(wired);
   const pathRoutes = new PathRoutes({ ...components, file: pathRoutesFile(init.stateDir) });
+  const pathWatch = new PathWatch({
+    ...components,
+    routes: pathRoutes,
+    shared: () => (init.measuresPaths === false ? [] : sharedOverlays(wired)),
+    check: (networkId, only) => checkPaths({ ...wired, wireguard }, networkId, only),
+    probe: (networkId, only) => probePaths(wired, networkId, only),
+  });
   return {
     ipv6,
     networks,
@@ -206,16 +220,15 @@ export function compose(
     deviceWatch: deviceWatch({ ...watched, firewall, gate, routeReport, pathRoutes }),
     routeReport,
     pathRoutes,
-    pathWatch: new PathWatch({
-      ...components,
-      routes: pathRoutes,
-      shared: () => (init.measuresPaths === false ? [] : sharedOverlays(wired)),
-      check: (networkId, only) => checkPaths({ ...wired, wireguard }, networkId, only),
-    }),
+    pathWatch,
     peerWatch: new PeerWatch({
       ...components,
       peers: () => (init.measuresPaths === false ? [] : livePeers(wired)),
-      probe: (nodeId) => hasDataPath(wired, nodeId),
+      probe: async (nodeId) => {
+        const result = await probeDataPath(wired, nodeId);
+        if (result) pathWatch.observe(nodeId, result);
+        return result !== 'silent';
+      },
     }),
     encryptionWatch: new EncryptionWatch({ ...components, tryAll: () => tryEncryption(wired) }),
     tracer: new Tracer({ ...watched, forwarder, hostResolvConf, repairs }),

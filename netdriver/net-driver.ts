@@ -391,6 +391,10 @@ export class NetDriver implements NetDriverApi {
     return this.#parts.peerWatch.unreachable();
   }
 
+  mtuBlackHoles(): { nodeId: string; mtu: number }[] {
+    return this.#parts.pathWatch.blackHoles();
+  }
+
   checkPaths(networkId?: string): Promise<NetworkPaths | undefined> {
     return checkPaths({ ...this.#components, ...this.#parts }, networkId);
   }

@@ -353,6 +353,8 @@ export interface NetDriverApi {
   isConntrackFull(): boolean;
   /** IDs of live nodes that do not answer over the ingress network. */
   unreachablePeers(): string[];
+  /** Paths that drop underlay packets over `mtu` bytes, although this node has tried to adapt. */
+  mtuBlackHoles(): { nodeId: string; mtu: number }[];
   /**
    * Probes the paths to other nodes. Undefined if the network (by default the ingress network) is not on this
    * node.
@@ -377,3 +379,6 @@ export interface DirectTrafficApi {
 
 /** The current grant of a task on a network, in base64; '' if there is none. */
 export type GrantSource = (taskId: string, networkId: string) => string;
+
+/** Of a full-size packet to another node. `silent`: a small one is lost too. */
+export type ProbeResult = 'passes' | 'drops-large' | 'silent';

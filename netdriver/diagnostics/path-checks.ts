@@ -1,5 +1,6 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { encryptionOf } from '../../common/docker/network-options.ts';
+import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { GossipApi } from '../gossip/types.ts';
@@ -8,7 +9,7 @@ import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { Wireguard } from '../overlay/wireguard.ts';
 import type { Records } from '../records/records.ts';
-import type { NetworkPaths, PathCheck } from '../types.ts';
+import type { NetworkPaths, PathCheck, ProbeResult } from '../types.ts';
 import { connectOut } from './connect.ts';
 import { tracedNetwork } from './destinations.ts';
 import type { EncryptedProbe, EncryptionWatch } from './encryption-watch.ts';
@@ -92,11 +93,54 @@ export function livePeers({
 
 /** Probes a node over the ingress network. True also if its load balancer is unknown. */
 export async function hasDataPath(components: LinesComponents, nodeId: string): Promise<boolean> {
-  const { ingress } = components.overlays;
-  const line = ingress && linesOf(components, ingress)?.find((one) => one.nodeId === nodeId);
+  const line = ingressLine(components, nodeId);
   if (!line) return true;
   const tookMs = await pingWithRetries(components, line, SMALL_PACKET_BYTES);
   return (tookMs ?? (await refusalMs(components, line))) !== undefined;
+}
+
+/** Likewise, with a full-size packet. Undefined if nothing is learned. */
+export async function probeDataPath(
+  components: LinesComponents,
+  nodeId: string,
+): Promise<ProbeResult | undefined> {
+  const { ingress } = components.overlays;
+  const line = ingressLine(components, nodeId);
+  if (!ingress || !line) return undefined;
+  const result = await probeLine(components, line, overlayMtu(ingress.network));
+  if (result !== 'silent') return result;
+  // Its load balancer may ignore pings, and then nothing is known about large packets.
+  return (await refusalMs(components, line)) === undefined ? 'silent' : undefined;
+}
+
+/** Sends a full-size packet through an overlay to each of the nodes in `only`. */
+export async function probePaths(
+  components: LinesComponents,
+  networkId: string,
+  only: ReadonlySet<string>,
+): Promise<Map<string, ProbeResult>> {
+  const overlay = components.overlays.get(networkId);
+  if (!overlay) return new Map();
+  const limit = new Semaphore(AT_ONCE);
+  const lines = (linesOf(components, overlay) ?? []).filter(({ nodeId }) => only.has(nodeId));
+  const probing = lines.map((line) =>
+    limit.run(
+      async () =>
+        [line.nodeId, await probeLine(components, line, overlayMtu(overlay.network))] as const,
+    ),
+  );
+  return new Map(await Promise.all(probing));
+}
+
+/** One packet each way on a healthy path. */
+async function probeLine(
+  components: PingComponents,
+  line: Line,
+  mtu: number,
+): Promise<ProbeResult> {
+  if ((await pingWithRetries(components, line, mtu, true)) !== undefined) return 'passes';
+  const smallMs = await pingWithRetries(components, line, SMALL_PACKET_BYTES);
+  return smallMs === undefined ? 'silent' : 'drops-large';
 }
 
 /** Probes each node that shares an encrypted network with this one. */
@@ -130,6 +174,11 @@ interface Line extends Pick<PingInit, 'netns' | 'source' | 'address'> {
 }
 
 type LinesComponents = PingComponents & Pick<PathCheckComponents, 'overlays' | 'records'>;
+
+function ingressLine(components: LinesComponents, nodeId: string): Line | undefined {
+  const { ingress } = components.overlays;
+  return ingress && linesOf(components, ingress)?.find((one) => one.nodeId === nodeId);
+}
 
 /** Undefined until this node has a load balancer. */
 function linesOf(
@@ -204,8 +253,16 @@ async function pingWithRetries(
   components: PingComponents,
   { address, netns, source }: Line,
   bytes: number,
+  ignoresPmtu = false,
 ): Promise<number | undefined> {
-  const init = { netns, address, bytes, timeoutMs: TIMEOUT_MS, ...(source && { source }) };
+  const init = {
+    netns,
+    address,
+    bytes,
+    ignoresPmtu,
+    timeoutMs: TIMEOUT_MS,
+    ...(source && { source }),
+  };
   for (let tries = 0; tries < TRIES; tries++) {
     const tookMs = await ping(components, init);
     if (tookMs !== undefined) return tookMs;

@@ -25,6 +25,8 @@ export interface PingInit {
   readonly timeoutMs: number;
   /** Of the request; default is any. */
   readonly id?: number;
+  /** Sends one unfragmented packet, also if the namespace has cached a lower path MTU. */
+  readonly ignoresPmtu?: boolean;
 }
 
 /**
@@ -33,10 +35,10 @@ export interface PingInit {
  */
 export function ping(
   { clock, kernel }: PingComponents,
-  { address, bytes, id = 0, netns, source, timeoutMs }: PingInit,
+  { address, bytes, id = 0, ignoresPmtu = false, netns, source, timeoutMs }: PingInit,
 ): Promise<number | undefined> {
   const icmp = address.includes(':') ? ICMPV6 : ICMP;
-  const fd = openPing(kernel, netns, { address: source ?? icmp.any, port: id });
+  const fd = openPing(kernel, netns, { address: source ?? icmp.any, port: id, ignoresPmtu });
   const request = Buffer.alloc(bytes - icmp.header);
   request[0] = icmp.request;
   return new Promise((resolve) => {
@@ -68,7 +70,7 @@ export function anyOf(address: string): string {
 function openPing(
   kernel: Kernel,
   netns: Netns,
-  from: { readonly address: string; readonly port: number },
+  from: { readonly address: string; readonly port: number; readonly ignoresPmtu: boolean },
 ): number {
   const groups = kernel.sysctl(netns, GROUPS);
   kernel.setSysctls(netns, { [GROUPS]: '0 0' });

@@ -300,7 +300,7 @@ export class LinuxKernel implements Kernel {
 
   openSocket(
     netns: Netns,
-    init: { protocol: L4Protocol | 'icmp'; address: string; port: number },
+    init: { protocol: L4Protocol | 'icmp'; address: string; port: number; ignoresPmtu?: boolean },
   ): { fd: number; port: number } {
     return this.#namespaces.inside(netns, () => openSocket(init));
   }

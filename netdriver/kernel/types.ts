@@ -395,7 +395,7 @@ export interface Kernel {
    */
   openSocket(
     netns: Netns,
-    init: { protocol: L4Protocol | 'icmp'; address: string; port: number },
+    init: { protocol: L4Protocol | 'icmp'; address: string; port: number; ignoresPmtu?: boolean },
   ): { fd: number; port: number };
   /** Throws EADDRINUSE. For a protocol that the kernel lacks, it succeeds without reserving anything. */
   reservePort(netns: Netns, protocol: L4Protocol, address: string, port: number): PortReservation;

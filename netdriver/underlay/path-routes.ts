@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { overlaps } from '../../common/net/dual-stack.ts';
 import * as is from '../../common/storage/shape.ts';
@@ -140,7 +141,10 @@ export class PathRoutes {
 
   async #keep(routes: readonly PathRoute[]): Promise<void> {
     this.#routes = routes;
-    await this.#components.file.save({ routes });
+    // A full disk must not leave a path without its limit.
+    await this.#components.file.save({ routes }).catch((error: unknown) => {
+      this.#components.logger.warn({ err: errorMessage(error) }, 'cannot store the path MTUs');
+    });
   }
 }
 

@@ -28,6 +28,7 @@ export function startable(
     portsInUse: [],
     isConntrackFull: () => false,
     unreachablePeers: () => [],
+    mtuBlackHoles: () => [],
     proxy: {
       setRoutes: () => {},
       error: () => undefined,

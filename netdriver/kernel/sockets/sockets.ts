@@ -24,6 +24,11 @@ const BPF_RET = 0x06;
 const FPROG_BYTES = 16;
 const IPPROTO = { tcp: 0, udp: 0, sctp: 132, icmp: 1 } as const;
 const IPPROTO_ICMPV6 = 58;
+const IPPROTO_IP = 0;
+const IP_MTU_DISCOVER = 10;
+const IPV6_MTU_DISCOVER = 23;
+/** The same value in both families. */
+const PMTUDISC_OMIT = 5;
 
 /**
  * Opens a socket in the current namespace, bound to an IPv4 or IPv6 address. An ICMP socket can ping; its
@@ -37,6 +42,8 @@ export function openSocket(init: {
   options?: readonly number[];
   /** Sets IPV6_V6ONLY: `::` does not accept IPv4. */
   isIpv6Only?: boolean;
+  /** Sends packets up to the device's MTU whatever path MTU is cached, and without DF. */
+  ignoresPmtu?: boolean;
 }): {
   fd: number;
   port: number;
@@ -53,6 +60,11 @@ export function openSocket(init: {
     // Always set explicitly: the default differs between hosts.
     const only = Buffer.from([init.isIpv6Only ? 1 : 0, 0, 0, 0]);
     if (family === AF_INET6) syscall('setsockopt', fd, IPPROTO_IPV6, IPV6_V6ONLY, only, 4);
+    if (init.ignoresPmtu) {
+      const [level, option] =
+        family === AF_INET6 ? [IPPROTO_IPV6, IPV6_MTU_DISCOVER] : [IPPROTO_IP, IP_MTU_DISCOVER];
+      syscall('setsockopt', fd, level, option, Buffer.from([PMTUDISC_OMIT, 0, 0, 0]), 4);
+    }
     const address = socketAddress(init.address, init.port);
     syscall('bind', fd, address, address.length);
     return { fd, port: boundPort(fd) };

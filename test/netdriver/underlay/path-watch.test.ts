@@ -13,7 +13,7 @@ function paths(...sizes: (number | undefined)[]) {
   const clock = new VirtualClock();
   const limits = new Map<string, number>();
   const peers = new Map([['b', '192.0.2.2']]);
-  const network = { networkId: 'ingress', outerMtu: 1500, peers };
+  const network = { networkId: 'ingress', outerMtu: 1500, peers, activePeers: () => [] };
   const state = { checks: 0, losesTcp: false, limits, clock, network, sizes };
   const watch = new PathWatch({
     clock,
@@ -28,6 +28,8 @@ function paths(...sizes: (number | undefined)[]) {
       },
     },
     shared: () => [state.network],
+    probe: async (_, only) =>
+      new Map([...only].map((id) => [id, sizes[0] === 1450 ? 'passes' : 'silent'])),
     check: async (_, only) => {
       state.checks += 1;
       const largest = sizes.length > 1 ? sizes.shift() : sizes[0];
