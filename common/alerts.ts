@@ -29,7 +29,10 @@ export type AlertKind =
   | 'certificate-expiring'
   | 'entry-node-failed'
   | 'quorum-lost'
+  | 'store-unwritable'
   | 'node-down'
+  | 'mtu-black-hole'
+  | 'disk-unwritable'
   | 'disk-nearly-full';
 
 export interface AlertSubject {

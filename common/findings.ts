@@ -87,8 +87,10 @@ export type FindingKind =
   | 'node-paused'
   | 'node-full'
   | 'disk-nearly-full'
+  | 'disk-unwritable'
   | 'conntrack-full'
   | 'overlay-unreachable'
+  | 'mtu-black-hole'
   | 'ingress-full'
   // Routes.
   | 'dns-no-record'
@@ -110,6 +112,8 @@ export type FindingKind =
   | 'owner-undecided'
   // Managers.
   | 'manager-unreachable'
+  | 'writes-refused'
+  | 'store-unwritable'
   | 'quorum-lost';
 
 /** The kinds that keep a task from starting. */

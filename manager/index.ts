@@ -121,6 +121,7 @@ export { failedRelease } from './findings/canary-findings.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';
 export type { HostProbes } from './findings/routes/diagnose-host.ts';
+export { ownDiskWarnings, storageWarnings } from './findings/storage-warnings.ts';
 export type { DataPorts } from './leader/components.ts';
 export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
 export type { PreviewedMove } from './maintenance/volume-steps.ts';

@@ -18,13 +18,16 @@ import {
 } from './ca/index.ts';
 import type { AccessSubject } from './ca/types.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
+import { FullDiskGuard } from './leader/full-disk-guard.ts';
 import { LeaderRole } from './leader/leader-role.ts';
 import { waitForLeader, waitForNextLeader } from './leader/leader-wait.ts';
 import { LeadershipFollower } from './leader/leadership-follower.ts';
 import { LocalControllers } from './leader/local-controllers.ts';
+import type { StorageFault } from './model/health/storage-fault.ts';
 import type { RpcListener } from './rpc/rpc-server.ts';
 import { callUnary } from './rpc/unary.ts';
 import { forwardingControl } from './server/control/forwarding-control.ts';
+import { refusingOnFullDisk } from './server/control/full-disk.ts';
 import { LeaderCalls } from './server/control/leader-calls.ts';
 import { LeaderLink } from './server/control/leader-link.ts';
 import { routedControl } from './server/control/routing.ts';
@@ -69,7 +72,7 @@ export class Manager implements ManagerApi {
   #keys: KeyFile | undefined;
   #consensus: Consensus | undefined;
   #controllers: LocalControllers | undefined;
-  #failure: SwarmError | undefined;
+  #diskGuard: FullDiskGuard | undefined;
   #stopped: Promise<void> | undefined;
 
   constructor(components: ManagerComponents, init: ManagerInit) {
@@ -129,7 +132,11 @@ export class Manager implements ManagerApi {
 
   /** Why this manager takes part in Raft no more, although nobody stopped or removed it. */
   get failure(): SwarmError | undefined {
-    return this.#failure;
+    return this.#consensus?.failure;
+  }
+
+  get storageFault(): StorageFault | undefined {
+    return this.#diskGuard?.fault;
   }
 
   /**
@@ -155,7 +162,10 @@ export class Manager implements ManagerApi {
         throw this.#closing.signal.reason;
       }
       this.#consensus = consensus;
-      consensus.onLeadership((leads) => this.#leadership.follow(leads));
+      const local = { ...components, store: this.#store, consensus };
+      const runRole = (runs: boolean): void => this.#leadership.follow(runs);
+      const diskGuard = new FullDiskGuard({ ...local, runRole });
+      this.#diskGuard = diskGuard;
       consensus.onMembers(() => this.#leaderLink.follow());
       consensus.onMembers(() => this.#leaderCalls.follow());
       this.#store.subscribe((commit) => {
@@ -163,8 +173,7 @@ export class Manager implements ManagerApi {
         consensus.setSwarmSize(this.#store.view((tx) => tx.count('node')));
       });
       await consensus.start();
-      const local = { ...components, store: this.#store, consensus };
-      this.#controllers = new LocalControllers(local, this.#init.stateDir);
+      this.#controllers = new LocalControllers({ ...local, diskGuard }, this.#init.stateDir);
       await this.#controllers.start();
       await this.#serving(consensus);
     } catch (error) {
@@ -308,6 +317,7 @@ export class Manager implements ManagerApi {
     this.#closing.abort(new SwarmError('SWM_UNAVAILABLE', 'This manager is stopping.'));
     await this.#controllers?.stop();
     await this.#consensus?.stop();
+    this.#diskGuard?.stop();
     await this.#stopLeading();
     this.#leaderCalls.close();
     this.#leaderLink.close();
@@ -327,7 +337,6 @@ export class Manager implements ManagerApi {
   }
 
   #onFailure(error: SwarmError): void {
-    this.#failure = error;
     this.#components.logger.error({ err: error }, 'this manager failed');
     this.#init.onFailed?.();
   }
@@ -370,18 +379,23 @@ export class Manager implements ManagerApi {
 
   async #ledBySomebody(): Promise<void> {
     const consensus = this.#running();
-    if (this.#failure) throw this.#failure;
+    if (this.failure) throw this.failure;
     await waitForNextLeader({ clock: this.#components.clock, consensus }, this.#closing.signal);
   }
 
   #controlTarget(request: RequestId): ControlApi {
-    if (this.isLeader) return this.#controlHere(request);
+    if (this.isLeader) return this.#clientControl(request);
     const { clock, yieldTurn } = this.#components;
     const store = this.#store;
     const leader = forwardingControl({ clock, calls: this.#leaderCalls, store, request });
     const catchUp = () => this.read(() => undefined);
     const authorized = authorizeForOlderLeader(leader, { clock, yieldTurn, store, catchUp });
     return guardOlderLeader(authorized, { store, leaderId: this.leader()?.nodeId ?? '' });
+  }
+
+  #clientControl(request?: RequestId): ControlApi {
+    const [control, guard] = [this.#controlHere(request), this.#diskGuard];
+    return guard ? refusingOnFullDisk(control, { store: this.#store, guard }) : control;
   }
 
   #controlHere(request?: RequestId): ControlApi {
@@ -419,7 +433,7 @@ export class Manager implements ManagerApi {
       store: this.#store,
       consensus: () => this.#consensus,
       role: () => this.#leadership.role,
-      control: (request) => this.#controlHere(request),
+      control: (request) => this.#clientControl(request),
       routedControl: this.control,
       controlContext: this.#controlContext(),
       isLeader: () => this.isLeader,

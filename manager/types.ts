@@ -6,6 +6,7 @@ import type { AccessSubject } from './ca/types.ts';
 import type { ConsensusStats, MemberStatus } from './consensus/index.ts';
 import type { ControllerStats } from './controller/runner.ts';
 import type { LeaderComponents } from './leader/components.ts';
+import type { StorageFault } from './model/health/storage-fault.ts';
 import type { ServerComponents } from './server/manager-services.ts';
 import type { ControlApi } from './server/operations.ts';
 import type { StartupComponents } from './startup/raft-state.ts';
@@ -33,7 +34,8 @@ export interface ManagerApi {
   readonly isLeader: boolean;
   /** Why it takes part in Raft no more: its disk failed, say. Reads go on if it is the only manager. */
   readonly failure: SwarmError | undefined;
-  /** Set while this manager has no leader. */
+  readonly storageFault?: StorageFault | undefined;
+  /** Set while this manager has no leader, or cannot commit. */
   readonly quorumAlert?: AlertObject | undefined;
   leader(): MemberStatus | undefined;
   members(): readonly MemberStatus[];

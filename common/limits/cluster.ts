@@ -187,6 +187,11 @@ export const CLUSTER_LIMITS = {
     max: 10_000,
     hint: 'A negative value keeps all tasks.',
   },
+  raftReserve: {
+    subject: "the Raft log's reserve for a full disk; at most 1/64 of the file system",
+    max: 4 * 1024 * 1024,
+    unit: 'bytes',
+  },
   raftEntries: {
     subject: 'Raft snapshot interval, and log entries kept for slow followers',
     max: 1_000_000,

@@ -19,3 +19,8 @@ const DISK_ERROR =
 export function isDiskError(message: string): boolean {
   return DISK_ERROR.test(message);
 }
+
+/** Whether this disk error means that blocks, inodes or a quota are exhausted. */
+export function isOutOfSpace(message: string): boolean {
+  return /no space left on device|disk quota exceeded/i.test(message);
+}

@@ -92,6 +92,9 @@ export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'certificate-expiring': 0,
   'entry-node-failed': 30_000,
   'quorum-lost': 0,
+  'store-unwritable': 30_000,
+  'mtu-black-hole': 60_000,
+  'disk-unwritable': 30_000,
   'node-down': 30_000,
   'disk-nearly-full': 60_000,
 };

@@ -6,6 +6,7 @@ import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
 import { type Files, machineFiles } from '../../common/storage/files.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { type Attempt, CLUSTER, type Controller, type Key } from '../controller/controller.ts';
+import type { StorageFault } from '../model/health/storage-fault.ts';
 import type { StoreChange } from '../store/types.ts';
 import type { AlertEvaluatorComponents } from './alert-evaluator.ts';
 import { type DeliveryComponents, deliver } from './deliver.ts';
@@ -19,14 +20,21 @@ import {
 } from './quorum-state.ts';
 import { DELIVERY_BACKOFF, outcomeOf } from './retry-policy.ts';
 
+/** A manager that restarts and fails again raises one alert. */
+const STORE_CLEAR_MS = 30_000;
+
 export interface QuorumNotifierComponents extends AlertEvaluatorComponents, DeliveryComponents {
   readonly consensus: Pick<ConsensusApi, 'members' | 'onMembers'>;
+  readonly diskGuard?: {
+    readonly fault: StorageFault | undefined;
+    onChange(listener: () => void): () => void;
+  };
   readonly clusterId: string;
   readonly files?: Files | undefined;
   readonly statePath: string;
 }
 
-/** Runs on every manager. Tells the stored webhooks when it has no leader, and when it has one again. */
+/** Runs on every manager. Tells the stored webhooks what the store cannot: that it has no leader or cannot commit. */
 export class QuorumNotifier implements Controller {
   readonly name = 'quorum-alert';
   readonly throttleMs = 1_000;
@@ -35,6 +43,7 @@ export class QuorumNotifier implements Controller {
   #state: QuorumState = { outbox: [] };
   #isLoaded = false;
   #leaderlessSince: number | undefined;
+  #writableSince: number | undefined;
 
   constructor(components: QuorumNotifierComponents) {
     this.#components = components;
@@ -42,9 +51,10 @@ export class QuorumNotifier implements Controller {
 
   /** The firing alert, or else the condition within its hold-down time. */
   current(): AlertObject | undefined {
-    const { store, consensus } = this.#components;
-    const problem = store.view((tx) => quorumProblem(tx, consensus.members()));
-    return problem && (this.#state.firing ?? { status: 'detected', ...problem });
+    const { store, consensus, diskGuard } = this.#components;
+    const problem = store.view((tx) => quorumProblem(tx, consensus.members(), diskGuard?.fault));
+    const { firing } = this.#state;
+    return problem && (firing?.kind === problem.kind ? firing : { status: 'detected', ...problem });
   }
 
   initialKeys(): Key[] {
@@ -56,7 +66,12 @@ export class QuorumNotifier implements Controller {
   }
 
   watch(enqueue: Attempt['enqueue']): () => void {
-    return this.#components.consensus.onMembers(() => enqueue([CLUSTER]));
+    const { consensus, diskGuard } = this.#components;
+    const onChange = (): void => enqueue([CLUSTER]);
+    const subscriptions = [consensus.onMembers(onChange), diskGuard?.onChange(onChange)];
+    return () => {
+      for (const unsubscribe of subscriptions) unsubscribe?.();
+    };
   }
 
   async reconcile(_key: Key, attempt: Attempt): Promise<void> {
@@ -79,17 +94,31 @@ export class QuorumNotifier implements Controller {
     const { firing } = this.#state;
     const alert = this.current();
     const now = new Date(clock.now()).toISOString();
-    if (!alert) {
+    if (alert?.kind === 'store-unwritable') this.#writableSince = undefined;
+    if (!alert || (firing && firing.kind !== alert.kind)) {
       this.#leaderlessSince = undefined;
+      if (firing?.kind === 'store-unwritable' && !this.#hasRecovered(wakeIn)) return undefined;
+      if (alert) wakeIn(0);
       return firing && { ...firing, status: 'resolved', endedAt: now };
     }
     if (firing || store.view((tx) => tx.count('webhook') === 0)) return undefined;
     this.#leaderlessSince ??= clock.monotonic();
-    const dueAt = this.#leaderlessSince + quorumHoldDownMs(consensus.members()) * alertTimeScale;
+    const dueAt =
+      this.#leaderlessSince + quorumHoldDownMs(alert, consensus.members()) * alertTimeScale;
     const waitMs = dueAt - clock.monotonic();
     if (waitMs <= 0) return { ...alert, id: newId(random), status: 'firing', startedAt: now };
     wakeIn(waitMs);
     return undefined;
+  }
+
+  #hasRecovered(wakeIn: Attempt['wakeIn']): boolean {
+    const { clock, diskGuard, alertTimeScale = 1 } = this.#components;
+    // A removal resumes writes for a while, also if it frees nothing.
+    if (diskGuard?.fault) return false;
+    this.#writableSince ??= clock.monotonic();
+    const waitMs = this.#writableSince + STORE_CLEAR_MS * alertTimeScale - clock.monotonic();
+    if (waitMs > 0) wakeIn(waitMs);
+    return waitMs <= 0;
   }
 
   #queue(alert: AlertObject): Promise<void> {

@@ -19,7 +19,7 @@ export interface QuorumState {
 const alert = object<AlertObject>({
   id: string,
   status: oneOf('firing', 'resolved'),
-  kind: oneOf('quorum-lost'),
+  kind: oneOf('quorum-lost', 'store-unwritable'),
   object: object<AlertObject['object']>({ type: oneOf('node'), id: string, name: string }),
   summary: string,
   advice: string,

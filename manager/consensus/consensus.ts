@@ -11,7 +11,8 @@ import { Leadership } from './leadership/leadership.ts';
 import { Transfer } from './leadership/transfer.ts';
 import { bootLog } from './log/boot.ts';
 import { LogDisk } from './log/disk.ts';
-import type { StoredLog } from './log/records.ts';
+import { ReserveState } from './log/reserve-state.ts';
+import { ReservedLogDb, type ReserveUse } from './log/reserved-db.ts';
 import { Vault } from './log/vault.ts';
 import { Proposals } from './loop/proposals.ts';
 import { Reads } from './loop/reads.ts';
@@ -27,7 +28,7 @@ import {
 import { type AddRequest, MemberChanges } from './membership/member-changes.ts';
 import { areMembersCurrent } from './membership/members-current.ts';
 import type { PeerGate } from './peer-gate.ts';
-import { Replica } from './replica.ts';
+import { Replica, type Stored } from './replica.ts';
 import type { Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
 import type { ConsensusApi, ConsensusStats, EntryId, MemberStatus, Proposal } from './types.ts';
 
@@ -42,6 +43,7 @@ export class Consensus implements ConsensusApi, Startable {
   readonly #components: ConsensusComponents;
   readonly #init: ConsensusInit;
   readonly #replica: Replica;
+  readonly #reserve: ReserveState;
   readonly #leaderWatch: LeaderWatch;
   readonly #leadership: Leadership;
   readonly #proposals: Proposals;
@@ -54,6 +56,7 @@ export class Consensus implements ConsensusApi, Startable {
   #stopping: Promise<void> | undefined;
   /** Why Raft stopped on this manager, if it did. */
   #ended: SwarmError | undefined;
+  #failure: SwarmError | undefined;
   /** The disk failed, but this is the only voter, so its applied state is still current. */
   #readsAlone = false;
 
@@ -63,16 +66,18 @@ export class Consensus implements ConsensusApi, Startable {
    */
   static async open(components: ConsensusComponents, init: ConsensusInit): Promise<Consensus> {
     const vault = new Vault(components);
-    const disk = new LogDisk({ vault, openLogDb: components.openLogDb }, { dir: init.dir });
+    const reserve = new ReserveState();
+    const { clock, logger } = components;
+    const onReserveUse = (use: ReserveUse | undefined): void => reserve.set(use);
+    const { openLogDb = (dir) => new ReservedLogDb({ clock, logger, onReserveUse }, dir) } =
+      components;
+    const disk = new LogDisk({ vault, openLogDb }, { dir: init.dir });
     const log = await bootLog({ disk, random: components.random }, init);
-    return new Consensus(components, init, { disk, log });
+    return new Consensus(components, init, { disk, log, reserve });
   }
 
-  private constructor(
-    components: ConsensusComponents,
-    init: ConsensusInit,
-    stored: { readonly disk: LogDisk; readonly log: StoredLog },
-  ) {
+  private constructor(components: ConsensusComponents, init: ConsensusInit, stored: Stored) {
+    this.#reserve = stored.reserve;
     this.#components = components;
     this.#init = init;
     this.#proposals = new Proposals(components);
@@ -133,6 +138,20 @@ export class Consensus implements ConsensusApi, Startable {
   /** The highest index the state machine has applied. */
   get appliedIndex(): number {
     return this.#replica.loop.appliedIndex;
+  }
+
+  /** Set while the log's disk is full. */
+  get reserveUse(): ReserveUse | undefined {
+    return this.#reserve.use;
+  }
+
+  /** Why Raft failed on this manager, if it did. */
+  get failure(): SwarmError | undefined {
+    return this.#failure;
+  }
+
+  onReserveUse(listener: () => void): () => void {
+    return this.#reserve.listen(listener);
   }
 
   /** For the gRPC services: what peers send. */
@@ -221,9 +240,10 @@ export class Consensus implements ConsensusApi, Startable {
     await this.#changes.confirmRemoval(raftId);
   }
 
-  async transferLeadership(signal?: AbortSignal): Promise<void> {
+  /** `among` limits the candidates to these Raft IDs. */
+  async transferLeadership(signal?: AbortSignal, among?: readonly number[]): Promise<void> {
     this.#checkLeader();
-    await this.#transfer.start(signal);
+    await this.#transfer.start(signal, among);
   }
 
   /** Scales the election timeout to a swarm of so many nodes. The heartbeat interval stays. */
@@ -266,7 +286,7 @@ export class Consensus implements ConsensusApi, Startable {
     this.#replica.loop.assertInvariants();
   }
 
-  #newReplica(stored: { readonly disk: LogDisk; readonly log: StoredLog }): Replica {
+  #newReplica(stored: Stored): Replica {
     return new Replica(this.#components, this.#init, stored, {
       turn: () => this.#reads.pump(),
       called: (isFromLeader) => this.#ticker.wake(isFromLeader),
@@ -396,6 +416,7 @@ export class Consensus implements ConsensusApi, Startable {
     if (this.#ended || this.#stopping) return;
     const ended = raftFailed(error, this.#init);
     this.#components.logger.error({ err: error }, 'raft failed');
+    this.#failure = ended;
     this.#end(ended);
     this.#init.onFailure?.(ended);
   }

@@ -39,6 +39,6 @@ export function raftFailed(error: unknown, { dir }: { readonly dir: string }): S
   const message = `Raft has stopped on this manager: ${errorMessage(error)}`;
   const hint =
     (isSwarmError(error, 'SWM_FAILED_PRECONDITION') && error.hint) ||
-    `Check the disk that holds ${dir}: the manager resumes once disk space is available.`;
+    `Check the disk that holds ${dir}: the manager resumes once it has space and accepts writes.`;
   return new SwarmError('SWM_UNAVAILABLE', message, { hint, cause: error });
 }

@@ -17,6 +17,7 @@ export { Consensus } from './consensus.ts';
 export { NO_LEADER_MESSAGE, noLeader } from './errors.ts';
 export type { ConsensusComponents, ConsensusInit } from './init.ts';
 export type { LogDb, LogOp, OpenLogDb } from './log/db.ts';
+export type { ReserveUse } from './log/reserved-db.ts';
 export { type KeyRing, Vault } from './log/vault.ts';
 export { retryRedirects } from './membership/leader-client.ts';
 export type { AddRequest } from './membership/member-changes.ts';

@@ -8,6 +8,7 @@ import { Failover } from './leadership/failover.ts';
 import { changeOf } from './log/boot.ts';
 import type { LogDisk } from './log/disk.ts';
 import type { SnapshotManifest, StoredLog } from './log/records.ts';
+import type { ReserveState } from './log/reserve-state.ts';
 import { LogTail } from './log/tail.ts';
 import { coreConfig } from './loop/core-config.ts';
 import { RaftLoop } from './loop/raft-loop.ts';
@@ -21,6 +22,13 @@ import { Transport } from './transport/transport.ts';
 
 /** How many times the shortest election timeout a removed manager stays at most: two of the longest. */
 const REMOVAL_GRACE_ELECTIONS = 4;
+
+/** The opened log. */
+export interface Stored {
+  readonly disk: LogDisk;
+  readonly log: StoredLog;
+  readonly reserve: ReserveState;
+}
 
 export interface ReplicaEvents {
   /** At the beginning of each turn of the loop. */
@@ -58,6 +66,7 @@ export class Replica {
   readonly #init: ConsensusInit;
   readonly #events: ReplicaEvents;
   readonly #disk: LogDisk;
+  readonly #reserve: ReserveState;
   readonly #tail: LogTail;
   readonly #snapshots: SnapshotStore;
   readonly #exchange: SnapshotExchange;
@@ -72,7 +81,7 @@ export class Replica {
   constructor(
     components: ConsensusComponents,
     init: ConsensusInit,
-    stored: { readonly disk: LogDisk; readonly log: StoredLog },
+    stored: Stored,
     events: ReplicaEvents,
   ) {
     const { disk, log } = stored;
@@ -80,6 +89,7 @@ export class Replica {
     this.#init = init;
     this.#events = events;
     this.#disk = disk;
+    this.#reserve = stored.reserve;
     this.raftId = log.identity.raftId;
     this.#tail = new LogTail(log);
     this.membership = new Membership(log.snapshot?.membership ?? log.identity.joined);
@@ -220,7 +230,10 @@ export class Replica {
       policy: this.#init.snapshotPolicy ?? defaults.SNAPSHOT_POLICY,
       exclusive: (job) => this.loop.exclusive(job),
       neededFrom: () => this.#neededFrom(),
-      failed: (error) => this.#events.diskFailed(error),
+      failed: (error) => {
+        // A snapshot that found the disk full is taken again when there is space.
+        if (!this.#reserve.use) this.#events.diskFailed(error);
+      },
     });
   }
 
@@ -250,7 +263,7 @@ export class Replica {
   }
 
   #takeSnapshot(): void {
-    void this.snapshotter.take(this.#appliedState());
+    if (!this.#reserve.use) void this.snapshotter.take(this.#appliedState());
   }
 
   #appliedState(): AppliedState {

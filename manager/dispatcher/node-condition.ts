@@ -8,13 +8,13 @@ import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
 import type { ReadTx, Store } from '../store/types.ts';
-import { withDiskUsage } from './disk-condition.ts';
+import { withDiskState } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
-import { withUnreachablePeers } from './overlay-condition.ts';
+import { withMtuBlackHoles, withUnreachablePeers } from './overlay-condition.ts';
 import type { Session } from './session.ts';
 
 /** Between two writes for one session: a node may beat as often as it likes. */
-const MIN_INTERVAL_MS = { disk: 10_000, peers: 4_000, conntrack: 4_000, proxy: 4_000 };
+const MIN_INTERVAL_MS = { disk: 10_000, mtu: 10_000, peers: 4_000, conntrack: 4_000, proxy: 4_000 };
 
 interface ShutdownStatus {
   readonly state: NodeState;
@@ -37,15 +37,16 @@ interface Components {
 export function noteCondition(
   components: Components,
   session: Session,
-  { conntrackFull = false, shutdown, diskUsedPercent, unreachablePeers, ...proxy }: Condition,
+  { conntrackFull = false, shutdown, unreachablePeers, ...report }: Condition,
 ): void {
-  writeThrottled(components, session, 'disk', (tx, node) =>
-    withDiskUsage(tx, node, diskUsedPercent),
-  );
+  writeThrottled(components, session, 'disk', (tx, node) => withDiskState(tx, node, report));
   writeThrottled(components, session, 'peers', (tx, node) =>
     withUnreachablePeers(tx, node, unreachablePeers?.ids),
   );
-  writeThrottled(components, session, 'proxy', (_, node) => withProxyErrors(node, proxy));
+  writeThrottled(components, session, 'proxy', (_, node) => withProxyErrors(node, report));
+  writeThrottled(components, session, 'mtu', (tx, node) =>
+    withMtuBlackHoles(tx, node, report.mtuBlackHoles?.paths),
+  );
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
   else

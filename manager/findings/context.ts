@@ -1,4 +1,5 @@
 import type { MemberStatus } from '../consensus/types.ts';
+import type { StorageFault } from '../model/health/storage-fault.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import type { ReadTx } from '../store/types.ts';
 
@@ -7,6 +8,7 @@ export interface RaftView {
   readonly members: readonly MemberStatus[];
   /** Whether a leader confirmed that this manager's store is current. */
   readonly hasLeader: boolean;
+  readonly storageFault?: StorageFault | undefined;
 }
 
 /** Everything that findings are computed from. */

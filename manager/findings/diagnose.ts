@@ -9,6 +9,7 @@ import { rootFindings } from './certificate-findings.ts';
 import type { Context } from './context.ts';
 import { unusedCopyFindings } from './copy-findings.ts';
 import { SWARM, serviceRef } from './describe.ts';
+import { hostFindings } from './host-findings.ts';
 import { ingressFindings } from './ingress-findings.ts';
 import { leftDataProblems } from './left-data.ts';
 import { quorumFinding } from './manager-findings.ts';
@@ -38,6 +39,7 @@ export async function diagnose(
   const result = await (target ? diagnoseTarget(pass, target, probes) : diagnoseSwarm(pass));
   const rank = ({ severity }: Finding) => SEVERITIES.indexOf(severity);
   const all = [(await pass.step(quorumFinding)) ?? [], result.findings].flat();
+  if (target) all.push(...(await pass.step(({ tx }) => hostFindings(tx, target))));
   const findings = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
   return { ...result, findings, omitted: all.length - findings.length };
 }

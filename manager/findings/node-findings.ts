@@ -15,8 +15,9 @@ import type { NodeInfo } from '../scheduler/node-info.ts';
 import { certificateFinding } from './certificate-findings.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, timestamp } from './describe.ts';
+import { diskFindings } from './disk-findings.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
-import { overlayFinding } from './overlay-findings.ts';
+import { mtuFinding, overlayFinding } from './overlay-findings.ts';
 import { entryNodeFinding } from './routes/route-findings.ts';
 
 /** The share of a node's CPUs or memory that is reserved when the node counts as full. */
@@ -32,7 +33,9 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
   const findings = [
     certificateFinding(context, node) ?? [],
     stateFinding(node) ?? [],
+    diskFindings(node),
     overlayFinding(context.tx, node) ?? [],
+    mtuFinding(context.tx, node) ?? [],
     entryNodeFinding(context.tx, node) ?? [],
     cloneFinding(node) ?? [],
     unreachableManagerFinding(context, node) ?? [],

@@ -1,5 +1,7 @@
 import type { Finding } from '../../common/findings.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../proto/gen/swarm/types.ts';
+import { nodeName } from '../model/node-name.ts';
 import { unreachablePeersOf } from '../model/unreachable-peers.ts';
 import type { ReadTx } from '../store/types.ts';
 import { listOf, nodeRef } from './describe.ts';
@@ -20,5 +22,23 @@ export function overlayFinding(tx: ReadTx, node: Node): Finding | undefined {
     summary: `overlay traffic to or from ${listOf(peers, (peer) => nodeRef(peer).name)} is dropped`,
     details: [],
     advice: overlayAdvice(tx),
+  };
+}
+
+/** Only for paths that the node cannot adapt to. */
+export function mtuFinding(tx: ReadTx, node: Node): Finding | undefined {
+  const paths = node.mtuBlackHoles?.paths.filter(({ nodeId }) => tx.get('node', nodeId)) ?? [];
+  if (paths.length === 0 || node.status?.state !== NodeState.READY) return undefined;
+  const mtu = Math.min(...paths.map((path) => path.mtu));
+  const peers = listOf(paths, ({ nodeId }) => nodeName(tx, nodeId));
+  return {
+    kind: 'mtu-black-hole',
+    severity: 'error',
+    object: nodeRef(node),
+    summary: `packets over ${mtu} bytes to or from ${peers} are dropped, so large transfers hang`,
+    details: [
+      'the node lowers a path MTU only down to 1280, and never on a route that it did not add',
+    ],
+    advice: `Repair the MTU of the path, or let ICMP "fragmentation needed" pass. Until then, set "mtu ${mtu}" on the routes between these nodes with "ip route", on both hosts.`,
   };
 }

@@ -35,7 +35,7 @@ export interface ApiComponents extends Pacing {
       ) => Promise<NodeAudit[]> | undefined)
     | undefined;
   /** The daemon's own warnings, for `info`. */
-  readonly warnings?: (() => readonly string[]) | undefined;
+  readonly warnings?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
   /** Where this node serves users, as `tcp://host:port`. Undefined if it does not. */
   readonly userApiHost?: (() => string | undefined) | undefined;
   /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */

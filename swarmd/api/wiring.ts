@@ -1,4 +1,6 @@
+import { ownDiskWarnings } from '../../manager/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
+import { diskStateNow } from '../machine/disk-state.ts';
 import { createMoveCheck } from '../membership/data-ports.ts';
 import { metricsRoute } from '../metrics/index.ts';
 import { recoveryOpener } from '../recovery/wiring.ts';
@@ -16,9 +18,10 @@ export function createApi(
   listen: readonly ListenAddress[],
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
+  const base = context.base('api');
   return createApiServer(
     {
-      ...context.base('api'),
+      ...base,
       node,
       audit,
       backupExecutor,
@@ -27,7 +30,11 @@ export function createApi(
         ((await parts.engine?.standbys.list()) ?? []).map(({ name }) => name),
       checkMove: createMoveCheck(context),
       readRemoteAudit: (request, queryFor) => parts.clusterApi?.readRemoteAudit(request, queryFor),
-      warnings: () => [...staleMounts.warnings(), ...(parts.userApi?.warnings() ?? [])],
+      warnings: async () => [
+        ...ownDiskWarnings(await diskStateNow(base.clock, context.options.stateDir)),
+        ...staleMounts.warnings(),
+        ...(parts.userApi?.warnings() ?? []),
+      ],
       openRecovery: recoveryOpener(context),
       userApiHost: () => parts.userApi?.host,
       findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),

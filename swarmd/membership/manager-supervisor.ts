@@ -14,7 +14,7 @@ import {
   removeManagerState,
 } from '../../manager/index.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { hasDiskSpace } from '../machine/disk-space.ts';
+import { acceptsWrites } from '../machine/disk-state.ts';
 import type { NodeRecord } from './node-files.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -226,13 +226,13 @@ export class ManagerSupervisor {
     await this.#followRole();
   }
 
-  /** Restarts the manager from disk once there is free space; until then it keeps answering. */
+  /** Restarts the manager once its disk accepts writes; until then it keeps answering. */
   #onFailed(manager: Manager): void {
     this.#init.onChange();
     this.#retry?.cancel();
     this.#retry = this.#components.clock.setTimer(RETRY_MS, async () => {
       if (this.#queue.closed || this.#manager !== manager) return;
-      if (await hasDiskSpace(this.#init.stateDir)) this.#queue.add(() => this.#restart(manager));
+      if (await acceptsWrites(this.#init.stateDir)) this.#queue.add(() => this.#restart(manager));
       else this.#onFailed(manager);
     });
   }

@@ -36,7 +36,7 @@ import {
   splitHostPort,
   type TcpListener,
 } from '../machine/addresses.ts';
-import { diskUsageSampler } from '../machine/disk-space.ts';
+import { diskSampler } from '../machine/disk-state.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
 import { AddressWatch } from './addresses/address-watch.ts';
 import { refuseClone, type TakeoverTimer } from './addresses/clone-state.ts';
@@ -363,6 +363,7 @@ export class Membership {
 
   async #createAgent(sessionId: string | undefined): Promise<AgentApi> {
     const { engine, netdriver, clock, random, logger } = this.#components;
+    const sampleDisk = diskSampler(clock, this.#init.stateDir);
     return new Agent(
       {
         engine,
@@ -382,7 +383,15 @@ export class Membership {
         localManager: () => (this.manager ? dialable(this.#record.listenAddr) : undefined),
         isConntrackFull: () => netdriver.isConntrackFull(),
         unreachablePeers: () => netdriver.unreachablePeers(),
-        diskUsedPercent: diskUsageSampler(this.#init.stateDir),
+        hostCondition: () => {
+          const raftFailure = this.manager?.failure?.message ?? this.#supervisor.problem;
+          const paths = netdriver.mtuBlackHoles();
+          return {
+            ...sampleDisk(),
+            ...(raftFailure && { raftFailure }),
+            ...(paths.length > 0 && { mtuBlackHoles: { paths } }),
+          };
+        },
         onRefused: (reason) => this.#onRefused(reason),
         onSessionFailed: () => this.securityConfig.renewIfInvalid(),
         onPeers: (peers) => this.#queue.add(() => this.#remember(peers.map((peer) => peer.addr))),

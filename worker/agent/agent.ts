@@ -11,7 +11,11 @@ import { isRemovedFromSwarm } from '../../common/removed-node.ts';
 import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
-import { HostShutdown, type SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
+import {
+  type HeartbeatRequest,
+  HostShutdown,
+  type SessionMessage,
+} from '../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import type { EngineApi } from '../engine/types.ts';
@@ -81,8 +85,10 @@ export interface AgentInit {
   readonly isConntrackFull?: () => boolean;
   /** IDs of nodes that do not answer over the overlay; sent with each heartbeat. */
   readonly unreachablePeers?: () => string[];
-  /** Of the state directory's file system; sent with each heartbeat. */
-  readonly diskUsedPercent?: () => number | undefined;
+  /** The state of the host's disk, manager and paths; sent with each heartbeat. */
+  readonly hostCondition?: () => Partial<
+    Pick<HeartbeatRequest, 'diskUsedPercent' | 'diskFault' | 'raftFailure' | 'mtuBlackHoles'>
+  >;
   /** Why the managers will not hear of this node; undefined once they do again. */
   readonly onRefused?: (reason: string | undefined) => void;
   /** A session ended, or could not be opened. */
@@ -435,7 +441,6 @@ export class Agent implements AgentApi {
   }
 
   #condition(): ReturnType<SessionHandlers['condition']> {
-    const diskUsedPercent = this.#init.diskUsedPercent?.();
     const ids = this.#init.unreachablePeers?.() ?? [];
     const { proxy } = this.#components.netdriver;
     const proxyError = proxy.error();
@@ -443,7 +448,7 @@ export class Agent implements AgentApi {
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,
-      ...(diskUsedPercent !== undefined && { diskUsedPercent }),
+      ...this.#init.hostCondition?.(),
       ...(ids.length > 0 && { unreachablePeers: { ids } }),
       ...(refusedRoutes && { refusedRoutes }),
       ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),

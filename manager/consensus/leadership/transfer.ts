@@ -27,9 +27,9 @@ export class Transfer {
   /**
    * Resolves when this manager is no longer the leader. The core aborts after an election timeout.
    */
-  async start(signal?: AbortSignal): Promise<void> {
+  async start(signal?: AbortSignal, among?: readonly number[]): Promise<void> {
     signal?.throwIfAborted();
-    const transferee = this.#transferee();
+    const transferee = this.#transferee(among);
     if (transferee === undefined) {
       const message = 'No other manager can take over leadership now.';
       throw new SwarmError('SWM_FAILED_PRECONDITION', message);
@@ -63,11 +63,12 @@ export class Transfer {
   }
 
   /** The reachable voter with the longest log. */
-  #transferee(): number | undefined {
+  #transferee(among: readonly number[] | undefined): number | undefined {
     const { selfId, isReachable } = this.#init;
     return this.#init
       .status()
       .progress.filter(({ id, isLearner }) => id !== selfId && !isLearner && isReachable(id))
+      .filter(({ id }) => among?.includes(id) ?? true)
       .sort((a, b) => b.match - a.match || a.id - b.id)[0]?.id;
   }
 }

@@ -111,8 +111,10 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'node-paused': { ...spec, isIdle: true },
   'node-full': spec,
   'disk-nearly-full': { ...platform, ...alert('disk-nearly-full', 60) },
+  'disk-unwritable': { ...platform, ...alert('disk-unwritable', 10) },
   'conntrack-full': platform,
   'overlay-unreachable': platform,
+  'mtu-black-hole': { ...platform, ...alert('mtu-black-hole', 30) },
   'ingress-full': spec,
   'certificate-invalid': platform,
   'root-ca-invalid': platform,
@@ -137,5 +139,8 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'owner-undecided': spec,
 
   'manager-unreachable': platform,
+  'writes-refused': platform,
+  // No delay: a manager whose Raft has stopped may restart within seconds, and fail again.
+  'store-unwritable': { ...platform, ...alert('store-unwritable', 0), isUnknown: true },
   'quorum-lost': { ...platform, ...alert('quorum-lost', 30), isUnknown: true },
 };

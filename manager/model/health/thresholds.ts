@@ -21,3 +21,7 @@ export const NOT_LISTENING_MS = 3 * 60_000;
 export const DATA_WAIT_MS = 30_000;
 /** Outlasts a reboot. No remedy that gives up a node or its data is offered earlier. */
 export const NODE_LOST_MS = 5 * 60_000;
+
+/** Above the default threshold of image garbage collection, which may free the space first. */
+export const DISK_FULL_PERCENT = 90;
+export const DISK_RECOVERED_PERCENT = 85;

@@ -22,7 +22,7 @@ import { clusterOf, lookUp } from '../lookup.ts';
 export const alertRoutes: RouteGroup = (app, { node, clock, random, yieldTurn }) => {
   app.get('/alerts', async (): Promise<AlertObject[]> => {
     const manager = requireManager(node);
-    await manager.readLatest(() => undefined);
+    if (!manager.storageFault) await manager.readLatest(() => undefined);
     const alerts = await activeAlerts({
       clock,
       yieldTurn,

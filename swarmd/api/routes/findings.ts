@@ -41,7 +41,11 @@ export const findingRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const query = new Query(request);
     const [ref, type, lines] = [query.string('object'), readType(query), readLogLines(query)];
-    const raft = { hasLeader: await hasLeader(manager, clock), members: manager.members() };
+    const raft = {
+      hasLeader: await hasLeader(manager, clock),
+      members: manager.members(),
+      storageFault: manager.storageFault,
+    };
     const view = <T>(read: (tx: ReadTx) => T) => manager.readLocal(read);
     const target = ref ? view((tx) => resolveTarget(tx, ref, type)) : undefined;
     const caller = callerOf(clientRequestOf(request.raw));
@@ -51,7 +55,8 @@ export const findingRoutes: RouteGroup = (app, components) => {
       liveRoutes: (host) => liveRoutes(components, reply, host),
     });
     // The leader relays logs.
-    if (lines === 0 || !raft.hasLeader) return diagnosis;
+    const isRelayed = raft.hasLeader && (raft.storageFault?.stage ?? 'refusing') === 'refusing';
+    if (lines === 0 || !isRelayed) return diagnosis;
     return {
       ...diagnosis,
       findings: await withLogs({ manager, clock }, diagnosis.findings, lines),
@@ -67,7 +72,7 @@ async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {
       manager.read(() => true, signal),
     );
   } catch (error) {
-    if (isSwarmError(error, 'SWM_NO_LEADER')) return false;
+    if (isSwarmError(error, 'SWM_NO_LEADER') || manager.storageFault) return false;
     throw error;
   }
 }

@@ -5,6 +5,7 @@ import {
   objectsOverLimits,
   requiredLevel,
   routeConflicts,
+  storageWarnings,
 } from '../../../manager/index.ts';
 import { callerOf } from '../access/caller.ts';
 import type { RouteGroup } from '../components.ts';
@@ -54,6 +55,12 @@ export const systemRoutes: RouteGroup = (app, components) => {
       manager?.readLocal((tx) => clusterVersionWarnings(tx, state.nodeId)) ??
       state.versionWarnings ??
       [];
+    const raft = {
+      hasLeader: true,
+      members: manager?.members() ?? [],
+      storageFault: manager?.storageFault,
+    };
+    const storage = manager?.readLocal((tx) => storageWarnings({ tx, raft }, state.nodeId)) ?? [];
     return infoToApi({
       system: node.systemInfo(),
       containers: node.engine.list(),
@@ -64,7 +71,8 @@ export const systemRoutes: RouteGroup = (app, components) => {
         ...versionWarnings,
         ...node.netdriver.warnings(),
         ...shortened(node.engine.logWarnings(), 'problems with logs'),
-        ...(components.warnings?.() ?? []),
+        ...((await components.warnings?.()) ?? []),
+        ...shortened(storage, 'nodes have disk problems'),
         ...shortened(portWarnings(inUse ?? new Map()), 'published ports are in use'),
         ...shortened(conflicts, 'subnets overlap routes of nodes'),
         ...shortened(overLimits, 'stored objects are over a limit'),

@@ -26,7 +26,11 @@ export async function watchFindings(
       const start = clock.monotonic();
       if (manager.leader()) leaderSeenAt = start;
       // An election is not a lost quorum.
-      const raft = { hasLeader: start - leaderSeenAt < 2 * RECHECK_MS, members: manager.members() };
+      const raft = {
+        hasLeader: start - leaderSeenAt < 2 * RECHECK_MS,
+        members: manager.members(),
+        storageFault: manager.storageFault,
+      };
       const diagnosis = await diagnose({ clock, yieldTurn, view, raft });
       const json = JSON.stringify(diagnosis);
       if (json !== last) publish(diagnosis);

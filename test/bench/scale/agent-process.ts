@@ -94,7 +94,7 @@ async function startNode(
       nodeId: security.identity.nodeId,
       description: describe(hostname, address, security),
       peers: remotes.map((addr) => ({ nodeId: '', addr })),
-      diskUsedPercent: () => 40,
+      hostCondition: () => ({ diskUsedPercent: 40 }),
     },
   );
   agents.push(agent);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
+import { eventually } from '../../support/eventually.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { startWebhookReceiver, type WebhookReceiver } from '../webhook-receiver.ts';
 
 /** A manager whose disk is full: real daemons on a real, small file system. */
 const skip = noLab;
@@ -8,6 +10,9 @@ const STATE = '/var/lib/swarm';
 const DISK = '96m';
 const BALLAST = `${STATE}/ballast`;
 const FULL = /Raft has stopped on this manager: .*No space left on device/;
+const REFUSED = /disk is full, so it accepts only removals: .*No space left on device/;
+/** Longer than a removal resumes the leader's work. */
+const SUSPENSION_TIMEOUT_MS = 240_000;
 
 async function fill(lab: Lab, host: string): Promise<void> {
   const dd = await lab.tryExec(
@@ -25,12 +30,11 @@ async function fill(lab: Lab, host: string): Promise<void> {
 const makeRoom = (lab: Lab, host: string) => lab.exec(host, 'rm', BALLAST);
 
 /** Writes until one is refused: those that were not, and why. */
-async function writeUntilRefused(lab: Lab, host: string, prefix: string) {
+async function writeUntilRefused(lab: Lab, host: string, prefix: string, bytes = 4_000) {
   const acknowledged: string[] = [];
   for (let i = 0; ; i++) {
     const name = `${prefix}-${i}`;
-    // Nearly as much as a page of the file system.
-    const data = 'x'.repeat(4_000);
+    const data = 'x'.repeat(bytes);
     const { code, stderr } = await lab.tryExecWith(
       data,
       host,
@@ -66,6 +70,7 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
   let lab: Lab;
   let acknowledged: readonly string[] = [];
   let [small, other] = ['', ''];
+  let receiver: WebhookReceiver;
   after(async () => {
     await lab?.down();
   });
@@ -83,8 +88,18 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
         /"locked": ?true/,
       );
     });
+    receiver = await startWebhookReceiver(lab, small);
+    await lab.swarmctl(small, 'webhook', 'create', 'ops', receiver.url);
     await fill(lab, small);
-    ({ acknowledged } = await writeUntilRefused(lab, small, 'before'));
+    const create = ['swarmctl', 'config', 'create', 'page', '-'];
+    await lab.tryExecWith('x'.repeat(8_000), small, ...create);
+    await converges(async () => {
+      assert.notEqual(await lab.leader(other), small);
+      assert.match((await lab.trySwarmctl(other, 'why', small)).stdout, /state directory is full/);
+    });
+    // As a follower it accepts writes, until its reserve is used up.
+    ({ acknowledged } = await writeUntilRefused(lab, small, 'before', 200_000));
+    assert.notEqual(acknowledged.length, 0);
     await lab.writeConfig(other, 'on');
     for (const host of others) assertHolds(await configs(lab, host), [...acknowledged, 'on']);
   });
@@ -94,7 +109,13 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
       assert.equal(await statusOf(lab, other, small), 'Unreachable');
       const { stderr } = await lab.trySwarmctl(other, 'info');
       assert.match(stderr, /1 of 3 managers cannot be reached/);
+      assert.match((await lab.trySwarmctl(other, 'why')).stdout.replace(/\s+/g, ' '), FULL);
+      assert.ok((await receiver.alertsOf(small)).includes('firing store-unwritable'));
     });
+    const own = await lab.trySwarmctl(small, 'why');
+    assert.match(own.stdout.replace(/\s+/g, ' '), /Raft has stopped on manager-.*No space left/);
+    assert.equal(own.code, 1);
+    assert.match(await lab.swarmctl(small, 'alert', 'ls'), /store-unwritable/);
     assert.match(await lab.swarmctl(small, 'info'), new RegExp(`Error: ${FULL.source}`));
     assert.match(await lab.verb('logs', small), /the raft log cannot be written/);
     const refused = await lab.trySwarmctl(small, 'config', 'create', 'refused', '/etc/hostname');
@@ -121,29 +142,50 @@ describe('three managers, and the disk of the leader is full', { skip }, () => {
 describe('the only manager, and its disk is full', { skip }, () => {
   let lab: Lab;
   let acknowledged: readonly string[] = [];
+  let receiver: WebhookReceiver;
+  const receives = (alert: string): Promise<void> =>
+    converges(async () => assert.ok((await receiver.alertsOf(lab.manager)).includes(alert), alert));
   after(async () => {
     await lab?.down();
   });
 
   test('writes are refused with the reason, reads go on', async () => {
     lab = await Lab.up({ workers: 0, disk: DISK });
+    receiver = await startWebhookReceiver(lab, lab.manager);
+    await lab.swarmctl(lab.manager, 'webhook', 'create', 'ops', receiver.url);
+    await lab.swarmctl(lab.manager, 'service', 'create', '-q', '--name', 'web', image('whoami'));
     await fill(lab, lab.manager);
     const end = await writeUntilRefused(lab, lab.manager, 'before');
     acknowledged = end.acknowledged;
-    assert.match(end.stderr, FULL);
-    // The hint depends on whether this write or one of the daemon's own found the disk full.
-    assert.match(end.stderr, /The change may or may not have been made|Check the disk that holds/);
-    const refused = await lab.trySwarmctl(lab.manager, 'config', 'create', 'x', '/etc/hostname');
-    assert.match(refused.stderr, FULL);
+    assert.match(end.stderr, REFUSED);
     assertHolds(await configs(lab, lab.manager), acknowledged);
     assert.match(await lab.swarmctl(lab.manager, 'node', 'ls'), /manager/);
-    assert.match(await lab.swarmctl(lab.manager, 'info'), new RegExp(`Error: ${FULL.source}`));
+    assert.match((await lab.trySwarmctl(lab.manager, 'info')).stderr, /only removals are accepted/);
+    await receives('firing disk-unwritable');
+  });
+
+  test('with a low reserve nothing is known, an alert is sent, and a service is still scaled down', async () => {
+    const ctl = (...args: string[]): Promise<string> => lab.swarmctl(lab.manager, ...args);
+    // Each update stores the node with its label: 800 kB in all, of a reserve of 1.5 MB.
+    for (let i = 0; i < 20; i++)
+      await ctl('node', 'update', '--label-add', `a=${i}${'x'.repeat(30_000)}`, lab.manager);
+    await ctl('node', 'update', '--label-rm', 'a', lab.manager);
+    await eventually(async () => {
+      const { stdout, code } = await lab.trySwarmctl(lab.manager, 'why', '--format', 'json', 'web');
+      assert.match(stdout, /store-unwritable/);
+      assert.equal(code, 1);
+    }, SUSPENSION_TIMEOUT_MS);
+    await receives('firing store-unwritable');
+    await ctl('service', 'scale', 'web=0');
+    await converges(async () => assert.equal(await ctl('ps', '-q'), ''));
+    await ctl('service', 'rm', 'web');
   });
 
   test('with room writes are taken again', async () => {
     await makeRoom(lab, lab.manager);
     await lab.writeConfig(lab.manager, 'after');
     assertHolds(await configs(lab, lab.manager), [...acknowledged, 'after']);
+    await receives('resolved store-unwritable');
   });
 
   test('what fills the disk without an end can be stopped and removed', async () => {
@@ -186,8 +228,13 @@ describe('the only manager, and its disk is full', { skip }, () => {
       ...(await writeUntilRefused(lab, lab.manager, 'last')).acknowledged,
     ];
     await converges(async () => {
-      assert.match(await lab.swarmctl(lab.manager, 'info'), /No space left on device/);
+      assert.match((await lab.trySwarmctl(lab.manager, 'info')).stderr, /is full/);
     });
+    // Only the reserve has this removal.
+    await lab.swarmctl(lab.manager, 'config', 'rm', 'cleared');
+    await lab.verb('poweroff', lab.manager);
+    await lab.verb('restart', lab.manager);
+    assert.ok(!(await converges(() => configs(lab, lab.manager))).has('cleared'));
     await makeRoom(lab, lab.manager);
     await lab.writeConfig(lab.manager, 'again');
     assertHolds(await configs(lab, lab.manager), [...acknowledged, 'after', 'again']);

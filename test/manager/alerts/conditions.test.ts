@@ -185,7 +185,7 @@ test('a failed job fires until a run succeeds', async (t) => {
   assert.equal((await world.after(10)).at(-1), 'resolved job-failed job');
 });
 
-test('disk usage has hysteresis, and is stored only while there is a webhook', async (t) => {
+test('disk usage has hysteresis, and is stored without a webhook too', async (t) => {
   const world = await AlertWorld.start(t, []);
   const session = new Session('a', 'session');
   const report = (diskUsedPercent: number) => {
@@ -193,8 +193,14 @@ test('disk usage has hysteresis, and is stored only while there is a webhook', a
     return world.after(70);
   };
   const { appliedIndex } = world.store;
-  await report(95);
+  await report(89);
   assert.equal(world.store.appliedIndex, appliedIndex);
+  await report(95);
+  assert.equal(
+    world.store.view((tx) => tx.get('node', 'a')?.fullDiskPercent),
+    95,
+  );
+  await report(80);
   await world.webhook('ops');
   assert.deepEqual(await report(89), []);
   await report(91);

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import type { Files } from '../../../common/storage/files.ts';
 import { QuorumNotifier } from '../../../manager/alerts/quorum-notifier.ts';
 import type { MemberStatus } from '../../../manager/consensus/types.ts';
+import type { StorageFault } from '../../../manager/model/health/storage-fault.ts';
 import { runnerOf } from '../../support/run-controller.ts';
 import { AlertWorld } from './alert-world.ts';
 
@@ -12,6 +13,7 @@ const [FIRING, RESOLVED] = ['firing quorum-lost b', 'resolved quorum-lost b'];
 async function survivor(t: TestContext, webhooks?: string[]) {
   const world = await AlertWorld.start(t, webhooks);
   const disk = { text: undefined as string | undefined, isFull: false };
+  const diskGuard = { fault: undefined as StorageFault | undefined, onChange: () => () => {} };
   let members: MemberStatus[] = [];
   let changed = () => {};
   const see = (reachable: string, leader = '') => {
@@ -30,6 +32,7 @@ async function survivor(t: TestContext, webhooks?: string[]) {
     const runner = runnerOf(QuorumNotifier, {
       ...world.context,
       postWebhook: world.postWebhook,
+      diskGuard,
       statePath: 'quorum-alert.json',
       files: {
         read: async () => disk.text,
@@ -56,7 +59,7 @@ async function survivor(t: TestContext, webhooks?: string[]) {
     await runner.stop();
     runner = await start();
   };
-  return { world, disk, see, restart };
+  return { world, disk, diskGuard, see, restart };
 }
 
 test('a lost quorum starts and ends one alert, across restarts', async (t) => {
@@ -108,4 +111,18 @@ test('neither a damaged file nor a full disk holds the alert back', async (t) =>
   await restart();
   see('b');
   assert.deepEqual(await world.after(60), [FIRING]);
+});
+
+test('a manager whose Raft stops alerts at once, and once although it restarts and fails again', async (t) => {
+  const { world, disk, diskGuard, see } = await survivor(t);
+  disk.isFull = true;
+  for (let failures = 0; failures < 3; failures++) {
+    diskGuard.fault = { stage: 'stopped', cause: 'EIO' };
+    see('b');
+    assert.deepEqual(await world.after(3), ['firing store-unwritable b']);
+    diskGuard.fault = undefined;
+    see('abcde', 'a');
+    await world.after(15);
+  }
+  assert.deepEqual((await world.after(20)).slice(1), ['resolved store-unwritable b']);
 });

@@ -1,0 +1,178 @@
+import { statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock, Timer } from '../../../common/async/clock.ts';
+import { Mutex } from '../../../common/async/semaphore.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import type { Logger } from '../../../common/logger.ts';
+import { isOutOfSpace } from '../../../common/storage/damage.ts';
+import { hasDiskSpace } from '../../../common/storage/free-space.ts';
+import { type KeyRange, type LogDb, type LogOp, levelLogDb, type OpenLogDb } from './db.ts';
+import { ReserveFile } from './reserve-file.ts';
+
+/** The reserve's size on a small file system. */
+const RESERVE_SHARE = 1 / 64;
+/** The rest of the reserve is for removals. */
+const LOW_SHARE = 1 / 2;
+const RECHECK_MS = 2_000;
+
+/** The log's disk is full, and its writes go to the reserve. */
+export interface ReserveUse {
+  /** The error of the write that found the disk full. */
+  readonly cause: string;
+  /** Milliseconds since the epoch. */
+  readonly since: number;
+  readonly isLow: boolean;
+}
+
+export interface ReservedLogDbComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Undefined when the disk has space again. */
+  readonly onReserveUse?: (use: ReserveUse | undefined) => void;
+  readonly openInner?: OpenLogDb;
+  readonly hasSpace?: (dir: string) => Promise<boolean>;
+}
+
+/**
+ * A log database that survives a full disk: batches then go to a `ReserveFile`, and are replayed
+ * once there is space. Freeing a reserve would not do, since the writer that filled the disk takes
+ * freed blocks at once.
+ *
+ * Invariant: the database gets no other write while the reserve holds a batch. Reads do not see the
+ * reserve: after `open` only snapshot chunks are read, and `put` never stores one there.
+ */
+export class ReservedLogDb implements LogDb {
+  readonly #components: ReservedLogDbComponents;
+  readonly #dir: string;
+  readonly #lock = new Mutex();
+  #db: LogDb;
+  #reserve: ReserveFile | undefined;
+  #full: { readonly error: unknown; readonly since: number } | undefined;
+  #recheck: Timer | undefined;
+
+  constructor(components: ReservedLogDbComponents, dir: string) {
+    this.#components = components;
+    this.#dir = dir;
+    this.#db = (components.openInner ?? levelLogDb)(dir);
+  }
+
+  async open(): Promise<void> {
+    await this.#db.open();
+    try {
+      // Inside the database's directory, so that it is never replayed into another log.
+      this.#reserve = await ReserveFile.open(join(this.#dir, 'RESERVE'));
+      await this.#replay(this.#reserve);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#lock.run(async () => {
+      const reserve = this.#reserve;
+      this.#reserve = undefined;
+      this.#recheck?.cancel();
+      await reserve?.close();
+      await this.#db.close();
+    });
+  }
+
+  get(key: string): Promise<Buffer | undefined> {
+    return this.#read(() => this.#db.get(key));
+  }
+
+  keys(range?: KeyRange): Promise<string[]> {
+    return this.#read(() => this.#db.keys(range));
+  }
+
+  entries(range: KeyRange): AsyncIterable<readonly [key: string, value: Buffer]> {
+    return this.#db.entries(range);
+  }
+
+  put(key: string, value: Buffer, options: { readonly sync: boolean }): Promise<void> {
+    return this.#lock.run(() => this.#write(() => this.#db.put(key, value, options)));
+  }
+
+  compact(): Promise<void> {
+    return this.#lock.run(() => this.#write(() => this.#db.compact()));
+  }
+
+  batch(ops: readonly LogOp[], options: { readonly sync: boolean }): Promise<void> {
+    return this.#lock.run(async () => {
+      try {
+        await this.#write(() => this.#db.batch(ops, options));
+      } catch (error) {
+        if (!this.#full || !(await this.#reserve?.append(ops))) throw error;
+        this.#report();
+      }
+    });
+  }
+
+  /** The database is reopened only while the disk is full. */
+  #read<T>(read: () => Promise<T>): Promise<T> {
+    return this.#full ? this.#lock.run(read) : read();
+  }
+
+  /** After a failed write, LevelDB could not read back what it appends next. */
+  async #write(write: () => Promise<void>): Promise<void> {
+    if (this.#full) throw this.#full.error;
+    try {
+      await write();
+    } catch (error) {
+      if (!isOutOfSpace(errorMessage(error))) throw error;
+      const { clock, logger } = this.#components;
+      logger.error({ err: errorMessage(error) }, 'the disk is full, using the raft log reserve');
+      this.#full = { error, since: clock.now() };
+      this.#report();
+      this.#awaitSpace();
+      throw error;
+    }
+  }
+
+  #awaitSpace(): void {
+    const { clock, logger } = this.#components;
+    const recover = async (): Promise<void> => {
+      await this.#recover().catch((error: unknown) =>
+        logger.warn({ err: errorMessage(error) }, 'failed to replay the raft log reserve'),
+      );
+      if (this.#full && this.#reserve) this.#awaitSpace();
+    };
+    this.#recheck = clock.setTimer(RECHECK_MS, () => void this.#lock.run(recover));
+  }
+
+  async #recover(): Promise<void> {
+    const { hasSpace = hasDiskSpace, openInner = levelLogDb, logger } = this.#components;
+    if (!this.#reserve || !(await hasSpace(this.#dir))) return;
+    await this.#db.close();
+    this.#db = openInner(this.#dir);
+    await this.#db.open();
+    await this.#replay(this.#reserve);
+    this.#full = undefined;
+    logger.info('the disk has space again, replayed the raft log reserve');
+    this.#report();
+  }
+
+  /** Idempotent, so a crash before `clear` is harmless. */
+  async #replay(reserve: ReserveFile): Promise<void> {
+    const { hasSpace = hasDiskSpace, logger } = this.#components;
+    if (reserve.batches.length > 0) await this.#db.batch(reserve.batches.flat(), { sync: true });
+    await reserve.clear();
+    if (!(await hasSpace(this.#dir))) return;
+    const { blocks, bsize } = await statfs(this.#dir);
+    await reserve
+      .grow(Math.min(CLUSTER_LIMITS.raftReserve.max, Math.floor(blocks * bsize * RESERVE_SHARE)))
+      .catch((error: unknown) =>
+        logger.warn({ err: errorMessage(error) }, 'failed to allocate the raft log reserve'),
+      );
+  }
+
+  #report(): void {
+    const full = this.#full;
+    const isLow = (this.#reserve?.usedShare ?? 0) >= LOW_SHARE;
+    this.#components.onReserveUse?.(
+      full && { cause: errorMessage(full.error), since: full.since, isLow },
+    );
+  }
+}
