@@ -39,11 +39,6 @@ export async function signalMember(path: string, pid: number, signal: number): P
   return kill(pid, signal);
 }
 
-/** Kills the process group that `pid` leads, if `pid` is in the cgroup. */
-export async function killProcessGroup(path: string, pid: number): Promise<void> {
-  if (pid > 1 && (await signalMember(path, pid, 0))) kill(-pid);
-}
-
 /** cgroup v1 has one hierarchy per controller. */
 async function hierarchies(): Promise<string[]> {
   const entries = await readdir(CGROUP_ROOT, { withFileTypes: true });

@@ -34,6 +34,8 @@ const UMOUNT_DETACH = 2;
 const PR_SET_PDEATHSIG = 1;
 const MFD_CLOEXEC = 1;
 const SIGKILL = 9;
+const RLIMIT = { core: 4, openFiles: 7, addressSpace: 9 };
+const RLIMIT_BYTES = 16;
 /** `struct statvfs` on 64-bit architectures. Its flags have the values of `RESTRICTIONS`. */
 const STATVFS = { bytes: 112, flagsAt: 72 };
 const AT_EMPTY_PATH = 0x1000;
@@ -69,6 +71,9 @@ const syscall = program.func('long syscall(long number, ...)');
 const fcntlCall = program.func('int fcntl(int fd, int command, ...)');
 const fstatvfsCall = program.func('int fstatvfs(int fd, void *result)');
 const memfdCall = program.func('int memfd_create(const char *name, unsigned int flags)');
+const prlimitCall = program.func(
+  'int prlimit(int pid, int resource, const void *limit, void *old)',
+);
 const prctlCall = program.func('int prctl(int option, ...)');
 
 export function mkfifo(path: string | Buffer, mode: number): void {
@@ -114,6 +119,12 @@ export function memoryFile(content: string): number {
 /** Has the kernel kill this process when its parent exits, even while it is blocked. */
 export function dieWithParent(): void {
   prctlCall(PR_SET_PDEATHSIG, 'unsigned long', SIGKILL);
+}
+
+/** Makes every later execve and open of a process and its new children fail. Does nothing without permission. */
+export function revokeResources(pid: number): void {
+  const zero = Buffer.alloc(RLIMIT_BYTES);
+  for (const resource of Object.values(RLIMIT)) prlimitCall(pid, resource, zero, null);
 }
 
 export function mknod(

@@ -2,16 +2,19 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
-import { killProcessGroup } from '../../runtime/cgroup.ts';
-import { callMessage } from '../../runtime/containerd/errors.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { signalMember } from '../../runtime/cgroup.ts';
+import { callMessage, isCallFailure, isRuntimeBroken } from '../../runtime/containerd/errors.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
 import { cgroupDirectory } from '../../runtime/oci/cgroups-path.ts';
+import { RUNC } from '../../runtime/oci/runtimes.ts';
 import { buildExecProcess } from '../../runtime/oci/spec.ts';
 import type { OciProcess, OciUser } from '../../runtime/oci/types.ts';
 import { resolveUser } from '../../runtime/oci/user.ts';
+import { hasExited, killProcessTree } from '../../runtime/process-tree.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { checkConsoleSize, checkExecLimits, checkTerminalSize } from '../container/check-limits.ts';
 import type { ContainerEntry, Run } from '../container/container.ts';
@@ -20,6 +23,7 @@ import { startFailureCode } from '../container/exit-code.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { WriteGate } from '../container/write-gate.ts';
 import type { EventBus } from '../events.ts';
+import { causesOf, failureReason, withReason } from '../failure-reason.ts';
 import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import type { ExecConfig, ExecInspect, ExecStartOptions } from '../types.ts';
 import { AttachStream } from './attach-stream.ts';
@@ -46,6 +50,8 @@ interface Exec {
   state: 'created' | 'running' | 'exited';
   exitCode: number | null;
   pid: number;
+  /** Its shim died, and took the exit code along. */
+  isLost?: boolean;
   /** Settles when the process has started or failed to start. */
   launched: Promise<unknown>;
 }
@@ -170,7 +176,7 @@ export class Execs {
 
   /**
    * Runs a health check to completion and returns its first `maxBytes` of output. A hook returns
-   * the last ones, and its timeout also kills its children, which would go on writing.
+   * the last ones. A timeout also kills its children. If the runtime fails, the error has that reason.
    */
   async probe(
     entry: ContainerEntry,
@@ -195,25 +201,34 @@ export class Execs {
     try {
       const { ended } = await this.#launch(entry, exec);
       await init.onStart?.(exec.pid);
-      const { clock } = this.#parts;
-      const timedOut = !(await entry.frozenTime.endsWithin(
-        clock,
-        init.timeoutMs,
-        ended,
-        init.signal,
-      ));
-      if (timedOut && init.isHook && entry.run) {
-        await killProcessGroup(cgroupDirectory(entry.run.spec.linux.cgroupsPath), exec.pid);
+      const { clock, runtime } = this.#parts;
+      const hasEnded = await entry.frozenTime.endsWithin(clock, init.timeoutMs, ended, init.signal);
+      if (!hasEnded && (init.signal.aborted || !(await isExitUnreported(entry, exec)))) {
+        // What its shell says about the kill is of no interest.
+        const result = { exitCode: -1, output: output.toString('utf8'), timedOut: true };
+        await this.#kill(entry, exec);
+        return result;
       }
-      if (timedOut) {
-        const { tasks } = this.#parts.runtime;
-        const killed = tasks.kill(entry.id, SIGKILL, { execId: exec.id });
-        await tasks.soon(entry.id, killed).catch(() => {});
-      }
-      return { exitCode: exec.exitCode ?? -1, output: output.toString('utf8'), timedOut };
+      if (!hasEnded) await runtime.tasks.soon(entry.id, ended);
+      if (exec.isLost)
+        throw new SwarmError(
+          'SWM_UNAVAILABLE',
+          `the containerd-shim of container ${entry.id} died`,
+        );
+      return { exitCode: exec.exitCode ?? -1, output: output.toString('utf8'), timedOut: false };
+    } catch (error) {
+      throw withProbeReason(error);
     } finally {
       this.#execs.delete(exec.id);
     }
+  }
+
+  async #kill({ id, run }: ContainerEntry, exec: Exec): Promise<void> {
+    const { clock, runtime } = this.#parts;
+    if (run) await killProcessTree(clock, cgroupDirectory(run.spec.linux.cgroupsPath), exec.pid);
+    // For a runtime whose processes the host does not see.
+    const killed = runtime.tasks.kill(id, SIGKILL, { execId: exec.id });
+    await runtime.tasks.soon(id, killed).catch(() => {});
   }
 
   /** Resolves when the process runs; `ended` never rejects. */
@@ -257,6 +272,7 @@ export class Execs {
   async #watch(entry: ContainerEntry, exec: Exec, io: ProcessIo): Promise<void> {
     const { clock, runtime } = this.#parts;
     const exit = await runtime.tasks.wait(entry.id, exec.id).catch(() => undefined);
+    exec.isLost = !exit;
     await runtime.tasks.delete(entry.id, exec.id).catch(() => {});
     await endsWithin(clock, DRAIN_TIMEOUT_MS, io.ended);
     await io.remove().catch(() => {});
@@ -360,6 +376,28 @@ function mustRun(entry: ContainerEntry): Run {
   }
   if (state.status === 'running' && entry.run) return entry.run;
   throw new SwarmError('SWM_CONFLICT', `container ${id} is not running`);
+}
+
+/** The process has ended, so its result is late because of containerd or the shim. */
+async function isExitUnreported({ record, run }: ContainerEntry, { pid }: Exec): Promise<boolean> {
+  // Other runtimes may give PIDs that are not the host's.
+  if (!run || (record.hostConfig.Runtime || RUNC) !== RUNC) return false;
+  const cgroup = cgroupDirectory(run.spec.linux.cgroupsPath);
+  return (await signalMember(cgroup, record.state.pid, 0)) && hasExited(pid);
+}
+
+/** What the OCI runtime says about the command stays unmarked, and so does a container that has stopped. */
+function withProbeReason(error: unknown): unknown {
+  const cause = causesOf(error).at(-1);
+  const isOfRuntime =
+    isSwarmError(error, 'SWM_TIMEOUT', 'SWM_UNAVAILABLE') ||
+    isRuntimeBroken(cause) ||
+    // A system call of the daemon, for the FIFOs.
+    (!isSwarmError(cause) && !isCallFailure(cause));
+  const reason = failureReason(error);
+  return isOfRuntime && reason === TaskReason.OTHER
+    ? withReason(error, TaskReason.RUNTIME_FAILED)
+    : error;
 }
 
 function execError(error: unknown): SwarmError {

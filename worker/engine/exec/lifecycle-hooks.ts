@@ -2,8 +2,8 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { hookFailureText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
-import { killProcessGroup } from '../../runtime/cgroup.ts';
 import { cgroupDirectory } from '../../runtime/oci/cgroups-path.ts';
+import { killProcessTree } from '../../runtime/process-tree.ts';
 import type { ContainerEntry } from '../container/container.ts';
 import type { ContainerTable } from '../container/table.ts';
 import { withReason } from '../failure-reason.ts';
@@ -28,7 +28,7 @@ export async function runHooks(
   const progress = entry.record.hookProgress;
   // The result of a hook that outlived its daemon is lost, and it must not run twice at once.
   if (progress?.pid && entry.run)
-    await killProcessGroup(cgroupDirectory(entry.run.spec.linux.cgroupsPath), progress.pid);
+    await killProcessTree(clock, cgroupDirectory(entry.run.spec.linux.cgroupsPath), progress.pid);
   const note = (succeeded: number, pid = 0) =>
     table.note(entry, { hookProgress: { phase, succeeded, pid } });
   const runTime = () => clock.monotonic() - entry.frozenTime.totalMs(clock);
