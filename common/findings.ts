@@ -14,7 +14,9 @@ export type FindingKind =
   | 'starting'
   | 'slow-start'
   | 'awaiting-port'
+  | 'awaiting-dependency'
   | 'task-state-unknown'
+  | 'health-unknown'
   // Tasks that run, and do not answer.
   | 'not-listening'
   | 'port-closed'
@@ -30,6 +32,7 @@ export type FindingKind =
   | 'job-failed'
   | 'task-stopped'
   | 'task-lost'
+  | 'requests-cut'
   // Local volumes.
   | 'volume-unavailable'
   | 'volume-held'

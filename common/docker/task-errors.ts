@@ -100,6 +100,14 @@ export function isPostStartFailure(text: string): boolean {
   return text.startsWith('post-start hook ');
 }
 
+export function healthUnknownText(cause: string): string {
+  return `cannot run the health check: ${abbreviate(cause, CHECK_OUTPUT_MAX)}`;
+}
+
+export function dependencyWaitText(service: string, timeoutMs: number): string {
+  return `waiting for its dependency ${service} (timeout ${formatDuration(timeoutMs)})`;
+}
+
 export const HOST_REBOOTED = 'the node rebooted';
 export const RUNTIME_FAILED = 'the container runtime failed';
 export const SIDECAR_COMPLETED = 'exited with code 0';

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
 import { rollbackSpec, withCurrentScaleStatus } from '../model/autoscale.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
+import { changedStatus } from '../model/task-status.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { Action } from './plan.ts';
 
@@ -39,6 +40,18 @@ export function applyAction(tx: WriteTx, action: Action): void {
     case 'mark': {
       const task = tx.get('task', action.taskId);
       if (task?.canary) tx.update('task', { ...task, canary: action.mark });
+      break;
+    }
+    case 'wait': {
+      const task = tx.get('task', action.taskId);
+      if (task?.status?.state !== TaskState.READY) return;
+      const { message, service: subject } = action;
+      const status = changedStatus(task.status, {
+        message,
+        reason: TaskReason.AWAITING_DEPENDENCY,
+        subject,
+      });
+      tx.update('task', { ...task, status });
       break;
     }
     case 'remove':

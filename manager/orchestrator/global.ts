@@ -6,6 +6,7 @@ import { isExhausted } from '../model/restart-policy.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { awaitsUpdate } from '../model/slots.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
+import { hasDependencies } from './dependency-wait.ts';
 import type { Placement, Plan } from './plan.ts';
 
 /** One task on every node that takes part, none elsewhere. */
@@ -28,7 +29,8 @@ export function* spreadGlobally(plan: Plan): Steps {
     if (!acceptsTasks(service, node)) continue;
     const slot = plan.slots.get(node.id) ?? [];
     if (plan.runnable(node.id).length > 0 || isExhausted(slot)) continue;
-    plan.create({ slot: 0, nodeId: node.id }, TaskState.RUNNING);
+    const waits = slot.length > 0 && hasDependencies(plan);
+    plan.create({ slot: 0, nodeId: node.id }, waits ? TaskState.READY : TaskState.RUNNING);
   }
 }
 

@@ -49,6 +49,12 @@ export type Action =
   | { readonly kind: 'unplan'; readonly taskId: string }
   | { readonly kind: 'promote'; readonly taskId: string }
   | { readonly kind: 'mark'; readonly taskId: string; readonly mark: CanaryTask | undefined }
+  | {
+      readonly kind: 'wait';
+      readonly taskId: string;
+      readonly service: string;
+      readonly message: string;
+    }
   | { readonly kind: 'remove'; readonly taskId: string }
   /** Applies only while the service has the spec and the update status of `base`. */
   | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
@@ -164,6 +170,11 @@ export class Plan {
   promote(task: Task): void {
     this.actions.push({ kind: 'promote', taskId: task.id });
     this.#change(task, { standby: undefined });
+  }
+
+  /** Says in the status of a task at READY which service it waits for. */
+  noteWait(task: Task, service: string, message: string): void {
+    this.actions.push({ kind: 'wait', taskId: task.id, service, message });
   }
 
   changeService(change: Partial<Service>): void {

@@ -9,6 +9,7 @@ import { hasEnded, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { defaultOrderOf } from '../model/update-order.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
+import { hasDependencies } from './dependency-wait.ts';
 import { withKeptSpec } from './kept-spec.ts';
 import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
@@ -65,7 +66,7 @@ function restartTask(
   // The delay is for tasks that crash, not for those that their node stopped for a host shutdown.
   const isDelayed = hasEnded(task) && stateOf(task) !== TaskState.SHUTDOWN;
   const delayMs = isDelayed ? restartOf(task.spec?.restart).delayMs : 0;
-  const waits = standby || delayMs > 0 || mustWait(plan, task);
+  const waits = standby || delayMs > 0 || mustWait(plan, task) || hasDependencies(plan);
   const replacement = plan.create(place, waits ? TaskState.READY : targetStateOf(plan.service));
   starts.set(replacement.id, now + delayMs);
   if (waits) plan.wake(now + delayMs);

@@ -7,6 +7,7 @@ import { restartOf } from '../model/restart-policy.ts';
 import { moveIn, slotKey } from '../model/slots.ts';
 import { endedByItself, isRunnable, mayBeRunning, stateOf, stopTimeoutMs } from '../model/tasks.ts';
 import { isUpdating } from '../model/update-config.ts';
+import { awaitsDependency } from './dependency-wait.ts';
 import type { Plan } from './plan.ts';
 
 /**
@@ -15,7 +16,7 @@ import type { Plan } from './plan.ts';
  */
 export type StartTimes = Map<string, number>;
 
-/** Lets the tasks start whose delay is over and whose predecessors have stopped. */
+/** Lets the tasks start whose delay is over, whose predecessors have stopped, and whose dependencies are up. */
 export function* startTasks(plan: Plan, starts: StartTimes): Steps {
   const { now } = plan.view;
   for (const [key] of plan.slots) {
@@ -26,7 +27,7 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
         continue;
       const due = startTime(plan, starts, task);
       if (due > now) plan.wake(due);
-      else if (predecessorsStopped(plan, task, due)) {
+      else if (predecessorsStopped(plan, task, due) && !awaitsDependency(plan, task)) {
         plan.desire(task, targetStateOf(plan.service));
         starts.delete(task.id);
       }

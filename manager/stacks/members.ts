@@ -1,20 +1,17 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { StackDependency } from '../../common/docker/api-stack.ts';
 import type { StackMember } from '../../common/docker/api-stack-commands.ts';
-import {
-  StackEntry_Action as Action,
-  StackDependency_Condition as Condition,
-  type StackService,
-} from '../../proto/gen/swarm/stacks.ts';
+import { StackDependency_Condition as Condition } from '../../proto/gen/swarm/stacks.ts';
 import { isSleeping } from '../model/autoscale.ts';
 import { activeCanary, stableVersionOf } from '../model/canary.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { isJob } from '../model/modes.ts';
 import { servingOf } from '../model/serving.ts';
 import { nameOf } from '../model/specs.ts';
+import { declaredServices } from '../model/stack-content.ts';
 import type { ReadTx } from '../store/types.ts';
 import { preStartOf } from './pre-start.ts';
-import { contentOf, findStack, serviceKey, serviceOf } from './revisions.ts';
+import { serviceKey } from './revisions.ts';
 import { statusOf } from './status.ts';
 
 export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<StackMember[]> {
@@ -55,19 +52,4 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
     yield;
   }
   return members.sort((a, b) => (a.Key < b.Key ? -1 : 1));
-}
-
-/** By name. A revision records no dependencies of the services that it skips, so earlier ones count. */
-function* declaredServices(tx: ReadTx, stack: string): Steps<Map<string, StackService>> {
-  const declared = new Map<string, StackService>();
-  for (const revision of findStack(tx, stack)?.revisions.toReversed() ?? []) {
-    const { entries } = contentOf(tx, revision);
-    for (const entry of entries) {
-      const name = nameOf(entry.service?.spec);
-      if (entry.action !== Action.KEEP && !declared.has(name)) declared.set(name, serviceOf(entry));
-    }
-    if (entries.every(({ service }) => declared.has(nameOf(service?.spec)))) break;
-    yield;
-  }
-  return declared;
 }

@@ -19,9 +19,12 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { routeSecretsOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs.ts';
+import { contentOf, findStack, partIds, serviceOf } from '../model/stack-content.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
+
+export { contentOf, findStack, partIds, serviceOf };
 
 /** Content that is still being put together. */
 export type ContentDraft = { -readonly [K in keyof StackContent]: StackContent[K][number][] };
@@ -38,10 +41,6 @@ const STATES: Partial<Record<State, StackState>> = {
 };
 
 /** Names are unique without regard to case, but the label that marks a stack's objects is exact. */
-export function findStack(tx: ReadTx, name: string): Stack | undefined {
-  return tx.find('stack', { name }).find(({ spec }) => spec?.annotations?.name === name);
-}
-
 export function stackState({ state }: Stack): StackState {
   return STATES[state] ?? 'failed';
 }
@@ -50,22 +49,6 @@ export function stackState({ state }: Stack): StackState {
 export function isUnderWay(stack: Stack | undefined): boolean {
   const state = stack?.state;
   return state === State.DEPLOYING || state === State.ROLLING_BACK || state === State.REMOVING;
-}
-
-export function partIds({ id, parts }: StackRevision): string[] {
-  return Array.from({ length: parts }, (_, index) => `${id}/${index}`);
-}
-
-export function contentOf(tx: ReadTx, revision: StackRevision | undefined): StackContent {
-  const parts = (revision ? partIds(revision) : []).flatMap(
-    (id) => tx.get('stackPart', id)?.content ?? [],
-  );
-  return {
-    entries: parts.flatMap(({ entries }) => entries),
-    networks: parts.flatMap(({ networks }) => networks),
-    files: parts.flatMap(({ files }) => files),
-    changes: parts.flatMap(({ changes }) => changes),
-  };
 }
 
 /** The inverse of `contentOf`. */
@@ -151,10 +134,6 @@ export function orphansOf(tx: ReadTx, stack: Stack, revision: StackRevision): Se
     ({ action, isListed }) => action === Action.KEEP && !isListed,
   );
   return new Set(orphans.map(({ service }) => nameOf(service?.spec)));
-}
-
-export function serviceOf({ service }: StackEntry): StackService {
-  return service as StackService;
 }
 
 export function keyOf({ service }: StackEntry): string {

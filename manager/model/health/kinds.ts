@@ -37,7 +37,9 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   starting: { ...platform, isTransient: true },
   'slow-start': application,
   'awaiting-port': { ...application, isTransient: true },
+  'awaiting-dependency': { ...platform, isTransient: true },
   'task-state-unknown': { ...platform, isUnknown: true },
+  'health-unknown': { ...platform, isUnknown: true },
 
   'not-listening': application,
   'port-closed': application,
@@ -53,6 +55,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'job-failed': { ...application, ...alert('job-failed', 0) },
   'task-stopped': { ...spec, isIdle: true },
   'task-lost': platform,
+  'requests-cut': spec,
 
   'volume-unavailable': { ...platform, ...alert('data-unavailable', DATA_WAIT_MS / 1_000) },
   'volume-held': platform,

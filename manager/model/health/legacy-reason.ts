@@ -9,6 +9,8 @@ const MESSAGES: Patterns = [
   [/^waiting for a listener on/, TaskReason.AWAITING_PORT],
   [/^OOM kill/, TaskReason.OOM_KILLED],
   [/^seed conflict/, TaskReason.SEED_CONFLICT],
+  [/^cannot run the health check/, TaskReason.HEALTH_UNKNOWN],
+  [/^waiting for its dependency /, TaskReason.AWAITING_DEPENDENCY],
   [/^orphaned: /, TaskReason.NODE_LOST],
 ];
 

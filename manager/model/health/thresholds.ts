@@ -17,6 +17,15 @@ export const SLOW_LISTEN_MS = 10_000;
 /** How long a server may take to open its port. */
 export const NOT_LISTENING_MS = 3 * 60_000;
 
+/** How long a replacement task waits for a dependency that is starting. */
+export const DEPENDENCY_WAIT_MS = 5 * 60_000;
+/** Likewise for one that has no node, which may be booting too. */
+export const UNPLACED_DEPENDENCY_WAIT_MS = 60_000;
+/** A node that has registered reports within this time which of its tasks it has lost. */
+export const NODE_REPORT_MS = 5_000;
+/** How long the requests that a stop has cut are a warning. */
+export const REQUESTS_CUT_SHOWN_MS = 10 * 60_000;
+
 /** Outlasts a daemon's restart, after which a task finds its data by itself. */
 export const DATA_WAIT_MS = 30_000;
 /** Outlasts a reboot. No remedy that gives up a node or its data is offered earlier. */

@@ -9,7 +9,12 @@ import {
   NodeSpec_Availability as Availability,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { NodeState, TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
+import {
+  NodeState,
+  type TaskReason,
+  TaskState,
+  TaskStatus,
+} from '../../../proto/gen/swarm/types.ts';
 import type { LocalProposer } from '../../support/local-proposer.ts';
 import { localStore } from '../../support/local-store.ts';
 import { runnerOf } from '../../support/run-controller.ts';
@@ -39,6 +44,8 @@ export class ClusterSim {
   readonly store: MemoryStore;
   readonly proposer: LocalProposer;
   readonly behaviours: Record<string, Behaviour> = {};
+  /** The IDs of tasks that get no node. */
+  readonly unplaceable = new Set<string>();
   /** Transactions that created tasks. */
   creatingCommits = 0;
   /** Every transition that was seen. */
@@ -91,6 +98,19 @@ export class ClusterSim {
       const spec = { ...(node.spec as NonNullable<Node['spec']>), availability };
       tx.update('node', { ...node, spec, status: { state, message: '', addr: '' } });
     });
+    await this.run(0);
+  }
+
+  /** The agent reports that the task has failed. */
+  async fail({ id }: Task, reason: TaskReason): Promise<void> {
+    const now = new Date(this.clock.now());
+    const status = TaskStatus.fromPartial({
+      state: TaskState.FAILED,
+      reason,
+      timestamp: now,
+      appliedAt: now,
+    });
+    await this.store.update((tx) => tx.update('task', { ...(tx.get('task', id) as Task), status }));
     await this.run(0);
   }
 
@@ -205,7 +225,7 @@ export class ClusterSim {
 
   #schedule(id: string): void {
     this.#write(id, 0, (tx, task) => {
-      if (task.desiredState > TaskState.COMPLETE) return undefined;
+      if (task.desiredState > TaskState.COMPLETE || this.unplaceable.has(id)) return undefined;
       const nodeId = task.nodeId || this.#emptiestNode(tx, task);
       return nodeId ? { nodeId, state: TaskState.ASSIGNED } : undefined;
     });

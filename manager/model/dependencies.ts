@@ -1,0 +1,132 @@
+// Which `depends_on` of a stack's service a replacement task must wait for.
+
+import { groupBy } from '../../common/group-by.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import {
+  StackDependency_Condition as Condition,
+  type StackService,
+} from '../../proto/gen/swarm/stacks.ts';
+import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { ReadTx } from '../store/types.ts';
+import { isOwnFailure, reasonOf } from './health/reason.ts';
+import {
+  CRASH_LOOP_FAILURES,
+  DEPENDENCY_WAIT_MS,
+  FAILURES_SHOWN_MS,
+  NODE_REPORT_MS,
+  UNPLACED_DEPENDENCY_WAIT_MS,
+} from './health/thresholds.ts';
+import { latestIteration } from './jobs.ts';
+import { isGlobal, isJob } from './modes.ts';
+import { isInvalid } from './nodes.ts';
+import { mayRestart } from './restart-policy.ts';
+import { slotKey } from './slots.ts';
+import { nameOf } from './specs.ts';
+import { declaredServices } from './stack-content.ts';
+import {
+  byAge,
+  hasEnded,
+  isRunnable,
+  isUnplaced,
+  iterationOf,
+  stateOf,
+  stateSince,
+} from './tasks.ts';
+
+export interface Dependency {
+  readonly service: Service;
+  readonly condition: Condition;
+}
+
+export interface DependencyWait {
+  readonly name: string;
+  readonly timeoutMs: number;
+}
+
+/** Without those that are gone or idle, and those that depend on the service in turn. */
+export function dependenciesOf(tx: ReadTx, service: Service): Dependency[] {
+  const stack = stackOf('service', service);
+  if (!stack) return [];
+  const steps = declaredServices(tx, stack);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  const own = step.value.get(nameOf(service.spec));
+  if (!own?.dependsOn.length) return [];
+  const declared = new Map([...step.value.values()].map((one) => [one.key, one]));
+  const services = new Map(tx.find('service', { stack }).map((one) => [nameOf(one.spec), one]));
+  return own.dependsOn.flatMap(({ key, condition }) => {
+    const found = services.get(nameOf(declared.get(key)?.spec));
+    if (!found || found.stopped || found.cronStatus || reaches(declared, key, own.key)) return [];
+    return { service: found, condition };
+  });
+}
+
+/** Each revision is free of cycles, but partial deploys combine several. */
+function reaches(declared: ReadonlyMap<string, StackService>, from: string, to: string): boolean {
+  const seen = new Set([from]);
+  for (const key of seen) for (const next of declared.get(key)?.dependsOn ?? []) seen.add(next.key);
+  return seen.has(to);
+}
+
+/** Undefined if the dependency is met, or is not on its way there. `replaced` is the dependent's previous task. */
+export function dependencyWait(
+  tx: ReadTx,
+  { service, condition }: Dependency,
+  { replaced, now }: { readonly replaced: Task; readonly now: number },
+): DependencyWait | undefined {
+  const all = tx
+    .find('task', { serviceId: service.id })
+    .filter((task) => !isJob(service) || iterationOf(task) === latestIteration(service))
+    .sort(byAge);
+  const wanted = all.filter(isRunnable);
+  const isMet = (task: Task) => meets(task, condition) && !mayBeLost(tx, task, replaced, now);
+  // Any replica serves, but a job must complete in every slot.
+  if (condition !== Condition.COMPLETED && wanted.some(isMet)) return undefined;
+  const slots = groupBy(all, (task) => slotKey(service, task));
+  const coming = wanted.filter((task) => {
+    const slot = slots.get(slotKey(service, task)) ?? [];
+    return !isMet(task) && !isCrashLoop(slot) && (!hasEnded(task) || mayRestart(task, slot));
+  });
+  const name = nameOf(service.spec);
+  const hasNode = (task: Task) =>
+    !isUnplaced(task) && !(task.nodeId && isInvalid(tx.get('node', task.nodeId)));
+  if (coming.some(hasNode)) return { name, timeoutMs: DEPENDENCY_WAIT_MS };
+  // A global service has no task for a node that is down.
+  const awaitsNode = coming.length > 0 || (isGlobal(service) && all.some((task) => !hasNode(task)));
+  // After a crash, nothing suggests that the missing node is about to return.
+  return awaitsNode && !isOwnFailure(replaced)
+    ? { name, timeoutMs: UNPLACED_DEPENDENCY_WAIT_MS }
+    : undefined;
+}
+
+function meets(task: Task, condition: Condition): boolean {
+  const state = stateOf(task);
+  if (state === TaskState.COMPLETE) return task.jobIteration !== undefined;
+  if (condition === Condition.COMPLETED) return false;
+  return (
+    state === TaskState.RUNNING || (state === TaskState.STARTING && condition === Condition.STARTED)
+  );
+}
+
+/** The managers may hear of the dependent's loss before that of its dependency. */
+function mayBeLost(tx: ReadTx, task: Task, replaced: Task, now: number): boolean {
+  if (hasEnded(task)) return false;
+  const status = tx.get('node', task.nodeId)?.status;
+  if (status?.state !== NodeState.READY) return true;
+  const hasRebooted =
+    replaced.nodeId === task.nodeId && reasonOf(replaced) === TaskReason.HOST_REBOOTED;
+  if (hasRebooted && stateSince(task) < stateSince(replaced)) return true;
+  const registeredAt = status.since?.getTime() ?? 0;
+  return stateSince(task) < registeredAt && Math.abs(now - registeredAt) < NODE_REPORT_MS;
+}
+
+function isCrashLoop(slot: readonly Task[]): boolean {
+  const last = slot.filter(hasEnded).slice(-CRASH_LOOP_FAILURES);
+  const wasBrief = (task: Task) =>
+    stateSince(task) - (task.meta?.createdAt?.getTime() ?? 0) < FAILURES_SHOWN_MS;
+  return (
+    last.length === CRASH_LOOP_FAILURES &&
+    last.every((task) => isOwnFailure(task) && wasBrief(task))
+  );
+}
