@@ -19,7 +19,7 @@ import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
 import type { EntryProxy } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
-import { requestsFinished } from './sandbox/drain.ts';
+import { openRequests, requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type {
@@ -342,6 +342,16 @@ export class NetDriver implements NetDriverApi {
   async drainRequests(containerId: string, timeoutMs: number): Promise<void> {
     const sandbox = this.#sandboxes.get(containerId);
     if (sandbox) await requestsFinished(this.#components, sandbox, timeoutMs);
+  }
+
+  openRequests(containerId: string, kind: 'routed' | 'all'): number {
+    const sandbox = this.#sandboxes.get(containerId);
+    if (!sandbox || sandbox.config.mode === 'host') return 0;
+    try {
+      return openRequests(this.#components.kernel, sandbox, kind);
+    } catch {
+      return 0; // The container has exited, and its namespace is gone.
+    }
   }
 
   createLocalNetwork(

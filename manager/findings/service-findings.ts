@@ -26,6 +26,7 @@ import type { SlotProblem } from './slot-problem.ts';
 import { isCanarySlot, slotProblem, slotsOf } from './slot-problems.ts';
 import { serviceStandbyFindings } from './standby-findings.ts';
 import { taskFindings } from './task-findings.ts';
+import { requestsCutFinding } from './task-notices.ts';
 import { updateFinding } from './update-findings.ts';
 import { moveFindings } from './volume-findings.ts';
 import { waitingRun } from './waiting-runs.ts';
@@ -86,6 +87,7 @@ export function diagnoseTasks(
     ofData,
     moveFindings(context, service),
     cronFindings(context, service),
+    requestsCutFinding(context, service) ?? [],
   ].flat();
   return { status: statusOf(context, service, slots), findings };
 }

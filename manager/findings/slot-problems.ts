@@ -27,6 +27,7 @@ import { activeRuns } from './cron-findings.ts';
 import { createdAt, serviceRef } from './describe.ts';
 import { failureCause, oomAdvice, sidecarOomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
+import { noticeProblem } from './task-notices.ts';
 import { startProblem, unplacedProblem } from './waiting-tasks.ts';
 
 /** A task that has run for this long ends a crash loop. */
@@ -72,6 +73,7 @@ export function slotProblem(
   if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(context, current);
   return (
     silentNodeProblem(context, current) ??
+    noticeProblem(context, slot, current) ??
     failureProblem(context, service, slot, current) ??
     (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current)) ??
     seedConflict(current)

@@ -27,10 +27,12 @@ import {
 } from './sockets/listeners.ts';
 import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
+import { busyConnections } from './sockets/sock-diag.ts';
 import { openSocket, reservePort } from './sockets/sockets.ts';
 import { findInterface, interfaceIndex, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
 import {
+  type Connection,
   type DropCount,
   type Flow,
   HOST,
@@ -222,6 +224,11 @@ export class LinuxKernel implements Kernel {
   connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[] {
     if (!this.#namespaces.exists(netns)) return [];
     return this.#namespaces.inside(netns, () => connectedPeers(address, ports));
+  }
+
+  busyConnections(netns: Netns): Connection[] {
+    if (!this.#namespaces.exists(netns)) return [];
+    return this.#namespaces.inside(netns, busyConnections);
   }
 
   nft(netns: Netns, script: RuleText): Promise<void> {

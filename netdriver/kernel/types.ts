@@ -174,6 +174,12 @@ export interface PortReservation {
   release(): void;
 }
 
+/** A TCP connection, by its local port. */
+export interface Connection {
+  readonly port: number;
+  readonly peer: string;
+}
+
 /** A listening socket. */
 export interface Listener {
   readonly protocol: 'tcp' | 'udp';
@@ -333,6 +339,8 @@ export interface Kernel {
   receivedPackets(netns: Netns, devices: readonly string[]): number;
   /** The IPv4 peers of the open TCP connections to these local ports; none if the namespace is gone. */
   connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[];
+  /** The TCP connections that await data from this side. */
+  busyConnections(netns: Netns): Connection[];
 
   /** Runs one atomic nft script. */
   nft(netns: Netns, script: RuleText): Promise<void>;

@@ -1,5 +1,6 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
+import { isLoopback } from '../../common/net/loopback.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import { subnetIndexOf } from '../overlay/plan.ts';
@@ -13,6 +14,8 @@ const BACKEND_POLL_MS = 50;
 /** Each poll walks the host's TCP table, so the interval doubles up to the maximum. */
 const REQUEST_POLL_MIN_MS = 50;
 const REQUEST_POLL_MAX_MS = 500;
+
+type Served = Pick<Sandbox, 'ingress' | 'netns'>;
 
 export interface DrainComponents {
   readonly kernel: Pick<Kernel, 'acceptedConnections' | 'receivedPackets'>;
@@ -73,16 +76,57 @@ export async function drained(
  */
 export async function requestsFinished(
   { clock, kernel }: { readonly clock: Clock; readonly kernel: Pick<Kernel, 'connectedPeers'> },
-  { ingress, netns }: Pick<Sandbox, 'ingress' | 'netns'>,
+  sandbox: Served,
   timeoutMs: number,
 ): Promise<void> {
-  const ports = ingress?.config.service?.routedPorts?.map(({ targetPort }) => targetPort);
-  if (!ingress || !ports) return;
-  const isProxy = (peer: string) =>
-    peer !== ipOf(ingress.address) && subnetIndexOf(ingress.config.network, peer) >= 0;
   const deadline = clock.monotonic() + timeoutMs;
   for (let pollMs = REQUEST_POLL_MIN_MS; clock.monotonic() < deadline; pollMs *= 2) {
-    if (!kernel.connectedPeers(netns, ipOf(ingress.address), ports).some(isProxy)) return;
+    if (proxyConnections(kernel, sandbox, routedPortsOf(sandbox)) === 0) return;
     await sleep(clock, Math.min(pollMs, REQUEST_POLL_MAX_MS, deadline - clock.monotonic()));
   }
+}
+
+/** See `NetDriverApi.openRequests`. */
+export function openRequests(
+  kernel: Pick<Kernel, 'busyConnections' | 'connectedPeers' | 'listeners'>,
+  sandbox: Served,
+  kind: 'routed' | 'all',
+): number {
+  const routed = routedPortsOf(sandbox);
+  if (kind === 'routed' && routed.length === 0) return 0;
+  // The routing mesh has the proxy's address, and keeps idle connections open.
+  const published = sandbox.ingress?.config.service?.ingressPorts ?? [];
+  const onlyRouted = routed.filter(
+    (port) => !published.some(({ targetPort }) => targetPort === port),
+  );
+  const served =
+    kind === 'routed' ? routed : kernel.listeners(sandbox.netns).map(({ port }) => port);
+  const busy = kernel
+    .busyConnections(sandbox.netns)
+    .filter(({ port, peer }) => served.includes(port) && !isLoopback(peer))
+    .filter(({ port, peer }) =>
+      isProxy(sandbox, peer) ? !onlyRouted.includes(port) : kind === 'all',
+    );
+  return proxyConnections(kernel, sandbox, onlyRouted) + busy.length;
+}
+
+function routedPortsOf({ ingress }: Served): number[] {
+  return ingress?.config.service?.routedPorts?.map(({ targetPort }) => targetPort) ?? [];
+}
+
+function proxyConnections(
+  kernel: Pick<Kernel, 'connectedPeers'>,
+  sandbox: Served,
+  ports: readonly number[],
+): number {
+  const { ingress, netns } = sandbox;
+  if (!ingress || ports.length === 0) return 0;
+  return kernel
+    .connectedPeers(netns, ipOf(ingress.address), ports)
+    .filter((peer) => isProxy(sandbox, peer)).length;
+}
+
+function isProxy({ ingress }: Served, peer: string): boolean {
+  if (!ingress || peer.includes(':') || peer === ipOf(ingress.address)) return false;
+  return subnetIndexOf(ingress.config.network, peer) >= 0;
 }

@@ -142,12 +142,46 @@ describe('routed ports', { skip: noRoot }, () => {
         await once(proxy, 'connect');
         assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [81]), ['10.0.0.2']);
         assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [82]), []);
+        assert.equal(driver.openRequests(web.containerId, 'routed'), 1);
       } finally {
         proxy.destroy();
         server.close();
       }
       await driver.drainRequests(web.containerId, Infinity);
       assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [81]), []);
+    });
+  }
+
+  for (const address of ['0.0.0.0', '::']) {
+    test(`only connections that await a server on ${address} are busy`, async () => {
+      const { kernel } = home;
+      const listener = kernel.openSocket(webNetns, { protocol: 'tcp', address, port: 81 });
+      const received: string[] = [];
+      const busy = { port: 81, peer: '10.0.0.2' };
+      const server = createServer((socket) =>
+        socket
+          .on('error', () => {})
+          .on('data', (data) => {
+            received.push(String(data));
+            if (String(data) === 'quick') socket.write('ok');
+          }),
+      ).listen({ fd: listener.fd });
+      const clients = ['quick', 'slow', 'slow', ''].map((request) => {
+        const init = { protocol: 'tcp', address: '0.0.0.0', port: 0 } as const;
+        const { fd } = kernel.openSocket(INGRESS_NETNS, init);
+        const socket = new Socket({ fd, readable: true, writable: true }).connect(81, WEB_IP);
+        socket.resume().write(request);
+        return socket;
+      });
+      try {
+        await eventually(() => {
+          assert.equal(received.length, 3);
+          assert.deepEqual(kernel.busyConnections(webNetns), [busy, busy]);
+        });
+      } finally {
+        for (const client of clients) client.destroy();
+        server.close();
+      }
     });
   }
 

@@ -8,6 +8,10 @@ export type StartOutcome = 'running' | 'complete';
 /** The code of a status's text, and the sidecar that it is about. */
 export type Cause = Pick<TaskStatus, 'reason' | 'sidecar'>;
 
+export interface Note extends Cause {
+  readonly message: string;
+}
+
 /** Reports the task's listening ports, and a new status message if one is given. */
 export type Report = (message?: string, cause?: Cause) => void;
 
@@ -27,6 +31,8 @@ export interface Controller {
   update?(task: Task): void;
   /** Why a pre-stop hook failed, which does not fail the task. */
   stopWarning?(): Error | undefined;
+  /** Replaces the status message for as long as it lasts. */
+  notice?(): Note | undefined;
   /** True if no process of the task can have run. */
   neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */

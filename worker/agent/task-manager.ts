@@ -6,7 +6,7 @@ import { preparingMessage } from '../../common/docker/pull-progress.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
-import { type Cause, type Controller, TemporaryError } from './controller.ts';
+import { type Cause, type Controller, type Note, TemporaryError } from './controller.ts';
 import { type FailureStatus, failureStatus } from './failure-status.ts';
 import { COMPLETED, failureState, nextStep, type Operation, type Step } from './next-step.ts';
 
@@ -31,6 +31,8 @@ export class TaskManager {
   readonly #entered = new Trigger();
   #task: Task;
   #status: TaskStatus;
+  /** The message of the status while the controller has no notice. */
+  #note: Note;
   #toldAt = 0;
   #isHostStopping = false;
   #inFlight: { step: Step; abort: AbortController } | undefined;
@@ -40,6 +42,10 @@ export class TaskManager {
     this.#components = components;
     this.#task = init.task;
     this.#status = init.status;
+    const { message, reason, sidecar, state } = init.status;
+    const plain = state === TaskState.RUNNING ? 'started' : 'starting';
+    this.#note =
+      reason === TaskReason.HEALTH_UNKNOWN ? { message: plain } : { message, reason, sidecar };
   }
 
   get task(): Task {
@@ -163,8 +169,8 @@ export class TaskManager {
   }
 
   #refresh(text?: string, cause: Cause = {}): void {
-    const message = text ?? this.#status.message;
-    const { reason, sidecar } = text === undefined ? this.#status : cause;
+    if (text !== undefined) this.#note = { message: text, ...cause };
+    const { message, reason, sidecar } = this.#components.controller.notice?.() ?? this.#note;
     const { container } = this.#status;
     const { listening, sidecars } =
       (container && this.#components.controller.status()?.container) ?? {};
@@ -187,6 +193,7 @@ export class TaskManager {
     const known = state >= reportedFrom ? this.#components.controller.status() : undefined;
     const container = known?.container ?? this.#status.container;
     const { exitCode, ...texts } = change;
+    this.#note = { message: change.message };
     const endsEarly = state > TaskState.RUNNING && this.#status.state < TaskState.RUNNING;
     const neverStarted = endsEarly && this.#components.controller.neverStarted?.();
     this.#status = {
@@ -208,7 +215,7 @@ export class TaskManager {
       `task ${TaskState[state]}`,
     );
     // The message stays what the task was doing when it failed, as `service ps` shows the error.
-    this.#enter(state, { message: this.#status.message, ...failure });
+    this.#enter(state, { message: this.#note.message, ...failure });
   }
 
   async #pause(error: TemporaryError, failures: number): Promise<void> {

@@ -165,6 +165,10 @@ export interface Container {
   readonly taskId: string; // '' for standalone containers
   /** The project files that its start could not update in a seeded volume. */
   readonly seedConflicts?: readonly string[];
+  /** Why the runtime cannot run its health check. */
+  readonly probeError?: string;
+  /** Of a task: the requests in flight when the grace period of its stop ended. */
+  readonly requestsCut?: number;
   readonly canary?: CanaryTask | undefined;
 }
 

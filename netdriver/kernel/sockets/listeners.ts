@@ -61,7 +61,7 @@ export function connectionsTo(address: string, port: number): number {
   }, 0);
 }
 
-/** The IPv4 peers of the open connections to local ports of `address`, in the current namespace. */
+/** The IPv4 peer of each open connection to a local port of `address`, in the current namespace. */
 export function connectedPeers(address: string, ports: readonly number[]): string[] {
   return ['tcp', 'tcp6'].flatMap((table) => {
     try {
@@ -74,11 +74,11 @@ export function connectedPeers(address: string, ports: readonly number[]): strin
 
 function parsePeers(text: string, address: string, ports: readonly number[]): string[] {
   const own = ipBytes(address).swap32().toString('hex').toUpperCase();
-  const peers = new Set<string>();
+  const peers: string[] = [];
   for (const [, local, port = '', peer = ''] of text.matchAll(OPEN_IPV4_ROW)) {
-    if (local === own && ports.includes(Number.parseInt(port, 16))) peers.add(peer);
+    if (local === own && ports.includes(Number.parseInt(port, 16))) peers.push(peer);
   }
-  return [...peers].map((peer) => ipText(Buffer.from(peer, 'hex').swap32()));
+  return peers.map((peer) => ipText(Buffer.from(peer, 'hex').swap32()));
 }
 
 /** The number of TCP connections accepted so far in the current namespace. */

@@ -321,6 +321,10 @@ export class FakeKernel implements Kernel {
     return [];
   }
 
+  busyConnections(): [] {
+    return [];
+  }
+
   connectedPeers(): string[] {
     return [];
   }

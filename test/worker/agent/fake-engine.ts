@@ -106,8 +106,15 @@ export class FakeEngine {
     return [...this.containers.values()].find((container) => container.taskId === taskId);
   }
 
-  exit(taskId: string, exitCode: number): void {
-    this.#set(this.#of(taskId), { status: 'exited', exitCode, pid: 0 });
+  exit(taskId: string, exitCode: number, lostWith?: ContainerState['lostWith']): void {
+    this.#set(this.#of(taskId), { status: 'exited', exitCode, pid: 0, lostWith });
+  }
+
+  /** The runtime cannot run probes, or can again. */
+  breakProbes(taskId: string, probeError: string | undefined): void {
+    const container = this.#of(taskId);
+    this.containers.set(container.id, { ...container, probeError });
+    this.#emit(container, probeError ? 'health_unknown' : 'health_known');
   }
 
   /** The OOM killer ends a process of the container. */

@@ -162,6 +162,18 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     });
   }
 
+  it('has not ended by itself when its shim dies, unlike when it is killed', async () => {
+    const [lost, killed] = [await started(), await started()];
+    await killShim(lost);
+    await lab.engine.kill(killed);
+    await lab.engine.wait(lost, 'not-running');
+    assert.deepEqual(
+      [lost, killed].map((id) => lab.engine.get(id).state.lostWith),
+      ['runtime', undefined],
+    );
+    for (const id of [lost, killed]) await lab.engine.remove(id, { force: true, volumes: true });
+  });
+
   it('tells whoever looks at it or works in it', async () => {
     const id = await started();
     const { engine } = lab;
@@ -218,6 +230,21 @@ describe('a container whose runtime dies', { skip: skipReason }, () => {
     await eventually(() => lab.clock.expire(SHIM_TIMEOUT_MS));
     await eventually(() => lab.engine.get(id).state.health === 'unhealthy');
     await signalShim(id, 'SIGCONT');
+    await lab.engine.remove(id, { force: true, volumes: true });
+  });
+
+  it('stays healthy while the runtime cannot run its check, and tells why', async () => {
+    const Healthcheck = { Test: ['CMD', 'true'], Interval: 20e6, Retries: 1 };
+    const { id } = await lab.engine.create({ Image: 'busybox', Cmd: STUBBORN, Healthcheck }, {});
+    const current = () => lab.engine.get(id);
+    await lab.engine.startContainer(id);
+    await eventually(() => current().state.health === 'healthy');
+    const isNoticed = () => Boolean(current().probeError) || current().state.health !== 'healthy';
+    await writeFile(join(tools, 'runc.broken'), '');
+    await eventually(isNoticed).finally(() => rm(join(tools, 'runc.broken')));
+    assert.equal(current().state.health, 'healthy');
+    assert.match(current().probeError ?? '', /did not terminate successfully/);
+    await eventually(() => !isNoticed());
     await lab.engine.remove(id, { force: true, volumes: true });
   });
 

@@ -89,6 +89,10 @@ export class FakeNetDriver implements Partial<NetDriverApi> {
 
   async drainRequests(_containerId: string, _timeoutMs: number): Promise<void> {}
 
+  openRequests(): number {
+    return 0;
+  }
+
   async disableService(containerId: string): Promise<void> {
     this.calls.push(`disable ${containerId}`);
     this.#setEnabled(containerId, false);

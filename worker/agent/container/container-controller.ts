@@ -1,6 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { unlessAborted } from '../../../common/async/abort.ts';
+import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
+import { withoutHiddenValues } from '../../../common/docker/hidden-values.ts';
+import { healthUnknownText, sidecarText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
@@ -14,6 +16,7 @@ import {
 import { withReason } from '../../engine/failure-reason.ts';
 import {
   type Controller,
+  type Note,
   type Report,
   SidecarError,
   type StartOutcome,
@@ -70,6 +73,7 @@ export class ContainerController implements Controller {
 
   async start(signal: AbortSignal, report: Report): Promise<StartOutcome> {
     await this.#stoppingOnFailure(signal, async (ended) => {
+      this.#followProbes(ended, report);
       if (this.#isMarkStale()) await this.#applyMark();
       await this.#components.secondWriters.start(
         { task: this.#task, container: this.#main.require() },
@@ -92,6 +96,7 @@ export class ContainerController implements Controller {
     // The previous daemon may have stored the task, but not the container.
     this.#reconcileMark();
     await this.#stoppingOnFailure(signal, (ended) => {
+      this.#followProbes(ended, report);
       this.#ports.follow(ended, report);
       return this.#sidecars.during(this.#main.wait(ended, report), ended, report);
     });
@@ -142,6 +147,10 @@ export class ContainerController implements Controller {
     const ephemeralVolume = [container, ...this.#sidecars.containers.map((one) => one.find())]
       .map((one) => one && ephemeralVolumeOf(this.#task, one))
       .find(Boolean);
+    const requestsCut = this.#inStopOrder().reduce(
+      (sum, one) => sum + (one.find()?.requestsCut ?? 0),
+      0,
+    );
     return {
       container: {
         containerId: container.id,
@@ -152,6 +161,7 @@ export class ContainerController implements Controller {
         ...(isReady ? { ready: true } : {}),
         ...(items.length > 0 && { sidecars: { items } }),
         ...(ephemeralVolume && { ephemeralVolume }),
+        ...(requestsCut > 0 && { requestsCut }),
       },
       ports: portStatus(this.#task, container),
     };
@@ -161,8 +171,28 @@ export class ContainerController implements Controller {
     return this.#stopWarning;
   }
 
+  notice(): Note | undefined {
+    for (const one of this.#inStopOrder()) {
+      const error = one.find()?.probeError;
+      if (!error) continue;
+      const message = sidecarText(one.name, healthUnknownText(withoutHiddenValues(error)));
+      return { message, reason: TaskReason.HEALTH_UNKNOWN, sidecar: one.name };
+    }
+    return undefined;
+  }
+
   neverStarted(): boolean {
     return this.#main.neverStarted();
+  }
+
+  #followProbes(ended: AbortSignal, report: Report): void {
+    const unsubscribe = this.#components.engine.onEvent(({ action, id }) => {
+      if (action !== 'health_unknown' && action !== 'health_known') return;
+      if (this.#inStopOrder().some((one) => one.find()?.id === id)) report();
+    });
+    onAbort(ended, unsubscribe);
+    // The previous daemon may have left a notice that no longer holds.
+    if (this.#task.status?.reason === TaskReason.HEALTH_UNKNOWN || this.notice()) report();
   }
 
   #isMarkStale(): boolean {

@@ -59,6 +59,10 @@ export class ContainerEntry {
   /** An "oom" event was emitted during this run. */
   oomReported = false;
   seedConflicts: readonly string[] = [];
+  /** Why the runtime cannot run its health check. */
+  probeError: string | undefined;
+  /** By its last stop. */
+  requestsCut = 0;
   removed = false;
   /** The mounts of its new snapshot. Set until the first start attempt, which has no leftovers to clean up. */
   freshRootfs: readonly Mount[] | undefined;
@@ -149,6 +153,8 @@ export class ContainerEntry {
       networks: networksOf(record, networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
+      ...(this.probeError && { probeError: this.probeError }),
+      ...(this.requestsCut > 0 && { requestsCut: this.requestsCut }),
       ...(this.record.canary && { canary: this.record.canary }),
       ...(this.seedConflicts.length > 0 && { seedConflicts: this.seedConflicts }),
     };

@@ -1,10 +1,13 @@
 import { onAbort } from '../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { formatDuration } from '../../../common/docker/duration.ts';
+import { errorMessage } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import type { EventBus } from '../events.ts';
 import type { Execs } from '../exec/execs.ts';
+import { failureReason } from '../failure-reason.ts';
 import type { HealthResult } from '../types.ts';
 import type { ContainerEntry } from './container.ts';
 import { type ExpectedServer, expectedServer } from './expected-server.ts';
@@ -93,6 +96,7 @@ export class HealthChecks {
   stop(entry: ContainerEntry): void {
     this.#running.get(entry)?.abort();
     this.#running.delete(entry);
+    entry.probeError = undefined;
   }
 
   stopAll(): void {
@@ -179,12 +183,25 @@ export class HealthChecks {
       result = { start, end: clock.now(), exitCode: timedOut ? -1 : exitCode, output: text };
     } catch (error) {
       if (signal.aborted) return;
+      if (failureReason(error) !== TaskReason.OTHER)
+        return this.#noteUnknown(entry, errorMessage(error));
       result = { start, end: clock.now(), exitCode: -1, output: String(error) };
     }
+    this.#noteUnknown(entry, undefined);
     const frozenMs = entry.frozenTime.totalMs(clock) - began.frozenMs;
     if (result.exitCode !== 0 && frozenMs > (clock.monotonic() - began.at) * FROZEN_SHARE) return;
     // Discard the result if the container stopped during the probe.
     if (!signal.aborted && entry.active) await this.#record(entry, plan, result, sinceStartMs);
+  }
+
+  /** A probe that the runtime cannot run says nothing about the container, which keeps its health. */
+  #noteUnknown(entry: ContainerEntry, cause: string | undefined): void {
+    const { events, logger } = this.#parts;
+    // The first cause stays: the texts name each exec, and each change is a Raft write.
+    if ((entry.probeError === undefined) === (cause === undefined)) return;
+    entry.probeError = cause;
+    if (cause) logger.warn({ id: entry.id, err: cause }, 'cannot run the health check');
+    events.container(cause ? 'health_unknown' : 'health_known', entry.record);
   }
 
   async #record(

@@ -32,6 +32,8 @@ const CANNOT_START = 128;
 const SIGKILL = 9;
 /** After SIGKILL, only the kernel can delay the exit. */
 const KILL_TIMEOUT_MS = 10_000;
+/** A server that exits so soon after its stop signal has not finished its long requests. */
+const ABRUPT_EXIT_MS = 1_000;
 
 export interface LifecycleComponents {
   readonly clock: Clock;
@@ -306,13 +308,25 @@ export class Lifecycle {
     if (!run || !entry.active) return false;
     const grace = gracePeriodMs(entry, timeout);
     await this.#quiesce(entry, grace);
+    const undrained = this.#openRequests(entry, 'routed');
+    const signalledAt = clock.now();
     await this.#signal(entry, number);
-    if (!(await entry.frozenTime.endsWithin(clock, grace, run.over)))
+    let endangered = 0;
+    if (!(await entry.frozenTime.endsWithin(clock, grace, run.over))) {
+      endangered = this.#openRequests(entry, 'all');
       await this.#killAndWait(entry);
+    } else if (entry.record.state.finishedAt - signalledAt < ABRUPT_EXIT_MS) endangered = undrained;
+    // Those that remain are another container's, in the same network namespace.
+    entry.requestsCut = endangered && Math.max(0, endangered - this.#openRequests(entry, 'all'));
     // The container had just exited by itself.
     if (entry.cancelRestart()) await this.#markExited(entry);
     events.container('stop', entry.record);
     return true;
+  }
+
+  #openRequests({ record }: ContainerEntry, kind: 'routed' | 'all'): number {
+    const { netdriver, sandboxes } = this.#parts;
+    return record.taskId ? netdriver.openRequests(sandboxes.networkOwnerId(record), kind) : 0;
   }
 
   async #quiesce(entry: ContainerEntry, graceMs: number): Promise<void> {

@@ -81,6 +81,10 @@ export class Sandboxes {
     return sandboxMode(hostConfig) === 'host' ? systemHostname() : id.slice(0, SHORT_ID);
   }
 
+  networkOwnerId(record: ContainerRecord): string {
+    return this.#networkOwner(record).id;
+  }
+
   /** The host directory of the container's /etc/hostname, /etc/hosts and /etc/resolv.conf. */
   filesDir(record: ContainerRecord): string {
     return join(this.#dir, this.#networkOwner(record).id);
