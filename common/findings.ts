@@ -145,11 +145,11 @@ export type Severity = (typeof SEVERITIES)[number];
 /** Where the remedy lies. */
 export type Culprit = 'application' | 'spec' | 'platform';
 
-/** docs/guides/service-health.md defines each. */
+/** docs/reference/findings.md defines each. */
 export type Verdict = 'healthy' | 'idle' | 'changing' | 'degraded' | 'unknown' | 'failing';
 
 /** The types of objects that can be diagnosed. */
-export const OBJECT_TYPES = ['service', 'node', 'task', 'host'] as const;
+export const OBJECT_TYPES = ['service', 'node', 'task', 'stack', 'host'] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
 
 export interface ObjectRef {
@@ -181,6 +181,8 @@ export interface Finding {
   readonly serving?: boolean;
   /** Absent before 0.4.0. */
   readonly culprit?: Culprit;
+  /** For a task's problem: how long it may last before commands stop waiting, and an outage alerts. */
+  readonly graceMs?: number;
   /** RFC 3339; absent if the store does not record it. */
   readonly since?: string | undefined;
   /** One line. */
@@ -194,6 +196,14 @@ export interface Finding {
   readonly logs?: readonly string[];
   /** Why the requested lines are missing. */
   readonly logsError?: string;
+}
+
+/** `graceMs` of most errors. Daemons before 0.4.0 state none. */
+export const ERROR_GRACE_MS = 30_000;
+
+/** Whether it makes `swarmctl why` exit with 1. */
+export function isFailure({ severity, serving }: Finding): boolean {
+  return severity === 'error' || (severity === 'warning' && serving === false);
 }
 
 /** The checks of a host, in the order in which a request depends on them. */
@@ -210,12 +220,23 @@ export function checkLabel(name: Check['name']): string {
   return name === 'dns' ? 'DNS' : capitalize(name);
 }
 
+export interface PartVerdict {
+  readonly object: ObjectRef;
+  readonly verdict: Verdict;
+}
+
 export interface Diagnosis {
   readonly object: ObjectRef;
   /** The object's state in a few words: `2/3 tasks running`. */
   readonly status: string;
   /** Whether a service or host answers. Absent for other objects, and if nothing is meant to run. */
   readonly serving?: boolean;
+  /** Absent before 0.4.0, like `parts` and `stableAfterMs`. */
+  readonly verdict?: Verdict;
+  /** For the swarm or a stack: its nodes, stacks and services that are not healthy. */
+  readonly parts?: readonly PartVerdict[];
+  /** For a service or task: how long it must keep running before a command reports success. */
+  readonly stableAfterMs?: number;
   /** Only for a host. */
   readonly checks?: readonly Check[];
   /** Most severe first. Empty for a healthy object. */

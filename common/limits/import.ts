@@ -18,10 +18,5 @@ export const IMPORT_LIMITS = {
     max: 300,
     unit: 'seconds',
   },
-  recovery: {
-    subject: 'time for which a service may keep failing once the others run',
-    max: 20,
-    unit: 'seconds',
-  },
   listed: { subject: 'names in one line of the plan; the others are counted', max: 20 },
 } as const satisfies LimitTable;

@@ -18,7 +18,7 @@ export const STACK_COMMAND_LIMITS = {
     unit: 'seconds',
   },
   unplaced: {
-    subject: 'time that a task of stack run or stack start may wait for a node',
+    subject: 'time that a task of stack run may wait for a node',
     max: 30,
     unit: 'seconds',
   },

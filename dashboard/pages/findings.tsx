@@ -9,7 +9,7 @@ import { href } from '../state/route.ts';
 import { findingStatus } from '../state/status.ts';
 import { Badge, Time } from '../ui/basics.tsx';
 import { useAllowed, useSwarm } from '../ui/context.ts';
-import { NodeLink, ServiceLink } from '../ui/links.tsx';
+import { NodeLink, ServiceLink, StackLink } from '../ui/links.tsx';
 import { Pager } from '../ui/list.tsx';
 import { useResource } from '../ui/requests.ts';
 
@@ -67,8 +67,7 @@ export function Findings({ findings }: { findings: readonly Finding[] }) {
 
 /** The findings of one service or node. */
 export function FindingsOf({ id }: { id: string }) {
-  const all = useSwarm().diagnosis?.findings ?? [];
-  return <Findings findings={all.filter(({ object }) => object.id === id)} />;
+  return <Findings findings={useSwarm().healthOf(id).findings} />;
 }
 
 function FindingCard({ finding }: { finding: Finding }) {
@@ -83,6 +82,8 @@ function FindingCard({ finding }: { finding: Finding }) {
         <h2>
           {node ? (
             <NodeLink id={node.id} />
+          ) : object.type === 'stack' ? (
+            <StackLink name={object.name} />
           ) : (
             <ServiceLink id={object.id} label={object.name || 'Swarm'} />
           )}

@@ -150,9 +150,9 @@ function Utilization({ used, total }: { used: number | undefined; total: number 
 }
 
 /** A failed sample shows an outage before the heartbeat timeout does. */
-function statusOf({ usage }: Swarm, node: NodeRow): Status {
-  const status = nodeStatus(node);
-  const isSilent = status.tone === 'ok' && usage.latest(node.id)?.error !== undefined;
+function statusOf(swarm: Swarm, node: NodeRow): Status {
+  const status = nodeStatus(node, swarm.healthOf(node.id));
+  const isSilent = status.tone === 'ok' && swarm.usage.latest(node.id)?.error !== undefined;
   return isSilent ? { tone: 'warn', label: 'not responding' } : status;
 }
 

@@ -66,8 +66,8 @@ export function ServicePage({ section, id, tab }: Route) {
   ].filter(({ isAllowed }) => isAllowed);
   if (!service) return <NotFound noun="service" section={section} />;
   const current = tabs.find(({ path }) => path === tab) ?? tabs[0]!;
-  const findings = swarm.diagnosis?.findings.filter(({ object }) => object.id === id) ?? [];
-  const status = job && !service.isStopped ? jobStatus(job) : serviceStatus(service, findings);
+  const status =
+    job && !service.isStopped ? jobStatus(job) : serviceStatus(service, swarm.healthOf(id));
   return (
     <>
       <PageHeader title={service.name} section={section} status={status}>

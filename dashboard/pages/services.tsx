@@ -1,5 +1,4 @@
 import type { ServiceRow } from '../../common/dashboard.ts';
-import { groupBy } from '../../common/group-by.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';
@@ -11,8 +10,7 @@ import { List } from '../ui/list.tsx';
 
 export function Services() {
   const swarm = useSwarm();
-  const findings = groupBy(swarm.diagnosis?.findings ?? [], ({ object }) => object.id);
-  const statusOf = (service: ServiceRow) => serviceStatus(service, findings.get(service.id) ?? []);
+  const statusOf = (service: ServiceRow) => serviceStatus(service, swarm.healthOf(service.id));
   const portsOf = ({ ports }: ServiceRow) => ports.map(portText).join(' ');
   const rank = (service: ServiceRow) => ['warn', 'bad'].indexOf(statusOf(service).tone);
   return (

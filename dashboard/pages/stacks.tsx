@@ -3,10 +3,12 @@ import type {
   StackRevision,
   StackServiceStatus,
 } from '../../common/docker/api-stack.ts';
+import type { PartVerdict } from '../../common/findings.ts';
 import { RollBackStack } from '../actions/stacks.tsx';
 import { plural } from '../state/format.ts';
 import type { Route } from '../state/route.ts';
-import { serviceStatus, stateStatus } from '../state/status.ts';
+import { problemStatus, type Status, serviceStatus, stateStatus } from '../state/status.ts';
+import type { Swarm } from '../state/swarm.ts';
 import {
   Badge,
   Banner,
@@ -27,7 +29,8 @@ import { Findings } from './findings.tsx';
 import { jobStatus } from './jobs.tsx';
 
 export function Stacks() {
-  const { stacks, services } = useSwarm().tables;
+  const swarm = useSwarm();
+  const { stacks, services } = swarm.tables;
   const tasksOf = ({ Name }: StackObject) => {
     const own = services.where('stack', Name).filter(({ mode }) => !mode.endsWith('job'));
     const running = own.reduce((sum, service) => sum + service.running, 0);
@@ -43,7 +46,7 @@ export function Stacks() {
         textOf={({ Name, State }) => `${Name} ${State}`}
         columns={[
           { title: 'Stack', cell: ({ Name }) => <StackLink name={Name} /> },
-          { title: 'State', cell: ({ State }) => <Badge {...stateStatus(State)} /> },
+          { title: 'State', cell: (stack) => <Badge {...stackStatus(swarm, stack)} /> },
           { title: 'Tasks', cell: tasksOf },
           { title: 'Services', isWideOnly: true, cell: ({ Services }) => Services.length },
           { title: 'Revision', isWideOnly: true, cell: ({ Revision }) => Revision || '–' },
@@ -59,11 +62,21 @@ export function Stacks() {
   );
 }
 
+/** `deployed` is the outcome of the deploy; the stack may have failed since. */
+function stackStatus(swarm: Swarm, { Name, State }: StackObject): Status {
+  const status = stateStatus(State);
+  const isOwn = ({ object }: PartVerdict) => object.type === 'stack' && object.name === Name;
+  const verdict = swarm.diagnosis?.parts?.find(isOwn)?.verdict ?? 'healthy';
+  const isSettled = State === 'deployed' || State === 'unmanaged';
+  return (isSettled && problemStatus({ verdict, findings: [] })) || status;
+}
+
 export function StackPage({ id: name }: Route) {
-  const { tables, diagnosis } = useSwarm();
+  const swarm = useSwarm();
+  const { tables, diagnosis } = swarm;
   const stack = tables.stacks.get(name);
   if (!stack) return <NotFound noun="stack" section="stacks" />;
-  const status = stateStatus(stack.State);
+  const status = stackStatus(swarm, stack);
   const findings = (diagnosis?.findings ?? []).filter(
     ({ object }) => tables.services.get(object.id)?.stack === name,
   );
@@ -71,12 +84,7 @@ export function StackPage({ id: name }: Route) {
   const statusOf = ({ ID = '', State }: StackServiceStatus) => {
     const [service, job] = [tables.services.get(ID), tables.jobs.get(ID)];
     if (State !== 'ready' || !service) return stateStatus(State);
-    return job
-      ? jobStatus(job)
-      : serviceStatus(
-          service,
-          findings.filter(({ object }) => object.id === ID),
-        );
+    return job ? jobStatus(job) : serviceStatus(service, swarm.healthOf(ID));
   };
   return (
     <>

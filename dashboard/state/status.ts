@@ -1,6 +1,6 @@
 // The status of each kind of object, as a label and a tone.
 import type { NodeRow, ServiceRow, TaskRow } from '../../common/dashboard.ts';
-import type { Finding, Severity } from '../../common/findings.ts';
+import type { Finding, Severity, Verdict } from '../../common/findings.ts';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'busy' | 'idle';
 
@@ -8,6 +8,22 @@ export interface Status {
   readonly tone: Tone;
   readonly label: string;
 }
+
+/** The managers' judgement of one object. */
+export interface Health {
+  readonly verdict: Verdict;
+  /** Most severe first. */
+  readonly findings: readonly Finding[];
+}
+
+const VERDICT_TONES: Readonly<Record<Verdict, Tone>> = {
+  healthy: 'ok',
+  idle: 'idle',
+  changing: 'busy',
+  degraded: 'warn',
+  unknown: 'warn',
+  failing: 'bad',
+};
 
 export const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = {
   error: 'bad',
@@ -68,10 +84,22 @@ export function findingStatus({ severity, kind }: Finding): Status {
   return { tone: SEVERITY_TONES[severity], label: kind.replaceAll('-', ' ') };
 }
 
-export function nodeStatus({ state, manager, isDraining, availability }: NodeRow): Status {
+/** Undefined unless something is wrong. The label names the worst finding. */
+export function problemStatus({ verdict, findings: [worst] }: Health): Status | undefined {
+  const tone = VERDICT_TONES[verdict];
+  if (tone !== 'warn' && tone !== 'bad') return undefined;
+  return { tone, label: worst && verdict !== 'unknown' ? findingStatus(worst).label : verdict };
+}
+
+export function nodeStatus(
+  { state, manager, isDraining, availability }: NodeRow,
+  health: Health,
+): Status {
   if (state !== 'ready') return { tone: state === 'down' ? 'bad' : 'warn', label: state };
   if (manager === 'unreachable') return { tone: 'bad', label: 'unreachable' };
   if (isDraining) return { tone: 'busy', label: 'draining' };
+  const problem = problemStatus(health);
+  if (problem) return problem;
   if (availability === 'active') return { tone: 'ok', label: 'ready' };
   return { tone: 'idle', label: availability === 'drain' ? 'drained' : 'paused' };
 }
@@ -91,17 +119,10 @@ export function rolloutStatus(service: ServiceRow): Status | undefined {
     : { tone: 'warn', label: `Rolling back: ${progress}` };
 }
 
-/** `findings` are the service's own, most severe first: a crash loop has running tasks now and then. */
-export function serviceStatus(service: ServiceRow, findings: readonly Finding[]): Status {
+export function serviceStatus(service: ServiceRow, health: Health): Status {
   const { running, desired, update, canary } = service;
-  const [worst] = findings;
-  if (worst && worst.severity !== 'info') {
-    const status = findingStatus(worst);
-    // Red is for an outage, not for a failed update whose old tasks answer.
-    return worst.serving === undefined
-      ? status
-      : { ...status, tone: worst.serving ? 'warn' : 'bad' };
-  }
+  const problem = problemStatus(health);
+  if (problem) return problem;
   if (service.isStopped) return stateStatus('stopped');
   if (service.isSleeping) return { tone: 'idle', label: 'sleeping' };
   if (canary) {
@@ -112,7 +133,8 @@ export function serviceStatus(service: ServiceRow, findings: readonly Finding[])
     return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
   }
   if (desired === 0) return { tone: 'idle', label: 'no replicas' };
-  return running < desired || worst?.serving === false
+  // Rows arrive sooner than verdicts.
+  return running < desired || health.findings[0]?.serving === false
     ? { tone: 'busy', label: 'starting' }
     : { tone: 'ok', label: 'healthy' };
 }

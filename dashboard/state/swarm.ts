@@ -1,8 +1,9 @@
 // The page's replica of the swarm's state, reduced from the state stream.
 import type { Rows, ServiceRow, StateMessage, Table, TaskRow } from '../../common/dashboard.ts';
-import type { Diagnosis } from '../../common/findings.ts';
+import type { Diagnosis, Finding, Verdict } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { compareNames } from './format.ts';
+import type { Health } from './status.ts';
 import { UsageHistory } from './usage.ts';
 
 /** Rows by key. Sorted and grouped views are computed on demand, and kept until a row changes. */
@@ -81,6 +82,13 @@ export class Swarm {
   isLoaded = false;
   /** Why the state is stale, from the loss of the stream until the end of the next snapshot. */
   outage: string | undefined;
+  /** Both by object ID. */
+  #verdicts = new Map<string, Verdict>();
+  #findings = new Map<string, Finding[]>();
+
+  healthOf(id: string): Health {
+    return { verdict: this.#verdicts.get(id) ?? 'healthy', findings: this.#findings.get(id) ?? [] };
+  }
 
   connected(): void {
     for (const table of Object.values(this.tables)) table.beginSnapshot();
@@ -94,6 +102,8 @@ export class Swarm {
     switch (message.type) {
       case 'findings':
         this.diagnosis = message.diagnosis;
+        this.#verdicts = new Map(this.diagnosis.parts?.map((one) => [one.object.id, one.verdict]));
+        this.#findings = groupBy(this.diagnosis.findings, ({ object }) => object.id);
         break;
       case 'rows':
         this.#applyRows(message.table, message.rows);

@@ -1,8 +1,8 @@
 import type { AlertObject } from '../../common/alerts.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import type { Store } from '../store/types.ts';
-import { allTargets, conditionsOf } from './conditions.ts';
 import { describeTransition, isFiring } from './outbox.ts';
+import { alertContext, allTargets, candidatesFor } from './targets.ts';
 
 /** The firing alerts, then the conditions that hold without one. Works on any manager. */
 export async function activeAlerts(
@@ -16,9 +16,9 @@ export async function activeAlerts(
   const firing = new Set(alerts.map(({ kind, object }) => `${kind} ${object.id}`));
   const slices = new TimeSlices(components, 'alerts: list');
   for (const target of view(allTargets)) {
-    const conditions = view((tx) => conditionsOf(tx, target, clock.now(), () => false));
-    for (const { kind, object, summary, advice } of conditions) {
-      if (firing.has(`${kind} ${object.id}`)) continue;
+    const candidates = view((tx) => candidatesFor(alertContext(tx, clock.now()), target));
+    for (const { kind, object, summary, advice, causes } of candidates) {
+      if (causes.size === 0 || firing.has(`${kind} ${object.id}`)) continue;
       alerts.push({ status: 'detected', kind, object, summary, advice });
     }
     if (slices.isUsedUp) await slices.next();

@@ -17,15 +17,15 @@ import {
 import { isConntrackFull } from '../model/nodes.ts';
 import { serviceIdsOf } from '../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { targetCheckAt, targetKeysOf } from './backup-conditions.ts';
-import type { Condition } from './condition.ts';
-import { allTargets, conditionsOf, type Target } from './conditions.ts';
+import { targetCheckAt, targetKeysOf } from './backup-keys.ts';
+import type { Candidate } from './candidate.ts';
 import { HoldDown } from './hold-down.ts';
-import { idleDataKeysOf } from './idle-data-conditions.ts';
+import { idleDataKeysOf } from './idle-data-keys.ts';
 import { isFiring, lastSequence, subjectOf } from './outbox.ts';
-import { expiryCheckMs } from './route-conditions.ts';
-import { hostKey, routeKeysOf } from './route-keys.ts';
-import { volumeCheckAt, volumeKeysOf, volumeOfSubject } from './volume-conditions.ts';
+import { awaitsRecovery } from './recovery.ts';
+import { expiryCheckMs, hostKey, routeKeysOf } from './route-keys.ts';
+import { alertContext, allTargets, candidatesFor, type Target } from './targets.ts';
+import { volumeCheckAt, volumeKeysOf, volumeOfSubject } from './volume-keys.ts';
 
 export interface AlertEvaluatorComponents extends ControllerComponents {
   readonly random: Random;
@@ -87,11 +87,12 @@ export class AlertEvaluator implements Controller {
     const firing = this.#firing.get(id) ?? [];
     const kinds = firing.map((alert) => alert.kind as AlertKind);
     const target = targetOf({ kind, id });
-    const conditions = store.view((tx) =>
-      conditionsOf(tx, target, clock.now(), (each) => kinds.includes(each)),
-    );
     const holdDown = this.#holdDowns.get(id) ?? new HoldDown(alertTimeScale);
-    const { start, end, next } = holdDown.observe(conditions, kinds, clock.monotonic());
+    const { start, end, next } = store.view((tx) => {
+      const context = alertContext(tx, clock.now());
+      const isOpen = (each: AlertKind) => awaitsRecovery(context, each, id);
+      return holdDown.observe(candidatesFor(context, target), kinds, isOpen, clock.monotonic());
+    });
     if (next < Infinity) this.#holdDowns.set(id, holdDown);
     else this.#holdDowns.delete(id);
     wakeIn(next - clock.monotonic());
@@ -101,7 +102,7 @@ export class AlertEvaluator implements Controller {
       const endedAt = new Date(clock.now());
       for (const alert of firing.filter((each) => end.includes(each.kind as AlertKind)))
         tx.update('alert', { ...alert, endedAt, endSequence: ++this.#sequence });
-      for (const condition of start) tx.create('alert', this.#newAlert(condition));
+      for (const candidate of start) tx.create('alert', this.#newAlert(candidate));
     });
   }
 
@@ -112,7 +113,7 @@ export class AlertEvaluator implements Controller {
     else this.#firing.delete(alert.objectId);
   }
 
-  #newAlert({ kind, object, summary, advice }: Condition): Alert {
+  #newAlert({ kind, object, summary, advice }: Candidate): Alert {
     const { clock, random } = this.#components;
     return Alert.fromPartial({
       id: newId(random),

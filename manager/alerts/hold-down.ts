@@ -1,12 +1,12 @@
 import type { AlertKind } from '../../common/alerts.ts';
-import type { Condition } from './condition.ts';
-import { CLEAR_MS } from './conditions.ts';
+import { CLEAR_MS } from '../model/health/kinds.ts';
+import type { Candidate } from './candidate.ts';
 
-/** How often a condition that can expire is evaluated. */
+/** How often a condition is evaluated: it can end without a change to its object. */
 const RECHECK_MS = 10_000;
 
-export interface Verdict {
-  readonly start: readonly Condition[];
+export interface Decision {
+  readonly start: readonly Candidate[];
   readonly end: readonly AlertKind[];
   /** When to evaluate the object again if it does not change; Infinity for never. */
   readonly next: number;
@@ -26,8 +26,13 @@ export class HoldDown {
     this.#scale = scale;
   }
 
-  /** `now` is monotonic. */
-  observe(conditions: readonly Condition[], firing: readonly AlertKind[], now: number): Verdict {
+  /** `awaitsRecovery` keeps an alert firing without a candidate. `now` is monotonic. */
+  observe(
+    candidates: readonly Candidate[],
+    firing: readonly AlertKind[],
+    awaitsRecovery: (kind: AlertKind) => boolean,
+    now: number,
+  ): Decision {
     const previous = this.#since;
     this.#since = new Map();
     let next = Infinity;
@@ -38,15 +43,16 @@ export class HoldDown {
       if (due > now) next = Math.min(next, due);
       return due <= now;
     };
-    const start = conditions
+    const start = candidates
       .filter(({ kind }) => !firing.includes(kind))
       .filter(({ kind, causes }) =>
         Array.from(causes, ([cause, ms]) => hasLasted(`${kind}/${cause}`, ms)).includes(true),
       );
     const end = firing
-      .filter((kind) => !conditions.some((condition) => condition.kind === kind))
+      .filter((kind) => !candidates.some((candidate) => candidate.kind === kind))
+      .filter((kind) => !awaitsRecovery(kind))
       .filter((kind) => hasLasted(kind, CLEAR_MS[kind]));
-    if (conditions.some(({ expires }) => expires)) {
+    if (candidates.length + firing.length > end.length) {
       next = Math.min(next, now + RECHECK_MS * this.#scale);
     }
     return { start, end, next };

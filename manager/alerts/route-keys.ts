@@ -1,10 +1,17 @@
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
 import { isDown } from '../model/nodes.ts';
+import { certificateStatus } from '../model/routes/certificate-status.ts';
 import { isEntryNode } from '../model/routes/config.ts';
 import { entryError } from '../model/routes/entry-status.ts';
 import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
+
+const EXPIRY_CHECK_MIN_MS = 1_000;
+/** Also bounds the delay after a step of the wall clock. */
+const EXPIRY_CHECK_MAX_MS = 10 * 60_000;
+/** The share of a certificate's remaining time by which its alert may be late. */
+const EXPIRY_CHECK_RATIO = 0.05;
 
 /** The hosts and entry nodes whose alerts a change may affect. A host passes it on to its services. */
 export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
@@ -34,4 +41,12 @@ function losesLastEntryNode(change: StoreChange, tx: ReadTx): boolean {
   const serves = (node: Node) => !isDown(node) && !entryError(node) && isEntryNode(tx, node);
   const isLost = change.type === 'remove' || (serves(change.old) && !serves(change.object));
   return isLost && ![...tx.all('node')].some(serves);
+}
+
+/** When to look at a host's certificate again: it ages without a change in the store. */
+export function expiryCheckMs(tx: ReadTx, host: string, now: number): number {
+  const notAfter = certificateStatus(tx, host, new Date(now))?.NotAfter;
+  if (!notAfter) return Infinity;
+  const ms = Math.abs(Date.parse(notAfter) - now) * EXPIRY_CHECK_RATIO;
+  return Math.min(Math.max(ms, EXPIRY_CHECK_MIN_MS), EXPIRY_CHECK_MAX_MS);
 }

@@ -1,5 +1,9 @@
+import { abbreviate } from '../../common/abbreviate.ts';
+import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
+import { withoutCheckOutput } from '../../common/docker/task-errors.ts';
 import type { Finding } from '../../common/findings.ts';
-import { formatFigures } from '../../common/service-policies/figures.ts';
+import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
+import { formatComparison, formatFigures } from '../../common/service-policies/figures.ts';
 import { comparisonToApi } from '../../common/service-policies/figures-to-api.ts';
 import {
   type CanaryComparison,
@@ -10,6 +14,7 @@ import {
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { activeCanary, hasStableVersion, splitsRequests, stepShare } from '../model/canary.ts';
 import { byAge, endedByItself } from '../model/tasks.ts';
+import type { Condition } from './condition.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 
@@ -21,11 +26,11 @@ export function failedRelease({ canaryStatus }: Service): CanaryStatus | undefin
   return canaryStatus?.phase === Phase.FAILED ? canaryStatus : undefined;
 }
 
-export function hasEndedRecently({ endedAt }: CanaryStatus, now: number): boolean {
+function hasEndedRecently({ endedAt }: CanaryStatus, now: number): boolean {
   return Math.abs(now - (endedAt?.getTime() ?? 0)) < RECENT_FAILURE_MS;
 }
 
-export function canaryFinding(context: Context, service: Service): Finding | undefined {
+export function canaryFinding(context: Context, service: Service): Condition | undefined {
   const failed = failedRelease(service);
   if (failed) return failedFinding(context, service, failed);
   const active = activeCanary(service);
@@ -33,15 +38,15 @@ export function canaryFinding(context: Context, service: Service): Finding | und
 }
 
 /** Absent if the canary failed before a step was measured. */
-export function failedComparison({ results }: CanaryStatus): CanaryComparison | undefined {
+function failedComparison({ results }: CanaryStatus): CanaryComparison | undefined {
   return results.findLast(({ verdict }) => verdict === Verdict.FAILED);
 }
 
-export function failureReason(canary: CanaryStatus): string {
+function failureReason(canary: CanaryStatus): string {
   return failedComparison(canary)?.reason ?? canary.message;
 }
 
-function failedFinding({ tx, now }: Context, service: Service, canary: CanaryStatus): Finding {
+function failedFinding({ tx, now }: Context, service: Service, canary: CanaryStatus): Condition {
   const tasks = tx
     .find('task', { serviceId: service.id })
     .filter((task) => task.canary?.id === canary.id)
@@ -57,10 +62,19 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
     object: serviceRef(service),
     since: timestamp(canary.endedAt?.getTime()),
     summary: `the canary failed at ${stepShare(canary)}%: ${failureReason(canary)}`,
+    alertSummary: alertSummary(canary, comparison),
     details: comparison ? figureLines(comparison) : [],
     advice: `${state}. Fix the cause and release again.`,
     task: quoted && evidenceOf(tx, quoted),
   };
+}
+
+function alertSummary(canary: CanaryStatus, comparison: CanaryComparison | undefined): string {
+  const figures = comparison ? ` (${formatComparison(comparisonToApi(comparison))})` : '';
+  const head = `the canary failed at ${stepShare(canary)}%${figures}: `;
+  // Only the reason is shortened, and after its redaction, which matches whole phrases.
+  const reason = withoutHiddenValues(withoutCheckOutput(failureReason(canary)));
+  return head + abbreviate(reason, ALERT_LIMITS.summary.max - head.length);
 }
 
 function activeFinding(service: Service, canary: CanaryStatus): Finding {

@@ -16,7 +16,7 @@ export interface Context {
   readonly tx: ReadTx;
   /** Milliseconds since the epoch. */
   readonly now: number;
-  /** Each node with its load, by node ID. Read only for tasks that have no node yet, and for nodes. */
+  /** Each node with its load, by node ID. Without them, findings lack the scheduler's explanations. */
   readonly nodes: ReadonlyMap<string, NodeInfo>;
   readonly raft: RaftView;
 }

@@ -1,11 +1,22 @@
-import { type Diagnosis, type Finding, SEVERITIES } from '../../common/findings.ts';
+import {
+  type Diagnosis,
+  type Finding,
+  type PartVerdict,
+  SEVERITIES,
+} from '../../common/findings.ts';
+import { groupBy } from '../../common/group-by.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
 import { plural } from '../../common/text.ts';
 import type { Node, Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { KINDS } from '../model/health/kinds.ts';
+import { verdictOf } from '../model/health/verdict.ts';
+import { nameOf } from '../model/specs.ts';
 import { stateOf } from '../model/tasks.ts';
+import { stackOf } from '../store/index-keys.ts';
 import { swarmBackupFindings } from './backup-findings.ts';
 import { rootFindings } from './certificate-findings.ts';
+import { type Examination, toFinding } from './condition.ts';
 import type { Context } from './context.ts';
 import { unusedCopyFindings } from './copy-findings.ts';
 import { SWARM, serviceRef } from './describe.ts';
@@ -21,10 +32,13 @@ import { diagnoseHost, type HostProbes } from './routes/diagnose-host.ts';
 import { diagnoseService, needsNodes } from './service-findings.ts';
 import { servingProblems } from './serving-problems.ts';
 import { slotProblem, slotsOf } from './slot-problems.ts';
+import { diagnoseStack } from './stack-findings.ts';
 import { nodeStandbyFindings, unusedStandbyFindings } from './standby-findings.ts';
 import { diagnoseTask, taskFindings } from './task-findings.ts';
 
-type Result = Omit<Diagnosis, 'omitted'>;
+interface Result extends Examination {
+  readonly parts?: readonly Examination[];
+}
 
 /**
  * The findings for one object, or for the whole swarm. The work is time-sliced by service and by
@@ -36,16 +50,31 @@ export async function diagnose(
   probes?: HostProbes,
 ): Promise<Diagnosis> {
   const pass = new Pass(components);
-  const result = await (target ? diagnoseTarget(pass, target, probes) : diagnoseSwarm(pass));
+  const { parts, ...result } = await (target
+    ? diagnoseTarget(pass, target, probes)
+    : diagnoseSwarm(pass));
   const rank = ({ severity }: Finding) => SEVERITIES.indexOf(severity);
   const all = [(await pass.step(quorumFinding)) ?? [], result.findings].flat();
   if (target) all.push(...(await pass.step(({ tx }) => hostFindings(tx, target))));
   const findings = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
-  return { ...result, findings, omitted: all.length - findings.length };
+  // Without a current store, nothing is known about any part.
+  const doubts = all.filter(({ kind, object }) => object.type === 'swarm' && KINDS[kind].isUnknown);
+  const judge = ({ object, findings, serving }: Examination): PartVerdict => ({
+    object,
+    verdict: verdictOf(object, [...doubts, ...findings], serving),
+  });
+  return {
+    ...result,
+    verdict: verdictOf(result.object, all, result.serving),
+    ...(parts && { parts: parts.map(judge).filter(({ verdict }) => verdict !== 'healthy') }),
+    findings: findings.map(toFinding),
+    omitted: all.length - findings.length,
+  };
 }
 
 async function diagnoseTarget(pass: Pass, target: Target, probes?: HostProbes): Promise<Result> {
   if (target.type === 'host') return diagnoseHost(pass, target, probes);
+  if (target.type === 'stack') return stackResult(pass, target.name);
   if (target.type === 'service') return serviceResult(pass, target.service);
   if (target.type === 'node') return nodeResult(pass, target.node);
   if (stateOf(target.task) === TaskState.PENDING) await pass.loadAllNodes();
@@ -61,13 +90,22 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   }));
   const findings: (readonly Finding[])[] = [await pass.step(rootFindings)];
   findings.push(await pass.step((context) => ingressFindings(context, nodes, SWARM)));
-  for (const node of nodes) {
-    findings.push((await pass.step((context) => diagnoseNode(context, node))).findings);
-  }
-  for (const service of services) {
-    const result = await serviceResult(pass, service);
-    // Sleeping is a steady state, and hundreds of services may be in it.
-    findings.push(result.findings.filter(({ kind }) => kind !== 'sleeping'));
+  const parts: Examination[] = [];
+  for (const node of nodes) parts.push(await pass.step((context) => diagnoseNode(context, node)));
+  const members = new Map<Service, Examination>();
+  for (const service of services) members.set(service, await serviceResult(pass, service));
+  parts.push(...members.values());
+  // Sleeping is a steady state, and hundreds of services may be in it.
+  findings.push(parts.flatMap((part) => part.findings.filter(({ kind }) => kind !== 'sleeping')));
+  const byStack = groupBy(members, ([service]) => stackOf('service', service) ?? '');
+  const managed = await pass.step(({ tx }) =>
+    Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)),
+  );
+  for (const name of new Set([...managed, ...byStack.keys()].filter(Boolean))) {
+    const own = (byStack.get(name) ?? []).map(([, result]) => result);
+    const stack = await pass.step((context) => diagnoseStack(context, name, own));
+    parts.push(stack);
+    findings.push(stack.findings.filter(({ object }) => object.type === 'stack'));
   }
   findings.push(await pass.steps(ownerFindings));
   findings.push(await pass.step(unusedStandbyFindings));
@@ -75,7 +113,14 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   findings.push(await pass.steps(swarmBackupFindings));
   const ready = nodes.filter(({ status }) => status?.state === NodeState.READY).length;
   const status = `${ready}/${nodes.length} nodes ready, ${plural(services.length, 'service')}`;
-  return { object: SWARM, status, findings: findings.flat() };
+  return { object: SWARM, status, findings: findings.flat(), parts };
+}
+
+async function stackResult(pass: Pass, stack: string): Promise<Result> {
+  const parts: Examination[] = [];
+  for (const service of await pass.step(({ tx }) => tx.find('service', { stack })))
+    parts.push(await serviceResult(pass, service));
+  return { ...(await pass.step((context) => diagnoseStack(context, stack, parts))), parts };
 }
 
 async function serviceResult(pass: Pass, service: Service): Promise<Result> {

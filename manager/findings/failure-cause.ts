@@ -1,14 +1,9 @@
-import {
-  isListenTimeout,
-  isOomKill,
-  isPostStartFailure,
-  isUnhealthy,
-  SIDECAR_COMPLETED,
-  splitSidecarText,
-} from '../../common/docker/task-errors.ts';
-import type { FindingKind } from '../../common/findings.ts';
+import type { Culprit, FindingKind } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import { lifetime } from '../model/health/failures.ts';
+import { culpritOf, reasonOf, sidecarOf } from '../model/health/reason.ts';
+import { RECOVERING_MS } from '../model/health/thresholds.ts';
 import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { serviceRef, splitRemedy } from './describe.ts';
@@ -21,6 +16,7 @@ export interface FailureCause {
   readonly text: string;
   readonly details: readonly string[];
   readonly advice: string;
+  readonly culprit?: Culprit;
 }
 
 const SIGNALS: Readonly<Record<number, string>> = {
@@ -31,39 +27,53 @@ const SIGNALS: Readonly<Record<number, string>> = {
   143: 'SIGTERM',
 };
 
-/** Errors of a container that never ran. The first match applies. */
-const START_ERRORS: readonly { pattern: RegExp; text: string; advice: string }[] = [
-  {
-    pattern: /no space left|disk (is )?full/i,
+const DAEMON_LOG = 'read "journalctl -u swarmd" on that node';
+
+/** Why a container could not start, or was lost. */
+const OBSTACLES: Partial<Record<TaskReason, { text: string; advice: string }>> = {
+  [TaskReason.DISK_FULL]: {
     text: 'the disk is full',
     advice: 'Free disk space on the node: see "swarmctl system df" there.',
   },
-  {
-    pattern: /port is already|address already in use/i,
+  [TaskReason.PORT_IN_USE]: {
     text: 'a host port is in use',
     advice: 'Stop the process that listens on the port on that node, or publish another port.',
   },
-  {
-    pattern: /executable file not found|exec format error|exec: /i,
+  [TaskReason.BAD_COMMAND]: {
     text: 'the command cannot be executed',
     advice: "Check the command and the entrypoint against the image's files and platform.",
   },
-  {
-    pattern: /\b(mount|bind source|volume)\b/i,
+  [TaskReason.MOUNT_FAILED]: {
     text: 'a mount failed',
     advice: 'Create the source on that node, or correct --mount.',
   },
-  {
-    pattern: /\b(image|manifest|registry|pull|repository)\b/i,
+  [TaskReason.IMAGE_UNAVAILABLE]: {
     text: 'the image is not available',
     advice:
       'Check the image name and tag, and that the node reaches the registry. For a private image, log in and update the service with --with-registry-auth.',
   },
-];
+  [TaskReason.REGISTRY_UNREACHABLE]: {
+    text: 'the image is not available',
+    advice: "Check the registry's name, that it is up, and that the node reaches it.",
+  },
+  [TaskReason.HOST_REBOOTED]: {
+    text: 'the node rebooted',
+    advice: 'If that was not intended, read "journalctl -b -1" on that node.',
+  },
+  [TaskReason.RUNTIME_FAILED]: {
+    text: 'the container runtime failed',
+    advice: `Check containerd, and ${DAEMON_LOG}.`,
+  },
+  [TaskReason.NETWORK_FAILED]: {
+    text: 'its network could not be set up',
+    advice: `Run "swarmctl network doctor", or ${DAEMON_LOG}.`,
+  },
+};
 
 export function failureCause(task: Task, service: Service): FailureCause {
-  const { sidecar, text } = splitSidecarText(task.status?.err ?? '');
-  const cause = containerCause(task, service, text);
+  const sidecar = sidecarOf(task);
+  const error = task.status?.err ?? '';
+  const cause = { ...containerCause(task, service, error), culprit: culpritOf(task) };
   if (!sidecar) return cause;
   const isOom = cause.kind === 'oom-killed';
   return {
@@ -79,7 +89,8 @@ export function sidecarOomAdvice(sidecar: string): string {
 
 function containerCause(task: Task, service: Service, error: string): FailureCause {
   const { name } = serviceRef(service);
-  if (isPostStartFailure(error)) {
+  const reason = reasonOf(task);
+  if (reason === TaskReason.HOOK_FAILED) {
     return {
       kind: 'task-failed',
       text: 'failed a post-start hook',
@@ -88,7 +99,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
         'Fix the hook. It runs as soon as the container has started, so it must wait for the application itself. If it is only slow, raise --post-start-timeout, or x-swarm.post_start_timeout in a Compose file.',
     };
   }
-  if (isOomKill(error)) {
+  if (reason === TaskReason.OOM_KILLED) {
     return {
       kind: 'oom-killed',
       text: 'ran out of memory',
@@ -96,7 +107,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       advice: oomAdvice(task, name),
     };
   }
-  if (isListenTimeout(error)) {
+  if (reason === TaskReason.LISTEN_TIMEOUT) {
     return {
       kind: 'listen-timeout',
       text: `did not listen on a ${closedRoutedPort(task) ? 'routed' : 'published'} port in time`,
@@ -104,7 +115,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       advice: awaitedPortAdvice(task, service),
     };
   }
-  if (isUnhealthy(error)) {
+  if (reason === TaskReason.UNHEALTHY) {
     return {
       kind: 'unhealthy',
       text: 'failed the health check',
@@ -113,19 +124,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
         'Fix the application or its health check. If it only starts slowly, raise --health-start-period.',
     };
   }
-  if (stateOf(task) === TaskState.COMPLETE || error === SIDECAR_COMPLETED) {
-    return {
-      kind: 'task-failed',
-      text: 'exited with code 0',
-      details: [],
-      advice: `A service's command must stay in the foreground. For work that ends, ${
-        stackOf('task', task)
-          ? 'set restart: "no" in the Compose file'
-          : 'use --mode replicated-job'
-      }.`,
-    };
-  }
-  return error.includes('non-zero exit') ? exitCause(task, name) : startCause(error);
+  return reason === TaskReason.EXITED ? exitCause(task, name) : obstacleCause(task, error);
 }
 
 export function oomAdvice(task: Task, service: string): string {
@@ -134,31 +133,38 @@ export function oomAdvice(task: Task, service: string): string {
     : "The node ran out of memory. Set --reserve-memory and --limit-memory on the node's services.";
 }
 
-function exitCause({ status }: Task, service: string): FailureCause {
+function exitCause(task: Task, service: string): FailureCause {
+  const { status } = task;
   const code = status?.container?.exitCode ?? 0;
   const signal = SIGNALS[code] ? ` (${SIGNALS[code]})` : '';
-  return {
-    kind: 'task-failed',
-    text: `exited with code ${code}${signal}`,
-    // The runtime's reason, if any, follows the exit code.
-    details: status && !status.err.endsWith(`(${code})`) ? [status.err] : [],
-    advice: `Look for the cause in "swarmctl service logs ${service}".`,
-  };
+  const logs = `Look for the cause in "swarmctl service logs ${service}".`;
+  const cause = { kind: 'task-failed', text: `exited with code ${code}${signal}` } as const;
+  if (code === 0) return { ...cause, details: [], advice: endsByDesign(task) ?? logs };
+  // The runtime's reason, if any, follows the exit code.
+  const details = status && !status.err.endsWith(`(${code})`) ? [status.err] : [];
+  return { ...cause, details, advice: logs };
 }
 
-/** The node found other data than the managers expected. Such an error ends with its remedy. */
-const DATA_ERROR = /^(volume|bind source) .*: .*"swarmctl volume (adopt|release) /;
+/** A server that has worked, and then exits with 0, was told to stop. */
+function endsByDesign(task: Task): string | undefined {
+  if (lifetime(task) >= RECOVERING_MS || task.status?.container?.ready) return undefined;
+  const remedy = stackOf('task', task)
+    ? 'set restart: "no" in the Compose file'
+    : 'use --mode replicated-job';
+  return `A service's command must stay in the foreground. For work that ends, ${remedy}.`;
+}
 
-function startCause(error: string): FailureCause {
-  if (DATA_ERROR.test(error)) {
+function obstacleCause(task: Task, error: string): FailureCause {
+  const reason = reasonOf(task);
+  if (reason === TaskReason.DATA_UNAVAILABLE) {
     const { problem, advice } = splitRemedy(error);
     return { kind: 'volume-unavailable', text: `could not start: ${problem}`, details: [], advice };
   }
-  const known = START_ERRORS.find(({ pattern }) => pattern.test(error));
-  return {
-    kind: 'task-rejected',
-    text: known ? `could not start: ${known.text}` : 'could not start',
-    details: [error],
-    advice: known?.advice ?? 'Correct the service, or read "journalctl -u swarmd" on that node.',
-  };
+  const known = OBSTACLES[reason];
+  const advice = known?.advice ?? `Correct the service, or ${DAEMON_LOG}.`;
+  const isLoss = reason === TaskReason.HOST_REBOOTED || reason === TaskReason.RUNTIME_FAILED;
+  if (isLoss && stateOf(task) !== TaskState.REJECTED)
+    return { kind: 'task-lost', text: `was lost: ${known?.text}`, details: [error], advice };
+  const text = known ? `could not start: ${known.text}` : 'could not start';
+  return { kind: 'task-rejected', text, details: [error], advice };
 }

@@ -18,9 +18,12 @@ import { filterContext } from '../scheduler/context.ts';
 import { volumeClaimFilter } from '../scheduler/filters/volume-claim.ts';
 import { slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
+import type { Condition } from './condition.ts';
+import type { Context } from './context.ts';
 import { serviceRef, splitRemedy } from './describe.ts';
+import { lastResort, releaseRemedy, withRelease } from './last-resort.ts';
 
-type Verdict = Pick<Finding, 'kind' | 'severity' | 'summary' | 'advice'>;
+type Obstacle = Pick<Finding, 'kind' | 'severity' | 'summary' | 'advice'>;
 
 /** Stopped, asleep, scaled to 0, between two runs, or finished. */
 export function isIdle(tx: ReadTx, service: Service): boolean {
@@ -29,22 +32,30 @@ export function isIdle(tx: ReadTx, service: Service): boolean {
 }
 
 /** What the scheduler would say about the data of the service's next tasks. An error needs a person. */
-export function nextStartFinding(tx: ReadTx, service: Service): Finding | undefined {
+export function nextStartFinding(context: Context, service: Service): Condition | undefined {
+  const { tx } = context;
   const first = { ...Task.fromPartial({}), ...firstTask(service) };
   if (!mountsData(tx, first)) return undefined;
   const { spec } = service;
   const wanted = Math.max(1, slotCount(spec) ?? 1, spec?.autoscale ? awakeMin(spec.autoscale) : 1);
   const subject = isJob(service) ? 'the next run' : 'the next start';
-  const verdicts = Array.from(
+  const obstacles = Array.from(
     { length: Math.min(wanted, CLUSTER_LIMITS.plannedSlots.max) },
     (_, index) => {
       const task = { ...first, slot: first.slot + index };
       if (isInOperation(tx, task)) return [];
-      return wait(tx, task, subject) ?? emptyStart(tx, task, subject) ?? [];
+      return wait(context, task, subject) ?? emptyStart(context, task, subject) ?? [];
     },
   ).flat();
-  const worst = verdicts.find(({ severity }) => severity === 'error') ?? verdicts[0];
-  return worst && { ...worst, object: serviceRef(service), details: [] };
+  const worst = obstacles.find(({ severity }) => severity === 'error') ?? obstacles[0];
+  return (
+    worst && {
+      ...worst,
+      object: serviceRef(service),
+      details: [],
+      isMuted: worst.severity !== 'error',
+    }
+  );
 }
 
 /** A move, a backup or a restore has findings of its own. */
@@ -55,35 +66,45 @@ function isInOperation(tx: ReadTx, task: Task): boolean {
   );
 }
 
-function wait(tx: ReadTx, task: Task, subject: string): Verdict | undefined {
-  const context = filterContext((read) => read(tx));
-  const reason = volumeClaimFilter.prepare(task, context)?.explain?.(() => undefined);
+function wait(context: Context, task: Task, subject: string): Obstacle | undefined {
+  const { tx } = context;
+  const filters = filterContext((read) => read(tx));
+  const reason = volumeClaimFilter.prepare(task, filters)?.explain?.(() => undefined);
   if (!reason) return undefined;
   const { problem, advice } = splitRemedy(reason);
   const summary = `${subject} would wait: ${problem}`;
   if (reason === jobObstacle(tx, task))
     return { kind: 'volume-held', severity: 'info', summary, advice };
-  const { obstacle, pins } = context.volumeAffinity(task);
+  const { obstacle, pins } = filters.volumeAffinity(task);
   // After an election, every node is unknown until it registers.
   const isReconnecting =
     !obstacle && pins.every(({ node }) => node?.status?.state === NodeState.UNKNOWN);
   const severity = isReconnecting ? 'warning' : 'error';
-  return { kind: 'volume-unavailable', severity, summary, advice };
+  return {
+    kind: 'volume-unavailable',
+    severity,
+    summary,
+    advice: withRelease(context, task, advice),
+  };
 }
 
 /** Under `prefer`, a task does not wait for its data. */
-function emptyStart(tx: ReadTx, task: Task, subject: string): Verdict | undefined {
+function emptyStart({ tx, now }: Context, task: Task, subject: string): Obstacle | undefined {
   for (const { volume, location } of locateVolumes(tx, task)) {
     const { claim, name } = volume;
     if (!claim || location.kind !== 'near') continue;
     const isLost = isOnLostNode(tx, claim);
     if (!isLost && copyState(claim) === 'current') continue;
-    const node = nodeName(tx, claim.nodeId);
-    const { problem, advice } = splitRemedy(
-      isLost
-        ? `${describeData(name)} is on ${node}, which is down: start the node, or give up the data with "swarmctl volume release ${node}/${name}"`
-        : unusableCopy(tx, claim, []),
-    );
+    const [node, hostname] = [tx.get('node', claim.nodeId), nodeName(tx, claim.nodeId)];
+    const release = releaseRemedy([`${hostname}/${name}`]);
+    const { problem, advice } = isLost
+      ? {
+          problem: `${describeData(name)} is on ${hostname}, which is down`,
+          advice: node
+            ? `Start the node. ${lastResort(node, now, release)}`
+            : `Join that machine again, or ${release}.`,
+        }
+      : splitRemedy(unusableCopy(tx, claim, []));
     const summary = `${subject} would lack its data: ${problem}`;
     return { kind: 'volume-unavailable', severity: 'error', summary, advice };
   }

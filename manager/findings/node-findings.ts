@@ -1,21 +1,23 @@
 import { CLONE_REMEDY } from '../../common/cloned-node.ts';
 import type { DrainStep } from '../../common/docker/api-maintenance.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
-import type { Diagnosis, Finding } from '../../common/findings.ts';
+import type { Finding } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { plural } from '../../common/text.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
-import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { drainStatus } from '../maintenance/drain-steps.ts';
 import { isConntrackFull } from '../model/nodes.ts';
 import { mayBeRunning, stateOf } from '../model/tasks.ts';
 import type { NodeInfo } from '../scheduler/node-info.ts';
 import { certificateFinding } from './certificate-findings.ts';
+import type { Condition, Examination } from './condition.ts';
 import type { Context } from './context.ts';
 import { listOf, nodeRef, timestamp } from './describe.ts';
 import { diskFindings } from './disk-findings.ts';
+import { lastResort } from './last-resort.ts';
 import { unreachableManagerFinding } from './manager-findings.ts';
 import { mtuFinding, overlayFinding } from './overlay-findings.ts';
 import { entryNodeFinding } from './routes/route-findings.ts';
@@ -25,14 +27,14 @@ const FULL_RATIO = 0.95;
 const DRAIN_LINES = 5;
 
 /** The node's own problems, without those of its tasks. */
-export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omitted'> {
+export function diagnoseNode(context: Context, node: Node): Examination {
   const tasks = context.tx
     .find('task', { nodeId: node.id })
     .filter((task) => task.serviceId !== '' && mayBeRunning(task));
   const info = context.nodes.get(node.id);
   const findings = [
     certificateFinding(context, node) ?? [],
-    stateFinding(node) ?? [],
+    stateFinding(node, context.now) ?? [],
     diskFindings(node),
     overlayFinding(context.tx, node) ?? [],
     mtuFinding(context.tx, node) ?? [],
@@ -51,7 +53,7 @@ export function diagnoseNode(context: Context, node: Node): Omit<Diagnosis, 'omi
   return { object: nodeRef(node), status, findings };
 }
 
-function stateFinding(node: Node): Finding | undefined {
+function stateFinding(node: Node, now: number): Condition | undefined {
   const { state, message = '', addr, since } = node.status ?? {};
   const object = nodeRef(node);
   if (state === NodeState.READY) {
@@ -78,7 +80,9 @@ function stateFinding(node: Node): Finding | undefined {
     kind: 'node-down',
     severity: 'error',
     summary: `the node is down${reason}`,
-    advice: `${check} If it is gone for good, ${demote}run "swarmctl node rm ${object.name}".`,
+    advice: `${check} ${lastResort(node, now, `${demote}run "swarmctl node rm ${object.name}"`)}`,
+    // A drained worker is down for maintenance.
+    isMuted: node.role === NodeRole.WORKER && node.spec?.availability === Availability.DRAIN,
   };
 }
 

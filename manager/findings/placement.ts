@@ -61,7 +61,7 @@ export function explainPending(
 ): { summary: string; details: string[]; advice: string } {
   const { tx, nodes } = context;
   const [task] = tasks;
-  if (!task) return { summary, details: [], advice: '' };
+  if (!task || nodes.size === 0) return { summary, details: [], advice: '' };
   const candidates = task.nodeId
     ? tasks.flatMap(({ nodeId }) => nodes.get(nodeId) ?? [])
     : [...nodes.values()];

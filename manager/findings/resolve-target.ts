@@ -8,7 +8,7 @@ import { nodeRef, serviceRef, slotName } from './describe.ts';
 import { type HostTarget, resolveHost } from './routes/resolve-host.ts';
 import { slotsOf } from './slot-problems.ts';
 
-export type Target = StoredTarget | HostTarget;
+export type Target = StoredTarget | HostTarget | { readonly type: 'stack'; readonly name: string };
 
 type StoredTarget =
   | { readonly type: 'service'; readonly service: Service }
@@ -16,14 +16,14 @@ type StoredTarget =
   | { readonly type: 'task'; readonly task: Task };
 
 /**
- * The service, node, task or else host that `ref` names. A name outranks another type's ID prefix.
+ * The service, node or task, or else the stack or host, that `ref` names. A name outranks another type's ID prefix.
  * Throws SWM_NOT_FOUND, and SWM_INVALID_ARGUMENT if `ref` is ambiguous.
  */
 export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Target {
   const found: StoredTarget[] = [];
   let ambiguity: unknown;
   for (const type of only ? [only] : OBJECT_TYPES) {
-    if (type === 'host') continue;
+    if (type === 'host' || type === 'stack') continue;
     try {
       found.push(resolveAs(tx, type, ref));
     } catch (error) {
@@ -32,6 +32,8 @@ export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Targe
     }
   }
   const named = found.filter((target) => nameOf(tx, target) === ref);
+  if (named.length === 0 && (!only || only === 'stack') && isStack(tx, ref))
+    return { type: 'stack', name: ref };
   if (named.length === 0 && ambiguity) throw ambiguity;
   const [target, other] = named.length > 0 ? named : found;
   if (!target) {
@@ -43,6 +45,10 @@ export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Targe
   throw new SwarmError('SWM_INVALID_ARGUMENT', `${ref} is a ${target.type} and a ${other.type}`, {
     hint: `Choose one with --type ${target.type} or --type ${other.type}.`,
   });
+}
+
+function isStack(tx: ReadTx, name: string): boolean {
+  return tx.find('stack', { name }).length + tx.find('service', { stack: name }).length > 0;
 }
 
 function resolveAs(tx: ReadTx, type: StoredTarget['type'], ref: string): StoredTarget {

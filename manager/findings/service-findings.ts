@@ -1,18 +1,22 @@
-import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { ERROR_GRACE_MS, type Finding } from '../../common/findings.ts';
 import { plural } from '../../common/text.ts';
 import { type Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isSleeping } from '../model/autoscale.ts';
 import { stableVersionOf } from '../model/canary.ts';
+import { KINDS } from '../model/health/kinds.ts';
+import { stablePeriodMs } from '../model/health/stability.ts';
 import { isGlobal, isJob, replicasOf } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
 import { exposureOf, type Serving, servingOf, startAdvice } from '../model/serving.ts';
-import { isRunnable, stateOf } from '../model/tasks.ts';
+import { slotKey } from '../model/slots.ts';
+import { isRunnable, isRunning, stateOf } from '../model/tasks.ts';
 import { isFrozen, slotCount } from '../store/footprint.ts';
 import type { ReadTx } from '../store/types.ts';
 import { autoscaleFinding, frozenFinding } from './autoscale-findings.ts';
 import { serviceBackupFindings } from './backup-findings.ts';
 import { canaryFinding } from './canary-findings.ts';
+import type { Condition, Examination } from './condition.ts';
 import type { Context } from './context.ts';
 import { serviceCopyFindings } from './copy-findings.ts';
 import { cronFindings, cronStatusOf } from './cron-findings.ts';
@@ -33,7 +37,29 @@ import { waitingRun } from './waiting-runs.ts';
 
 type Slots = readonly (readonly Task[])[];
 
-export function diagnoseService(context: Context, service: Service): Omit<Diagnosis, 'omitted'> {
+export function diagnoseService(context: Context, service: Service): Examination {
+  const { findings, ...workload } = diagnoseWorkload(context, service);
+  const { serving } = workload;
+  const withServing = (ofData: readonly Finding[]) =>
+    serving === undefined ? ofData : ofData.map((one) => ({ ...one, serving }));
+  const tasks = slotsOf(context, service)
+    .flat()
+    .filter((task) => isRunnable(task) || task.specVersion?.index === service.specVersion?.index);
+  return {
+    ...workload,
+    stableAfterMs: stablePeriodMs(service, tasks),
+    findings: [
+      // First, since the other remedies for a lost volume give its data up.
+      ...withServing(serviceStandbyFindings(context, service)),
+      ...withServing(serviceCopyFindings(context, service)),
+      ...findings,
+      ...withServing(serviceBackupFindings(context, service)),
+    ],
+  };
+}
+
+/** A service's tasks and routes. The copies of its volumes are the subjects of their own alerts. */
+export function diagnoseWorkload(context: Context, service: Service): Examination {
   const serving = servingOf(context.tx, service);
   const { status, findings } = diagnoseTasks(context, service, serving);
   const ofRoutes = routeFindings(context, service, serving);
@@ -43,12 +69,15 @@ export function diagnoseService(context: Context, service: Service): Omit<Diagno
     ({ kind, severity }) => kind === 'not-listening' && severity === 'error',
   );
   const all = [
-    // First, since the other remedies for a lost volume give its data up.
-    ...serviceStandbyFindings(context, service),
-    ...serviceCopyFindings(context, service),
     ...findings,
-    ...ofRoutes.filter(({ kind }) => !namesPort || kind !== 'route-not-ready'),
-    ...serviceBackupFindings(context, service),
+    ...ofRoutes
+      .filter(({ kind }) => !namesPort || kind !== 'route-not-ready')
+      // Entry nodes and hosts have alerts of their own.
+      .map((one) => ({
+        ...one,
+        isMuted: KINDS[one.kind].culprit === 'platform',
+        stopsService: one.serving === false,
+      })),
   ];
   return {
     object: serviceRef(service),
@@ -63,26 +92,42 @@ export function diagnoseTasks(
   context: Context,
   service: Service,
   serving: Serving,
-): Pick<Diagnosis, 'status' | 'findings'> {
+): Pick<Examination, 'status' | 'findings'> {
   const object = serviceRef(service);
   const slots = slotsOf(context, service);
-  const ofData = (isIdle(context.tx, service) && nextStartFinding(context.tx, service)) || [];
-  if (service.stopped)
-    return { status: 'stopped', findings: [ofData, stoppedFinding(service)].flat() };
+  const ofData = (isIdle(context.tx, service) && nextStartFinding(context, service)) || [];
+  const ofCanary = canaryFinding(context, service) ?? [];
+  if (service.stopped) {
+    const failed = [ofCanary].flat().filter(({ kind }) => kind === 'canary-failed');
+    return { status: 'stopped', findings: [ofData, stoppedFinding(service), failed].flat() };
+  }
   // The result of a one-off job concerns only its caller.
   if (service.oneOff) return { status: statusOf(context, service, slots), findings: [] };
   const problems = slots.flatMap((slot) => {
     const problem = slotProblem(context, service, slot);
-    return problem ? besidePredecessor(problem, slot, serving) : [];
+    if (!problem) return [];
+    const isUp = isCanarySlot(slot) || slot.some((task) => isRunnable(task) && isRunning(task));
+    const downSlot =
+      isUp || problem.kind === 'task-stopped' ? {} : { downSlot: slotKey(service, problem.task) };
+    // The failures of a canary's tasks fail the canary.
+    const isCrashLoop = problem.isCrashLoop === true && !isCanarySlot(slot);
+    return { ...besidePredecessor(problem, slot, serving), ...downSlot, isCrashLoop };
   });
+  // While no task answers, the outage is the problem, and not the number of replicas.
+  const faults = servingProblems(context, service, serving).map((fault) =>
+    serving.serves && !serving.tasks.has(fault.task) && !fault.task.canary
+      ? { ...fault, downSlot: slotKey(service, fault.task) }
+      : fault,
+  );
   const findings = [
-    canaryFinding(context, service) ?? [],
+    ofCanary,
     updateFinding(context, service) ?? [],
     autoscaleFinding(service) ?? frozenFinding(context.tx, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     noReplicasFinding(service) ?? [],
-    taskFindings(context, object, problems),
-    taskFindings(context, object, servingProblems(context, service, serving)),
+    [problems, faults]
+      .flatMap((some) => taskFindings(context, object, some))
+      .map((one) => ({ ...one, stopsService: serving.serves === false })),
     taskFindings(context, object, leftDataProblems(context, service)),
     ofData,
     moveFindings(context, service),
@@ -153,7 +198,7 @@ function statusOf(context: Context, service: Service, slots: Slots): string {
   return `${count(TaskState.COMPLETE)}/${wanted} tasks completed, ${running} running`;
 }
 
-function wantedTasks(service: Service, slots: Slots): number {
+export function wantedTasks(service: Service, slots: Slots): number {
   const count = slotCount(stableVersionOf(service).spec);
   if (count !== undefined) return count;
   return isJob(service) ? slots.length : slots.filter((slot) => slot.some(isRunnable)).length;
@@ -164,14 +209,20 @@ function missingTasksFinding(
   context: Context,
   service: Service,
   slots: Slots,
-): Finding | undefined {
-  const { tx, nodes } = context;
+): Condition | undefined {
+  const { tx } = context;
   const { spec } = service;
   const since = timestamp(service.meta?.updatedAt?.getTime());
-  const base = { severity: 'error', object: serviceRef(service), since } as const;
+  const base = {
+    severity: 'error',
+    object: serviceRef(service),
+    since,
+    graceMs: ERROR_GRACE_MS,
+    stopsService: true,
+  } as const;
   if (isGlobal(service)) {
     if (slots.some((slot) => slot.some(isRunnable))) return undefined;
-    if ([...nodes.values()].some(({ node }) => acceptsTasks(service, node))) return undefined;
+    if ([...tx.all('node')].some((node) => acceptsTasks(service, node))) return undefined;
     const task = { ...Task.fromPartial({ serviceId: service.id }), spec: spec?.task };
     const summary = 'no node is eligible for this global service';
     return { ...base, kind: 'no-eligible-node', ...explainPending(context, [task], summary) };

@@ -1,4 +1,4 @@
-import type { FindingKind, Severity } from '../../common/findings.ts';
+import type { Culprit, FindingKind, Severity } from '../../common/findings.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 
 /** What is wrong with one slot. Slots with the same kind, severity and text share a finding. */
@@ -14,4 +14,8 @@ export interface SlotProblem {
   readonly advice: string;
   /** The slot keeps failing and restarting, whatever the cause that `kind` names. */
   readonly isCrashLoop?: boolean;
+  /** By default that of `kind`. */
+  readonly culprit?: Culprit;
+  /** The key of the slot, if that has no answering task. */
+  readonly downSlot?: string;
 }

@@ -1,14 +1,11 @@
-import {
-  isOomKill,
-  isSeedConflict,
-  SEED_CONFLICT_ADVICE,
-  splitSidecarText,
-} from '../../common/docker/task-errors.ts';
+import { SEED_CONFLICT_ADVICE } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { plural } from '../../common/text.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { activeCanary } from '../model/canary.ts';
+import { failuresOf } from '../model/health/failures.ts';
+import { isOwnFailure, reasonOf, sidecarOf } from '../model/health/reason.ts';
 import { latestIteration } from '../model/jobs.ts';
 import { isGlobal, isJob } from '../model/modes.ts';
 import { acceptsTasks } from '../model/nodes.ts';
@@ -24,16 +21,11 @@ import {
 } from '../model/tasks.ts';
 import type { Context } from './context.ts';
 import { activeRuns } from './cron-findings.ts';
-import { createdAt, serviceRef } from './describe.ts';
+import { serviceRef } from './describe.ts';
 import { failureCause, oomAdvice, sidecarOomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { noticeProblem } from './task-notices.ts';
 import { startProblem, unplacedProblem } from './waiting-tasks.ts';
-
-/** A task that has run for this long ends a crash loop. */
-const STABLE_MS = 10 * 60_000;
-/** The least that a task must run before its slot counts as recovering. */
-const RECOVERING_MS = 30_000;
 
 /**
  * The tasks of each slot, oldest first, without those of removed slots, finished job runs and
@@ -71,13 +63,14 @@ export function slotProblem(
   if (isJob(service) && stateOf(current) === TaskState.COMPLETE) return undefined;
   const state = stateOf(current);
   if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(context, current);
-  return (
-    silentNodeProblem(context, current) ??
-    noticeProblem(context, slot, current) ??
-    failureProblem(context, service, slot, current) ??
+  const notice = silentNodeProblem(context, current) ?? noticeProblem(context, slot, current);
+  const failure = failureProblem(context, service, slot, current);
+  const own =
     (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current)) ??
-    seedConflict(current)
-  );
+    seedConflict(current);
+  if (failure?.kind !== 'task-lost' || !own) return notice ?? failure ?? own;
+  // The loss of its predecessor does not explain what the replacement waits for.
+  return notice ?? { ...own, details: [...own.details, `The previous task ${failure.text}.`] };
 }
 
 /** The failure of one task, whatever has become of its slot. */
@@ -106,74 +99,57 @@ function failureProblem(
   slot: readonly Task[],
   current: Task,
 ): SlotProblem | undefined {
-  const failures = consecutiveFailures(slot, current);
-  const [first, last] = [failures[0], failures.at(-1)];
+  const { tasks, isCrashLoop, isUp } = failuresOf(slot, current, now);
+  const [first, last] = [tasks[0], tasks.at(-1)];
   if (!first || !last) return undefined;
-  const isRunning = stateOf(current) === TaskState.RUNNING;
-  // A start in the future was dated by a clock that has been corrected since.
-  const uptime = isRunning ? Math.abs(now - stateSince(current)) : 0;
-  if (uptime >= STABLE_MS) return undefined;
-  const problem = { ...endedProblem(service, last), since: stateSince(first) };
-  const isLoop = failures.length > 1;
-  // A crashing task also runs for a while, so a replacement must outlive its predecessor.
-  const isRecovering = isRunning && (!isLoop || uptime > Math.max(RECOVERING_MS, lifetime(last)));
-  if (isRecovering) {
-    const details = [...problem.details, 'The replacement is running.'];
-    return { ...problem, severity: 'warning', details };
-  }
-  if (!isLoop) return problem;
+  // A reboot in a crash loop is not its cause.
+  const quoted = (isCrashLoop && tasks.findLast(isOwnFailure)) || last;
+  const problem = { ...endedProblem(service, quoted), since: stateSince(first) };
   // The task history is pruned, so the store may not have the first failure.
-  const count = `${first === slot[0] ? 'at least ' : ''}${failures.length}`;
+  const count = `${first === slot[0] ? 'at least ' : ''}${tasks.length}`;
   return {
     ...problem,
-    isCrashLoop: true,
-    kind: problem.kind === 'task-failed' ? 'crash-loop' : problem.kind,
-    details: [...problem.details, `${count} failures in a row, and restarts continue`],
+    isCrashLoop,
+    kind: isCrashLoop && problem.kind === 'task-failed' ? 'crash-loop' : problem.kind,
+    severity: severityOf(problem, isUp),
+    details: [
+      ...problem.details,
+      ...(isCrashLoop ? [`${count} failures in a row, and restarts continue`] : []),
+      ...(isUp ? ['The replacement is running.'] : []),
+    ],
   };
 }
 
-/** The failures that led up to `current`, with its spec, oldest first. */
-function consecutiveFailures(slot: readonly Task[], current: Task): Task[] {
-  const failures: Task[] = [];
-  for (const task of slot.slice(0, slot.indexOf(current) + 1).reverse()) {
-    if (task === current && !endedByItself(task)) continue;
-    if (!endedByItself(task) || task.specVersion?.index !== current.specVersion?.index) break;
-    failures.unshift(task);
-    if (lifetime(task) >= STABLE_MS) break;
-  }
-  return failures;
-}
-
-function lifetime(task: Task): number {
-  return stateSince(task) - createdAt(task);
+/** A reboot that the slot has got over leaves nothing to mend. */
+function severityOf({ kind }: SlotProblem, isUp: boolean): SlotProblem['severity'] {
+  if (kind === 'task-lost') return isUp ? 'info' : 'warning';
+  return isUp ? 'warning' : 'error';
 }
 
 function seedConflict(task: Task): SlotProblem | undefined {
-  const message = task.status?.message ?? '';
-  if (!isSeedConflict(message)) return undefined;
+  if (reasonOf(task) !== TaskReason.SEED_CONFLICT) return undefined;
   return {
     kind: 'seed-conflict',
     severity: 'warning',
     task,
     since: stateSince(task),
     text: "started without a change to the project's files",
-    details: [message],
+    details: [task.status?.message ?? ''],
     advice: SEED_CONFLICT_ADVICE,
   };
 }
 
 /** The OOM killer chose a child process, and the container kept running. */
 function survivedOom(service: Service, task: Task): SlotProblem | undefined {
-  const message = task.status?.message ?? '';
-  const { sidecar, text } = splitSidecarText(message);
-  if (!isOomKill(text)) return undefined;
+  if (reasonOf(task) !== TaskReason.OOM_KILLED) return undefined;
+  const sidecar = sidecarOf(task);
   return {
     kind: 'oom-killed',
     severity: 'warning',
     task,
     since: stateSince(task),
     text: 'lost a process to the OOM killer and kept running',
-    details: [message],
+    details: [task.status?.message ?? ''],
     advice: sidecar ? sidecarOomAdvice(sidecar) : oomAdvice(task, serviceRef(service).name),
   };
 }
@@ -194,7 +170,7 @@ function stoppedProblem(
     ? endedProblem(service, task)
     : { task, since: stateSince(task), text: 'stopped', details: [], advice: '' };
   const { maxAttempts } = restartOf(task.spec?.restart);
-  const isCounted = maxAttempts > 0 && slot.filter(endedByItself).length > maxAttempts;
+  const isCounted = maxAttempts > 0 && slot.filter(isOwnFailure).length > maxAttempts;
   const policy = isCounted
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';

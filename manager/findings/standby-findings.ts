@@ -1,5 +1,6 @@
 // Standby copies that are late, cannot be updated, or are needed.
 
+import { PAUSE_EXCEEDED } from '../../common/backups/snapshot.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
 import type { Finding, ObjectRef } from '../../common/findings.ts';
 import type { Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
@@ -19,11 +20,12 @@ import {
 } from '../model/volumes/standby.ts';
 import { homeOf } from '../model/volumes/standby-home.ts';
 import type { ReadTx } from '../store/types.ts';
+import type { Condition } from './condition.ts';
 import type { Context } from './context.ts';
 import { SWARM, serviceRef, timestamp } from './describe.ts';
 
 type Moment = Pick<Context, 'tx' | 'now'>;
-export type StandbyProblem = Omit<Finding, 'object'>;
+export type StandbyProblem = Omit<Condition, 'object'>;
 
 export function serviceStandbyFindings(context: Moment, service: Service): Finding[] {
   if (context.tx.count('protection') === 0 || serviceVolumes(service).length === 0) return [];
@@ -108,12 +110,16 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
   const keep = isInUse
     ? ` To keep the home's data instead: "swarmctl volume adopt ${claimName(tx, claim)}".`
     : '';
+  const promote =
+    claim && isDown(tx.get('node', claim.nodeId)) && tx.get('node', claim.nodeId)
+      ? `Start ${nodeName(tx, claim.nodeId)}. If it is lost, continue`
+      : 'To continue';
   return {
     kind: 'standby-promotable',
     severity: 'error',
     summary: `${home.problem}; ${node} has a standby copy that is ${ageOf(context, volume)} old`,
     details: [],
-    advice: `To continue from that copy and lose the later writes${start}: "swarmctl volume promote ${volume}".${keep}`,
+    advice: `${promote} from that copy and lose the later writes${start}: "swarmctl volume promote ${volume}".${keep}`,
   };
 }
 
@@ -135,6 +141,8 @@ function failure({ error, hasNoNode }: StandbyStatus, subject: string): StandbyP
     summary: `${subject} could not be updated: ${lines[0]}`,
     details: [],
     advice: lines.slice(1).join(' ') || 'Fix the cause. The update is retried.',
+    // An exceeded pause limit has stalled the writers, even if a retry succeeds.
+    isUrgent: error.includes(PAUSE_EXCEEDED),
   };
 }
 

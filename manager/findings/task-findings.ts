@@ -1,10 +1,13 @@
-import type { Diagnosis, Finding, ObjectRef } from '../../common/findings.ts';
+import { ERROR_GRACE_MS, type ObjectRef } from '../../common/findings.ts';
 import { groupBy } from '../../common/group-by.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { stablePeriodMs } from '../model/health/stability.ts';
+import { NOT_LISTENING_MS, STARTING_GRACE_MS } from '../model/health/thresholds.ts';
 import { isJob } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
 import { endedByItself, isRunnable, stateOf, stateSince } from '../model/tasks.ts';
+import type { Condition, Examination } from './condition.ts';
 import type { Context } from './context.ts';
 import {
   evidenceOf,
@@ -29,7 +32,7 @@ export function taskFindings(
   context: Context,
   object: ObjectRef,
   problems: readonly SlotProblem[],
-): Finding[] {
+): Condition[] {
   const groups = groupBy(problems, ({ kind, severity, text }) => `${kind} ${severity} ${text}`);
   let explained = 0;
   return [...groups.values()].map((group) => {
@@ -40,7 +43,11 @@ export function taskFindings(
   });
 }
 
-function groupFinding({ tx }: Context, object: ObjectRef, group: readonly SlotProblem[]): Finding {
+function groupFinding(
+  { tx }: Context,
+  object: ObjectRef,
+  group: readonly SlotProblem[],
+): Condition {
   const latest = group.reduce((a, b) => (stateSince(b.task) > stateSince(a.task) ? b : a));
   const since = group.reduce((earliest, { since }) => Math.min(earliest, since), Infinity);
   const tasks = group.map(({ task }) => task).sort((a, b) => a.slot - b.slot);
@@ -49,7 +56,7 @@ function groupFinding({ tx }: Context, object: ObjectRef, group: readonly SlotPr
   const nodes = listOf(nodeIds, (id) => nodeName(tx, id));
   // The names of a global service's tasks include their nodes.
   const where = nodes && !isGlobalTask(tx, latest.task) ? ` on ${nodes}` : '';
-  const { kind, severity, text, details, advice } = latest;
+  const { kind, severity, text, details, advice, culprit } = latest;
   return {
     kind,
     severity,
@@ -59,11 +66,20 @@ function groupFinding({ tx }: Context, object: ObjectRef, group: readonly SlotPr
     details,
     advice,
     task: evidenceOf(tx, latest.task),
+    ...(culprit && { culprit }),
+    graceMs: graceMsOf(latest),
+    downSlots: group.flatMap(({ downSlot }) => downSlot ?? []),
+    isCrashLoop: group.some(({ isCrashLoop }) => isCrashLoop),
   };
 }
 
+function graceMsOf({ kind, severity }: SlotProblem): number {
+  if (kind === 'not-listening' || kind === 'awaiting-port') return NOT_LISTENING_MS;
+  return severity === 'error' ? ERROR_GRACE_MS : STARTING_GRACE_MS;
+}
+
 /** The slot's current task answers for the slot; an earlier one only for its own end. */
-export function diagnoseTask(context: Context, task: Task): Omit<Diagnosis, 'omitted'> {
+export function diagnoseTask(context: Context, task: Task): Examination {
   const { tx } = context;
   const object = taskRef(tx, task);
   const node = task.nodeId ? ` on ${nodeName(tx, task.nodeId)}` : '';
@@ -72,7 +88,14 @@ export function diagnoseTask(context: Context, task: Task): Omit<Diagnosis, 'omi
   const faults = service ? servingProblems(context, service) : [];
   const problems = faults.filter((fault) => fault.task.id === task.id).concat(problem ?? []);
   const findings = taskFindings(context, object, problems);
-  return { object, status: `${stateName(task)}${node}`, findings };
+  const slot =
+    service && slotsOf(context, service).find((tasks) => tasks.some(({ id }) => id === task.id));
+  return {
+    object,
+    status: `${stateName(task)}${node}`,
+    ...(slot && { stableAfterMs: stablePeriodMs(service, slot) }),
+    findings,
+  };
 }
 
 function taskProblem(context: Context, task: Task): SlotProblem | undefined {

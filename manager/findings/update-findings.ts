@@ -1,9 +1,13 @@
 import type { Finding } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { activeCanary, failedCanary } from '../model/canary.ts';
+import { ROLLED_BACK_ALERT_MS } from '../model/health/thresholds.ts';
 import { byAge, endedByItself } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
+import { stackOf } from '../store/index-keys.ts';
+import type { Condition } from './condition.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 import { failureCause } from './failure-cause.ts';
@@ -13,14 +17,15 @@ const CULPRIT = /(?:termination of|because) task (\w+)/;
 /** The end of the message, if the update paused because it could not roll back. */
 const ROLLBACK_OBSTACLE = /; ((?:there is no|the) previous spec.*)$/;
 
-export function updateFinding(context: Context, service: Service): Finding | undefined {
+export function updateFinding(context: Context, service: Service): Condition | undefined {
   const { updateStatus: status } = service;
   if (!status) return undefined;
   // A canary has its own findings.
   if (activeCanary(service) || (failedCanary(service) && !isUpdatePaused(service)))
     return undefined;
   const object = serviceRef(service);
-  const base = { object, since: timestamp(status.startedAt?.getTime()), details: [], advice: '' };
+  const since = timestamp(status.startedAt?.getTime());
+  const base = { object, since, details: [], advice: '', isMuted: isMuted(context, service) };
   switch (status.state) {
     case UpdateState.UPDATING:
       return { ...base, kind: 'updating', severity: 'info', summary: 'an update is in progress' };
@@ -52,6 +57,19 @@ export function updateFinding(context: Context, service: Service): Finding | und
     default:
       return undefined;
   }
+}
+
+/** The alert of a stack's failed deploy stands for the updates of its services. */
+function isMuted({ tx, now }: Context, service: Service): boolean {
+  const { state, completedAt } = service.updateStatus ?? {};
+  if (
+    state === UpdateState.ROLLBACK_COMPLETED &&
+    Math.abs(now - (completedAt?.getTime() ?? 0)) > ROLLED_BACK_ALERT_MS
+  )
+    return true;
+  const name = stackOf('service', service);
+  const [stack] = name ? tx.find('stack', { name }) : [];
+  return stack !== undefined && stack.state !== StackState.DEPLOYED;
 }
 
 function blame(

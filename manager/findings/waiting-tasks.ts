@@ -1,7 +1,8 @@
-import { isListenWait } from '../../common/docker/task-errors.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import { reasonOf } from '../model/health/reason.ts';
+import { SLOW_LISTEN_MS, SLOW_START_MS } from '../model/health/thresholds.ts';
 import { jobObstacle } from '../model/job-exclusion.ts';
 import { enlargeAdvice, findNetwork, isIngress } from '../model/networks.ts';
 import { exhaustedNetworkOf } from '../model/task-addresses.ts';
@@ -11,14 +12,13 @@ import { awaitingRestore, restoresOfTask } from '../model/volumes/restores.ts';
 import { volumeAffinity } from '../scheduler/volume-affinity.ts';
 import type { Context } from './context.ts';
 import { createdAt, splitRemedy, stateName } from './describe.ts';
+import { withRelease } from './last-resort.ts';
 import { awaitedPortAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
-const SLOW_START_MS = 30_000;
-const SLOW_LISTEN_MS = 10_000;
-
 /** A task that the allocator or the scheduler has refused. */
-export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
+export function unplacedProblem(context: Context, task: Task): SlotProblem {
+  const { tx } = context;
   const error = task.status?.err ?? '';
   const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
   const full = exhaustedNetworkOf(task);
@@ -59,9 +59,15 @@ export function unplacedProblem({ tx }: Context, task: Task): SlotProblem {
     const text = `must wait: ${problem}`;
     return { ...base, kind: 'volume-held', severity: 'warning', text, advice };
   }
-  if (obstacle || (pin && !error.startsWith('no suitable node'))) {
+  if (obstacle || (pin && ![TaskReason.NO_NODE, TaskReason.NO_ADDRESS].includes(reasonOf(task)))) {
     const { problem, advice } = splitRemedy(obstacle ?? error);
-    return { ...base, kind: 'volume-unavailable', text: `must wait: ${problem}`, advice };
+    const text = `must wait: ${problem}`;
+    return {
+      ...base,
+      kind: 'volume-unavailable',
+      text,
+      advice: withRelease(context, task, advice),
+    };
   }
   // The details and the advice are computed once for all such tasks of a service.
   const problem = { ...base, kind: 'unschedulable', advice: '' } as const;
@@ -77,7 +83,7 @@ export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
   const { text, advice } = startPhase(task);
   const message = task.status?.message ?? '';
   const service = tx.get('service', task.serviceId);
-  if (service && isListenWait(message)) {
+  if (service && reasonOf(task) === TaskReason.AWAITING_PORT) {
     return {
       kind: 'awaiting-port',
       severity: now - since >= SLOW_LISTEN_MS ? 'warning' : 'info',

@@ -1,4 +1,4 @@
-// Whether a service's tasks serve. Exit codes, `why`, alerts, stacks and the dashboard all ask `servingOf`.
+// Which of a service's tasks answer.
 import { isListening } from '../../common/net/listening.ts';
 import { isRouted, usesIngress } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
@@ -11,9 +11,6 @@ import { isConntrackFull, isDown } from './nodes.ts';
 import { nameOf } from './specs.ts';
 import { byAge, isRunnable, isRunning, stateOf } from './tasks.ts';
 import { unreachablePeersOf } from './unreachable-peers.ts';
-
-/** How long a server may take to open its port. */
-export const NOT_LISTENING_MS = 3 * 60_000;
 
 /** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
 export type FaultKind =

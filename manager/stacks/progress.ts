@@ -114,10 +114,10 @@ function blockerOf({ progressOf }: ProgressContext, entry: StackEntry): string |
 }
 
 function unmet({ condition, isOptional }: StackDependency, progress: Progress): string | undefined {
-  const { state, hasStarted, hasCompleted } = progress;
+  const { state, hasStarted, hasCompleted, isHealthy } = progress;
   if (state === 'failed' && isOptional) return undefined;
   if (condition === Condition.COMPLETED) return hasCompleted ? undefined : 'complete';
-  if (state === 'ready') return undefined;
+  if (state === 'ready' || isHealthy) return undefined;
   if (condition === Condition.HEALTHY) return 'be healthy';
   return hasStarted && state !== 'failed' ? undefined : 'start';
 }

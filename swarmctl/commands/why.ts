@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Diagnosis, Finding } from '../../common/findings.ts';
+import { type Diagnosis, isFailure } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { diagnosisLines } from '../output/findings.ts';
@@ -14,17 +14,17 @@ export function register(program: Command, context: Context): void {
   program
     .command('why')
     .description(
-      'Explain what is wrong with a service, task, node or host, or with the whole swarm',
+      'Explain what is wrong with a service, task, node, stack or host, or with the whole swarm',
     )
     .argument(
-      '[service|task|node|host]',
+      '[service|task|node|stack|host]',
       'name or ID; a task also as SERVICE.SLOT, a host also as HOST/PATH or a URL (default: everything)',
     )
     .option('--format <format>', 'output format: "json" prints the structured findings')
     .option('-n, --tail <lines>', 'number of log lines to quote per failed task', '5')
     .option(
       '--type <type>',
-      'type of the object, if its name is ambiguous: service, task, node or host',
+      'type of the object, if its name is ambiguous: service, task, node, stack or host',
     )
     .action((object: string | undefined, flags: WhyFlags) => why(context, object, flags));
 }
@@ -45,8 +45,4 @@ async function why(
     context,
     format ? JSON.stringify(diagnosis) : diagnosisLines(diagnosis, Date.now()).join('\n'),
   );
-}
-
-function isFailure({ severity, serving }: Finding): boolean {
-  return severity === 'error' || (severity === 'warning' && serving === false);
 }

@@ -10,12 +10,14 @@ import { escapeLine } from './text-output.ts';
 import { wrapped } from './wrap.ts';
 
 export function diagnosisLines(
-  { object, status, serving, checks = [], findings, omitted }: Diagnosis,
+  { object, status, serving, verdict, checks = [], findings, omitted }: Diagnosis,
   now: number,
 ): string[] {
-  const verdict = findings.length === 0 && serving !== false ? ' is healthy' : '';
-  const note = verdict || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
-  const lines = [escapeLine(`${title(object)}${verdict}: ${status}${note}`)];
+  // A daemon before 0.4.0 gives no verdict.
+  const isHealthy = verdict ? verdict === 'healthy' : findings.length === 0 && serving !== false;
+  const state = isHealthy ? ' is healthy' : verdict === 'unknown' ? ' is in an unknown state' : '';
+  const note = state || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
+  const lines = [escapeLine(`${title(object)}${state}: ${status}${note}`)];
   lines.push(...checks.flatMap(checkLines));
   for (const finding of findings) {
     const isOwn = finding.object.type === object.type && finding.object.id === object.id;

@@ -11,6 +11,7 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { Reconnect } from '../reconnect.ts';
 import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
+import { fetchDiagnosis, stableAfterMs } from './findings.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
 import {
@@ -21,7 +22,6 @@ import {
   updateError,
 } from './serving.ts';
 import { StartWatch } from './start-watch.ts';
-import { verifyPeriodMs } from './verify-period.ts';
 import { printVolumeNotes, volumeWaitLines } from './volume-notes.ts';
 import { printWarnings } from './warnings.ts';
 
@@ -38,7 +38,7 @@ interface Count {
 }
 
 /**
- * Follows a service until it has what its spec asks for and kept it for `verifyPeriodMs`.
+ * Follows a service until it has what its spec asks for and kept it for its monitor period.
  * Throws when its update is paused, a task's data stays unavailable, or a job has failed for good.
  * With the service from `before` an update, it also throws when that update is rolled back.
  * Returns early when a canary awaits its promotion.
@@ -109,7 +109,7 @@ export async function waitUntilConverged(
         convergedAt = undefined;
       } else {
         convergedAt ??= performance.now();
-        const left = convergedAt + verifyPeriodMs(service, tasks) - performance.now();
+        const left = convergedAt + (await verifyPeriodMs(context, service)) - performance.now();
         if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
           if (before) await checkNotRolledBack(context, before, service);
           screen.show([overall, `verify: Service ${serviceId} converged`]);
@@ -124,6 +124,14 @@ export async function waitUntilConverged(
     // The tasks of a large service take the manager long to list: leave it time for other work.
     await delay(Math.max(POLL_MS, Math.min(POLL_MAX_MS, POLL_PAUSE_FACTOR * listedMs)));
   }
+}
+
+/** As in Docker, a service's own `--update-monitor` applies in full. */
+async function verifyPeriodMs({ api }: Context, { ID, Spec }: ServiceObject): Promise<number> {
+  const monitorNs = Spec.UpdateConfig?.Monitor;
+  if (monitorNs !== undefined) return monitorNs / 1e6;
+  // The next poll reports a daemon that stays unreachable.
+  return stableAfterMs(await fetchDiagnosis(api, 'service', ID).catch(() => undefined));
 }
 
 /** During a canary, scaling waits for the number of tasks, and not for the verdict. */

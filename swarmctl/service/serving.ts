@@ -4,7 +4,8 @@ import { SERVING_FAULTS } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { describeFinding, serviceFindings } from './findings.ts';
+import { poll } from '../poll.ts';
+import { describeFinding, fetchDiagnosis, LastingErrors, serviceFindings } from './findings.ts';
 
 /**
  * Reports the running tasks that do not answer, and throws if the service does not serve. A port
@@ -19,6 +20,30 @@ export async function checkServing(context: Context, serviceId: string): Promise
   for (const { summary, advice } of faults) {
     context.err.write(`WARNING: ${escapeLine(summary)}\n${escapeLine(advice)}\n`);
   }
+}
+
+/**
+ * Waits until a service whose tasks run serves. Resolves with the reason if an error outlasts its
+ * grace, or if `timeoutMs` passes.
+ */
+export async function awaitServing(
+  { api }: Context,
+  service: string,
+  onWait: (line: string) => void,
+  timeoutMs = Infinity,
+): Promise<string | undefined> {
+  const errors = new LastingErrors();
+  const deadline = performance.now() + timeoutMs;
+  for await (const diagnosis of poll(() => fetchDiagnosis(api, 'service', service))) {
+    if (diagnosis?.serving !== false) break;
+    // The last update may have paused for the very outage that has just been mended.
+    const causes = diagnosis.findings.filter(({ kind }) => kind !== 'update-paused');
+    const now = performance.now();
+    const cause = errors.observe(causes, now) ?? (now > deadline ? causes[0] : undefined);
+    if (cause) return `service ${service} is not serving: ${describeFinding(cause)}`;
+    onWait(`waiting for ${service} to serve${causes[0] ? `: ${causes[0].summary}` : ''}`);
+  }
+  return undefined;
 }
 
 /** Throws if the managers have rolled back the update that followed `before`. */

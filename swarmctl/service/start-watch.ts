@@ -1,18 +1,16 @@
 import { START_BLOCKERS } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import type { ApiClient } from '../client.ts';
-import { describeFinding, serviceFindings } from './findings.ts';
+import { describeFinding, LastingErrors, serviceFindings } from './findings.ts';
 
 const POLL_MS = 3_000;
-/** Long enough for a daemon's restart, after which a task finds its data by itself. */
-const DATA_TIMEOUT_MS = 30_000;
 
 /** Asks the managers why the tasks that a command waits for do not start. Times are monotonic. */
 export class StartWatch {
   readonly #api: Pick<ApiClient, 'get'>;
   readonly #serviceId: string;
+  readonly #errors = new LastingErrors();
   #polledAt: number;
-  #unavailableSince: number | undefined;
 
   constructor(api: Pick<ApiClient, 'get'>, serviceId: string, now: number) {
     this.#api = api;
@@ -27,12 +25,9 @@ export class StartWatch {
     const blockers = (await serviceFindings(this.#api, this.#serviceId)).filter(
       ({ kind, task }) => task && START_BLOCKERS.includes(kind),
     );
-    const unavailable = blockers.find(
-      ({ kind, severity }) => kind === 'volume-unavailable' && severity === 'error',
-    );
-    const since = this.#unavailableSince ?? now;
-    this.#unavailableSince = unavailable && since;
-    if (unavailable && now - since >= DATA_TIMEOUT_MS) {
+    const ofData = blockers.filter(({ kind }) => kind === 'volume-unavailable');
+    const unavailable = this.#errors.observe(ofData, now);
+    if (unavailable) {
       throw new CliError(
         `${describeFinding(unavailable)}\nNothing was cancelled: the task starts once its data is available.`,
       );

@@ -10,7 +10,7 @@ import { waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
 import { revisionsOf } from './api.ts';
 import { StackCanaries } from './canaries.ts';
-import { examine, type Failure, failureLines } from './failure-report.ts';
+import { awaitRollback, examine, type Failure, failureLines } from './failure-report.ts';
 import { progressLines } from './progress-lines.ts';
 import { isUnderWay, watchStack } from './watch.ts';
 
@@ -127,13 +127,18 @@ async function waitUntilDeployed(
     if (hasProgress) await canaries.warnOfSkipped(name, revision);
     if (stack.State !== 'failed' && followed === revision) return stack;
     const reports = canaries.failures();
+    const rolledBack: string[] = [];
     for (const failure of await Promise.all(failures.values())) {
       const { Key, ID = Key } = failure.service;
-      reports.set(ID, await failureLines(context, failure, reports.get(ID)));
+      const onWait = () => screen.show([escapeLine(`Waiting for the rollback of ${Key}...`)]);
+      const wasRolledBack =
+        stack.State === 'failed' && (await awaitRollback(context, failure, onWait));
+      if (wasRolledBack) rolledBack.push(Key);
+      reports.set(ID, await failureLines(context, { ...failure, wasRolledBack }, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
     if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
-    throw new CliError(`\n${escapeLine(await verdict(context, stack, revision))}`);
+    throw new CliError(`\n${escapeLine(await outcomeOf(context, stack, revision, rolledBack))}`);
   }
   return undefined;
 }
@@ -159,16 +164,24 @@ async function endedWell(
   );
 }
 
-async function verdict(
+async function outcomeOf(
   context: Context,
-  { Message, Name, Revision, State }: StackObject,
+  { Message, Name, Revision, Services, State }: StackObject,
   revision: number,
+  rolledBack: readonly string[],
 ): Promise<string> {
   const failed = `Revision ${revision} of stack ${Name} failed`;
   if (State === 'rolled-back') return `${failed}, and was rolled back.`;
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
   const revisions = await revisionsOf(context, Name).catch(() => []);
   const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
+  if (rolledBack.length > 0) {
+    const rest =
+      canRollBack && Services.length > rolledBack.length
+        ? ` Its other changes stay, unless you run "swarmctl stack rollback ${Name}".`
+        : '';
+    return `${failed}, and ${rolledBack.join(', ')} ${rolledBack.length > 1 ? 'were' : 'was'} rolled back. Fix the cause and deploy again.${rest}`;
+  }
   const remedy = canRollBack ? `, or run "swarmctl stack rollback ${Name}"` : '';
   return `${failed}. Fix the cause and deploy again${remedy}.`;
 }

@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
-import type { TaskObject } from '../../common/docker/api-types.ts';
+import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
 import type { Diagnosis } from '../../common/findings.ts';
 import { plural } from '../../common/text.ts';
-import { filtersQuery } from '../client.ts';
+import { filtersQuery, ignoreNotFound } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { findingLines } from '../output/findings.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { poll } from '../poll.ts';
+import { fetchDiagnosis } from '../service/findings.ts';
 
 export interface Failure {
   readonly service: StackServiceStatus;
@@ -14,6 +16,8 @@ export interface Failure {
   readonly explanation: readonly string[];
   /** The task spec that failed. */
   readonly spec: TaskObject['Spec'] | undefined;
+  /** By its own failure action. */
+  readonly wasRolledBack?: boolean;
 }
 
 const LOG_LINES = 10;
@@ -38,6 +42,21 @@ export async function examine(context: Context, service: StackServiceStatus): Pr
   return { service, explanation, spec: task?.Spec };
 }
 
+/** Waits for the service's own rollback, if one is under way. Resolves with whether one has completed. */
+export async function awaitRollback(
+  { api }: Context,
+  { service: { ID } }: Failure,
+  onWait: () => void,
+): Promise<boolean> {
+  if (!ID) return false;
+  const answers = poll(() => api.get<ServiceObject>(`/services/${ID}`).catch(ignoreNotFound));
+  for (;;) {
+    const state = (await answers.next()).value?.UpdateStatus?.State;
+    if (state !== 'rollback_started') return state === 'rollback_completed';
+    onWait();
+  }
+}
+
 /** Why the service failed, and what serves in its place. `cause` replaces its status message. */
 export async function failureLines(
   context: Context,
@@ -53,8 +72,11 @@ export async function failureLines(
   ];
 }
 
-async function servingLine(context: Context, { service, spec }: Failure): Promise<string> {
-  const { ID, Key } = service;
+async function servingLine(
+  context: Context,
+  { service, spec, wasRolledBack }: Failure,
+): Promise<string> {
+  const { ID, Key, Name } = service;
   const query = filtersQuery([`service=${ID}`]);
   const tasks = ID ? await context.api.get<TaskObject[]>('/tasks', query) : [];
   const running = tasks.filter(
@@ -62,7 +84,12 @@ async function servingLine(context: Context, { service, spec }: Failure): Promis
   );
   const newest = tasks.toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))[0];
   const old = running.filter(({ Spec }) => !isDeepStrictEqual(Spec, spec ?? newest?.Spec));
-  if (old.length > 0) return `The previous version of ${Key} still serves, with ${count(old)}.`;
+  if (ID && old.length > 0) {
+    const isDown = (await fetchDiagnosis(context.api, 'service', ID))?.serving === false;
+    return isDown
+      ? `The previous version of ${Key} has ${count(old)}, and does not serve: see "swarmctl why ${Name}".`
+      : `The previous version of ${Key} ${wasRolledBack ? 'serves again' : 'still serves'}, with ${count(old)}.`;
+  }
   return running.length > 0
     ? `${Key} has ${count(running)} of this version, and none of a previous one.`
     : `${Key} has no running task.`;

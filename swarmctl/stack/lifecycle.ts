@@ -1,6 +1,6 @@
 import type { StackObject } from '../../common/docker/api-stack.ts';
 import type { StackMember } from '../../common/docker/api-stack-commands.ts';
-import { STACK_COMMAND_LIMITS as LIMITS } from '../../common/limits/stack-commands.ts';
+import { ERROR_GRACE_MS } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import { Lines } from '../output/lines.ts';
@@ -69,7 +69,7 @@ export async function applyActions(
     if (text !== progress.text) progress = { text, at: performance.now() };
     const seconds = (performance.now() - progress.at) / 1_000;
     const isHopeless = ({ State, Unplaced }: StackMember) =>
-      State === 'failed' || (Unplaced && seconds > LIMITS.unplaced.max);
+      State === 'failed' || (Unplaced && seconds * 1_000 > ERROR_GRACE_MS);
     const isLate = seconds > (flags.waitTimeout ?? DEFAULT_TIMEOUT_SECONDS);
     if (isLate || (open.length > 0 && open.every(isHopeless)))
       throw await failure(

@@ -105,8 +105,15 @@ test('a crash loop and a lost node override what the tasks report', () => {
     details: [],
     advice: '',
   };
-  assert.equal(serviceStatus(serviceRow('web'), []).label, 'healthy');
-  assert.deepEqual(serviceStatus(serviceRow('web'), [finding]), {
+  assert.equal(
+    serviceStatus(serviceRow('web'), { verdict: 'healthy', findings: [] }).label,
+    'healthy',
+  );
+  assert.equal(
+    serviceStatus(serviceRow('web'), { verdict: 'unknown', findings: [] }).label,
+    'unknown',
+  );
+  assert.deepEqual(serviceStatus(serviceRow('web'), { verdict: 'failing', findings: [finding] }), {
     tone: 'bad',
     label: 'crash loop',
   });

@@ -49,13 +49,14 @@ export class Responses {
       this.#rewinds.volumes.has(volume) ||
       (this.#hasRecovered && message.includes('lost with the former cluster')) ||
       (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
-    if (/volume (release|adopt)/.test(message) && named.some((one) => this.#isGone(one, copies)))
-      return 'wait';
+    const asksForDecision = /volume (release|adopt)|which is down/.test(message);
+    if (asksForDecision && named.some((one) => this.#isGone(one, copies))) return 'wait';
     // A manager must assume that a task has written, if its node left before reporting on it.
-    const [, copy, unused = ''] =
-      /which (?:is down|was removed).*?volume release ([^/]+\/([\w./-]+))/.exec(message) ?? [];
+    const [, unused = '', node] =
+      /([\w./-]+) is on (\S+), which (?:is down|was removed)/.exec(message) ?? [];
+    // The message offers a release only for a removed node, but the user knows that the host has left.
+    const copy = /volume release ([^/]+\/[\w./-]+)/.exec(message)?.[1] ?? `${node}/${unused}`;
     if (
-      copy &&
       named.includes(unused) &&
       !datasets.pinned.has(unused) &&
       !datasets.named(unused).some(({ isPrepared }) => isPrepared) &&

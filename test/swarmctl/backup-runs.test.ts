@@ -62,12 +62,26 @@ const crashes = (UpdatedAt: string) =>
   Array(3).fill(
     task('', { UpdatedAt, DesiredState: 'shutdown', Status: { State: 'failed', Err: 'exit 3' } }),
   );
+const CRASH_LOOP = {
+  kind: 'crash-loop',
+  severity: 'error',
+  graceMs: 0,
+  task: { id: 't', error: 'exit 3' },
+};
+const outage = {
+  kind: 'port-closed',
+  severity: 'error',
+  graceMs: 0,
+  summary: 'closed',
+  advice: '',
+};
 const resuming = (Replicas: number, ...polls: object[][]) => ({
   [RESTORE]: { json: restored },
   'GET /services/pg': {
     json: { ID: 's1', Spec: { Mode: { Replicated: { Replicas } }, UpdateConfig: { Monitor: 0 } } },
   },
   'GET /tasks': inTurn(...polls.map((json) => ({ json }))),
+  'GET /findings': { json: { stableAfterMs: 0, findings: [CRASH_LOOP] } },
 });
 
 testCases('backup runs', [
@@ -164,8 +178,20 @@ testCases('backup runs', [
     code: 1,
   },
   {
+    args: backup('restore not-serving -qy'),
+    routes: {
+      ...resuming(1, [task('running')]),
+      'GET /findings': { json: { stableAfterMs: 0, serving: false, findings: [outage] } },
+    },
+    stderr: /data is restored, but service pg is not serving: closed/,
+    code: 1,
+  },
+  {
     args: backup('restore db -qy --timeout 1ms'),
-    routes: resuming(1, [task('running', { NodeID: 'lost' })]),
+    routes: {
+      ...resuming(1, [task('running', { NodeID: 'lost' })]),
+      'GET /findings': { json: { findings: [] } },
+    },
     stderr: /pg\.1 is not running after 1ms/,
     code: 1,
   },

@@ -103,6 +103,7 @@ test('a ready task that crashes during the verification is not reported as conve
       polls.length > 0 ? { json: single } : { status: 404, json: { message: 'removed' } },
     'GET /tasks': () => ({ json: polls.shift() }),
     'GET /nodes': { json: [{ ID: 'n1', Status: { State: 'ready' } }] },
+    'GET /findings': () => ({ json: { stableAfterMs: polls.length > 0 ? 2_000 : 5_000 } }),
   });
   const { stdout, code } = await run(engine, ['service', 'create', '--no-resolve-image', 'nginx']);
   assert.deepEqual(stdout.match(/^verify: .*/gm), [

@@ -4,6 +4,7 @@ import type { Route } from './fake-engine.ts';
 export function crashingSlot(): Record<string, Route> {
   const tasks: object[] = [];
   const Spec = { Mode: { Replicated: { Replicas: 1 } } };
+  const loop = { kind: 'crash-loop', severity: 'error', graceMs: 0, task: { error: 'exit 3' } };
   return {
     'GET /services/db': { json: { ID: 's1', Spec } },
     'GET /tasks': () => {
@@ -11,5 +12,6 @@ export function crashingSlot(): Record<string, Route> {
       tasks.push({ ID: `t${tasks.length}`, Slot: 1, DesiredState: 'shutdown', Status });
       return { json: tasks };
     },
+    'GET /findings': { json: { findings: [loop] } },
   };
 }

@@ -1,12 +1,13 @@
 // `why HOST`: follows a request from DNS to the tasks.
 import type { ApiRoute } from '../../../common/docker/api-routes.ts';
-import { CHECK_NAMES, type Diagnosis, type Finding } from '../../../common/findings.ts';
+import { CHECK_NAMES, type Finding } from '../../../common/findings.ts';
 import { matchesPath, routeName } from '../../../common/routes/route.ts';
 import { plural } from '../../../common/text.ts';
 import { certificateStatus } from '../../model/routes/certificate-status.ts';
 import { entryStatus } from '../../model/routes/entry-status.ts';
 import { routesOfHost, type ServiceRoute } from '../../model/routes/hosts.ts';
 import type { ReadTx } from '../../store/types.ts';
+import type { Examination } from '../condition.ts';
 import { listOf } from '../describe.ts';
 import type { Pass } from '../pass.ts';
 import { needsNodes } from '../service-findings.ts';
@@ -34,7 +35,7 @@ export async function diagnoseHost(
   pass: Pass,
   target: HostTarget,
   probes: HostProbes | undefined,
-): Promise<Omit<Diagnosis, 'omitted'>> {
+): Promise<Examination> {
   const [dns, live = []] = await Promise.all([
     lookUp(pass, target, probes),
     probes?.liveRoutes(target.routedHost),

@@ -1,9 +1,10 @@
-import { isListenWait } from '../../../common/docker/task-errors.ts';
+// Whether a service has reached its spec, for rollouts and the commands that follow them.
+
 import { groupBy } from '../../../common/group-by.ts';
-import { containersIn } from '../../../common/task-containers.ts';
 import { CanaryStatus_Phase as CanaryPhase } from '../../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
+  TaskReason,
   TaskState,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
@@ -32,11 +33,9 @@ import { isUpdatePaused, isUpdating } from '../update-config.ts';
 import { pinningClaims } from '../volumes/claims.ts';
 import { rivalsOf } from '../volumes/copy-state.ts';
 import { severalCopies } from '../volumes/obstacles.ts';
-
-/** A task whose spec has no health check counts as healthy when it has run for this long. */
-export const STABILITY_MS = 3_000;
-/** Exits of one slot that make a crash loop. A rejection counts twice, since a retry rarely cures it. */
-const CRASH_LOOP_EXITS = 3;
+import { consecutiveFailures, keepsFailing } from './failures.ts';
+import { reasonOf } from './reason.ts';
+import { hasHealthChecks, stablePeriodMs } from './stability.ts';
 
 export interface Health {
   readonly state: 'updating' | 'ready' | 'failed';
@@ -48,6 +47,8 @@ export interface Health {
   readonly failedTask?: string | undefined;
   /** A task with the current spec has started. */
   readonly hasStarted?: boolean;
+  /** All tasks have passed their health checks, though perhaps not the stable period. */
+  readonly isHealthy?: boolean;
   /** All tasks have exited with 0, and none will be restarted. */
   readonly hasCompleted?: boolean;
   /** A slot has failed, and its restart policy allows no further task. */
@@ -171,7 +172,7 @@ function serviceHealth(
 
   const hasOldTasks = tasks.some((task) => isRunnable(task) && !isCurrent(task));
   const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);
-  const changesAt = stableAt(service, running, options.now);
+  const changesAt = stableAt(stablePeriodMs(service, current), running, options.now);
   if (isUp && changesAt === undefined) {
     const split = splitData(tx, running);
     if (split) return { ...counts, state: 'failed', message: split };
@@ -184,8 +185,16 @@ function serviceHealth(
     const message = hasCompleted && completed.length > 0 ? 'completed' : undefined;
     return { ...counts, state: 'ready', message, hasCompleted };
   }
-  if (isUp)
-    return { ...counts, state: 'updating', message: 'verifying that it keeps running', changesAt };
+  if (isUp) {
+    const message = 'verifying that it keeps running';
+    return {
+      ...counts,
+      state: 'updating',
+      message,
+      changesAt,
+      isHealthy: hasHealthChecks(service),
+    };
+  }
   if (isUpdatePaused(service)) return updateFailure();
   const dead = slots
     .find((slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) !== TaskState.COMPLETE)
@@ -235,14 +244,11 @@ function slotsOf(
   return { desired: nodes.length, slots: nodes.map(({ id }) => bySlot.get(id) ?? []) };
 }
 
-/** When the youngest task passes the stability period; undefined if all have, or none needs to. */
-function stableAt({ spec }: Service, running: readonly Task[], now: number): number | undefined {
-  const tests = containersIn(spec?.task).map(({ healthcheck }) => healthcheck?.test[0] ?? 'NONE');
-  // An agent reports a task with a health check as running only when the check has passed.
-  if (!tests.includes('NONE')) return undefined;
+/** When the youngest task has run for `periodMs`; undefined if all have. */
+function stableAt(periodMs: number, running: readonly Task[], now: number): number | undefined {
   // A start far in the future comes from another leader's clock, and must not stall the rollout.
-  const starts = running.map(stateSince).filter((since) => Math.abs(now - since) < STABILITY_MS);
-  return starts.length > 0 ? starts.reduce((a, b) => Math.max(a, b)) + STABILITY_MS : undefined;
+  const starts = running.map(stateSince).filter((since) => Math.abs(now - since) < periodMs);
+  return starts.length > 0 ? starts.reduce((a, b) => Math.max(a, b)) + periodMs : undefined;
 }
 
 function crashLoop(
@@ -250,12 +256,12 @@ function crashLoop(
   { sinceIndex }: HealthOptions,
 ): Pick<Health, 'state' | 'message' | 'failedTask'> | undefined {
   for (const slot of slots) {
-    const exits = slot.filter(
-      (task) => endedByItself(task) && (task.meta?.version?.index ?? 0) > sinceIndex,
+    const current = slot.at(-1);
+    const exits = (current ? consecutiveFailures(slot, current) : []).filter(
+      (task) => (task.meta?.version?.index ?? 0) > sinceIndex,
     );
-    const rejections = exits.filter((task) => stateOf(task) === TaskState.REJECTED);
     const last = exits.at(-1);
-    if (!last || exits.length + rejections.length < CRASH_LOOP_EXITS) continue;
+    if (!last || !keepsFailing(exits)) continue;
     return {
       state: 'failed',
       message: `${exits.length} tasks in a row ended: ${exitOf(last)}`,
@@ -277,8 +283,8 @@ function waitingFor(
   }
   const task = tasks.findLast((one) => isRunnable(one) && stateOf(one) < TaskState.RUNNING);
   if (!task) return { state: 'updating' };
-  const { message = '' } = task.status ?? {};
-  if (isListenWait(message)) return { state: 'updating', message };
+  if (reasonOf(task) === TaskReason.AWAITING_PORT)
+    return { state: 'updating', message: task.status?.message };
   const exited = tasks.findLast((one) => one.slot === task.slot && endedByItself(one));
   if (exited && task.desiredState === TaskState.READY) {
     return { state: 'updating', message: `restarting: ${exitOf(exited)}` };

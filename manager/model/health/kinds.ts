@@ -2,7 +2,6 @@
 
 import type { AlertKind } from '../../../common/alerts.ts';
 import type { Culprit, FindingKind } from '../../../common/findings.ts';
-import { DATA_WAIT_MS } from './thresholds.ts';
 
 export interface KindRule {
   /** A condition about a task names that task's culprit instead. */
@@ -57,7 +56,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'task-lost': platform,
   'requests-cut': spec,
 
-  'volume-unavailable': { ...platform, ...alert('data-unavailable', DATA_WAIT_MS / 1_000) },
+  'volume-unavailable': { ...platform, ...alert('data-unavailable', 30) },
   'volume-held': platform,
   'volume-moving': { ...platform, isTransient: true },
   'volume-move-failed': platform,
@@ -146,4 +145,40 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   // No delay: a manager whose Raft has stopped may restart within seconds, and fail again.
   'store-unwritable': { ...platform, ...alert('store-unwritable', 0), isUnknown: true },
   'quorum-lost': { ...platform, ...alert('quorum-lost', 30), isUnknown: true },
+};
+
+/** How long a condition must be gone before its alert ends. */
+export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
+  'not-serving': 30_000,
+  'crash-loop': 60_000,
+  'below-replicas': 60_000,
+  'update-failed': 0,
+  'deploy-failed': 0,
+  'canary-failed': 0,
+  'autoscale-at-max': 60_000,
+  'autoscale-blocked': 60_000,
+  'job-failed': 0,
+  'job-blocked': 0,
+  'data-left-behind': 0,
+  'data-unavailable': 30_000,
+  'standby-overdue': 0,
+  'standby-failed': 30_000,
+  'standby-promotable': 30_000,
+  'volume-emptied': 30_000,
+  'volume-diverged': 30_000,
+  'backup-failed': 0,
+  'backup-missed': 0,
+  'backup-prune-failed': 0,
+  'backup-target-missing': 0,
+  'backup-verify-failed': 0,
+  'restore-failed': 0,
+  'certificate-failed': 0,
+  'certificate-expiring': 0,
+  'entry-node-failed': 30_000,
+  'quorum-lost': 0,
+  'node-down': 30_000,
+  'disk-nearly-full': 60_000,
+  'disk-unwritable': 30_000,
+  'store-unwritable': 30_000,
+  'mtu-black-hole': 60_000,
 };

@@ -1,13 +1,13 @@
-// The times and counts behind every verdict. docs/guides/service-health.md states them.
+// The times and counts behind every verdict. docs/reference/findings.md states them.
 
 /** A task that runs this long has proven itself, unless its service's update monitor is shorter. */
 export const STABLE_MS = 5_000;
 /** Likewise, once it listens. A busy node takes over a second to report an exit. */
 export const STABLE_WHEN_READY_MS = 2_000;
 
-/** Failures in a row that make a crash loop. Fewer may be a client that started before its database. */
+/** Failures in a row that end a deploy. Fewer may be a client that started before its database. */
 export const CRASH_LOOP_FAILURES = 3;
-/** The least that a task must run before a crash loop counts as over, or as no outage. */
+/** Two shorter runs in a row are a crash loop, and during a longer one it is no outage. */
 export const RECOVERING_MS = 30_000;
 /** Once a task has run this long, the failures before it are forgotten. */
 export const FAILURES_SHOWN_MS = 10 * 60_000;
@@ -26,8 +26,15 @@ export const NODE_REPORT_MS = 5_000;
 /** How long the requests that a stop has cut are a warning. */
 export const REQUESTS_CUT_SHOWN_MS = 10 * 60_000;
 
-/** Outlasts a daemon's restart, after which a task finds its data by itself. */
-export const DATA_WAIT_MS = 30_000;
+/** Covers an image pull, a health check's start period or a predecessor's grace period. */
+export const STARTING_GRACE_MS = 10 * 60_000;
+
+/** The delays of the alerts about slots. Those of other conditions are in kinds.ts. */
+export const CRASH_LOOP_ALERT_MS = 60_000;
+export const SLOT_FAILED_ALERT_MS = 2 * 60_000;
+/** A rollback can complete between two evaluations, so its failed update alerts for this long. */
+export const ROLLED_BACK_ALERT_MS = 60_000;
+
 /** Outlasts a reboot. No remedy that gives up a node or its data is offered earlier. */
 export const NODE_LOST_MS = 5 * 60_000;
 

@@ -68,10 +68,10 @@ function unavailableData(
   reasonOf: (nodeId: string) => string | undefined,
 ): string | undefined {
   const problem = problemOf(pin, reasonOf(pin.nodeId));
-  return (
-    problem &&
-    `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}, ${orRelease(all)}`
-  );
+  // A node that is not ready may only be rebooting. Findings offer a release once that is unlikely.
+  const release =
+    pin.node && pin.node.status?.state !== NodeState.READY ? '' : `, ${orRelease(all)}`;
+  return problem && `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}${release}`;
 }
 
 /** The node's problem and its remedy. Undefined if it can run the task. */
@@ -79,7 +79,8 @@ function problemOf(pin: Pin, reason: string | undefined): string | undefined {
   const { node, nodeName, recovery } = pin;
   if (!node)
     return `was removed from the swarm: join that machine again, or ${recovery ?? 'restore the volume from a backup'}`;
-  if (isDown(node)) return `is down: start the node${recovery ? `, or ${recovery}` : ''}`;
+  if (isDown(node))
+    return `is down: start the node${recovery ? `, or if it is lost, ${recovery}` : ''}`;
   if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
   const move = isBindName(pin.volume)
     ? ''

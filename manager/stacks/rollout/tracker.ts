@@ -1,5 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { ERROR_GRACE_MS } from '../../../common/findings.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import {
   StackEntry_Action as Action,
@@ -15,9 +16,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
 import { holderKeys, keyOf, serviceOf } from '../revisions.ts';
-
-/** How long a task may lack a node. Longer than nodes take to register with a new leader. */
-const UNPLACED_TIMEOUT_MS = 30_000;
 
 export interface DueStep {
   readonly entry: StackEntry;
@@ -178,7 +176,7 @@ export class RolloutTracker {
 
     const seconds = this.#stack.spec?.timeoutSeconds ?? 0;
     const timeoutAt = service.progressedAt + seconds * 1_000;
-    const unplacedAt = (service.unplacedAt ?? Infinity) + UNPLACED_TIMEOUT_MS;
+    const unplacedAt = (service.unplacedAt ?? Infinity) + ERROR_GRACE_MS;
     if (unplacedAt <= now) return fail(`a task cannot be scheduled: ${progress.message}`);
     if (timeoutAt <= now) {
       const last = progress.message ? ` (${progress.message})` : '';
@@ -203,6 +201,7 @@ function isSameForDependents(a: Progress | undefined, b: Progress): boolean {
   return (
     a?.state === b.state &&
     a.hasStarted === b.hasStarted &&
+    a.isHealthy === b.isHealthy &&
     a.hasCompleted === b.hasCompleted &&
     a.canary === b.canary &&
     a.isPending === b.isPending

@@ -10,6 +10,7 @@ import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
+import { fetchDiagnosis } from '../../service/findings.ts';
 import { printSleeping } from '../../service/sleeping.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
@@ -30,7 +31,12 @@ interface Filtered {
   readonly filter: readonly string[];
 }
 
-const COLUMNS: readonly Column<StackObject>[] = [
+interface Row extends StackObject {
+  /** Empty if the daemon gives no verdicts. */
+  readonly Health: string;
+}
+
+const COLUMNS: readonly Column<Row>[] = [
   { key: 'Name', header: 'NAME', value: ({ Name }) => Name },
   { key: 'Services', header: 'SERVICES', value: ({ Services }) => `${Services.length}` },
   { key: 'State', header: 'STATE', value: ({ State }) => State },
@@ -40,6 +46,7 @@ const COLUMNS: readonly Column<StackObject>[] = [
     header: 'UPDATED',
     value: ({ UpdatedAt }) => (UpdatedAt ? ago(UpdatedAt, Date.now()) : ''),
   },
+  { key: 'Health', header: 'HEALTH', value: ({ Health }) => Health },
   { key: 'Message', header: 'MESSAGE', value: ({ Message = '' }) => Message, hidden: true },
 ];
 
@@ -98,7 +105,15 @@ async function list(context: Context, flags: ListOptions & Filtered): Promise<vo
     );
   const stacks = (await context.api.get<StackObject[]>('/stacks')).filter(matches);
   stacks.sort((a, b) => naturalCompare(a.Name, b.Name));
-  printList(context, stacks, COLUMNS, flags, ({ Name }) => Name);
+  const showsHealth = stacks.length > 0 && !(flags.quiet && !flags.format);
+  const { parts } = (showsHealth && (await fetchDiagnosis(context.api))) || {};
+  const verdictOf = (name: string) =>
+    parts?.find(({ object }) => object.type === 'stack' && object.name === name)?.verdict;
+  const rows = stacks.map((stack) => ({
+    ...stack,
+    Health: parts ? (verdictOf(stack.Name) ?? 'healthy') : '',
+  }));
+  printList(context, rows, COLUMNS, flags, ({ Name }) => Name);
 }
 
 /** The services that `[STACK] [SERVICE...]` selects, with their pre-start steps. */

@@ -3,13 +3,18 @@
 import type { VolumeSlot } from '../../../common/docker/api-backups.ts';
 import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
 import { formatDuration } from '../../../common/docker/duration.ts';
-import type { FindingKind } from '../../../common/findings.ts';
+import { type Finding, START_BLOCKERS } from '../../../common/findings.ts';
 import { CliError } from '../../cli-error.ts';
 import { filtersQuery, ignoreNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { Lines } from '../../output/lines.ts';
-import { describeFinding, serviceFindings } from '../../service/findings.ts';
-import { verifyPeriodMs } from '../../service/verify-period.ts';
+import {
+  describeFinding,
+  fetchDiagnosis,
+  LastingErrors,
+  stableAfterMs,
+} from '../../service/findings.ts';
+import { awaitServing } from '../../service/serving.ts';
 import { watch } from './watch.ts';
 
 export interface Resumption {
@@ -33,17 +38,10 @@ export interface ResumeOptions {
 interface SlotState extends VolumeSlot {
   readonly runningId: string | undefined;
   readonly status: string;
-  readonly isFailing: boolean;
+  /** An error that has outlasted its grace. */
+  readonly failure: Finding | undefined;
   readonly verifyMs: number;
 }
-
-/** Fewer may be a client that started before its database. */
-const FAILURES_MAX = 3;
-/** `--update-monitor` may be minutes long. */
-const VERIFY_MS_MAX = 5_000;
-/** Findings from before the data was back last until the task's next restart. */
-const FINDINGS_DELAY_MS = 60_000;
-const STARTING: readonly FindingKind[] = ['starting', 'slow-start', 'awaiting-port'];
 
 export function slotName({ Service, Slot }: VolumeSlot): string {
   return `${Service}.${Slot}`;
@@ -58,8 +56,8 @@ export function slotsNamed(names: readonly string[]): VolumeSlot[] {
 }
 
 /**
- * Resolves once the slots run steadily. Unlike `waitUntilConverged` it ignores other slots, and the
- * state of the last update, which the loss of the data may have paused.
+ * Resolves once the slots run steadily and their services serve. Unlike `waitUntilConverged` it ignores
+ * other slots, and the state of the last update, which the loss of the data may have paused.
  */
 export async function waitUntilResumed(
   context: Context,
@@ -85,11 +83,16 @@ export async function waitUntilResumed(
       ),
     );
     for (const state of waiting.filter(({ runningId }) => !runningId)) {
-      const problem = await problemOf(context, state, now - began, timeout);
+      const problem = problemOf(state, now - began, timeout);
       if (problem)
         throw new CliError(`the data is ${resumption.outcome}, but ${slotName(state)} ${problem}`);
     }
     if (waiting.length > 0) continue;
+    for (const service of new Set(states.map(({ Service }) => Service))) {
+      const timeoutMs = timeout === undefined ? undefined : timeoutMsOf(timeout) - (now - began);
+      const outage = await awaitServing(context, service, (line) => screen.show([line]), timeoutMs);
+      if (outage) throw new CliError(`the data is ${resumption.outcome}, but ${outage}`);
+    }
     if (!quiet && !isBrief && states.length > 0)
       print(context, `Running: ${states.map(slotName).join(', ')}.`);
     return;
@@ -102,6 +105,7 @@ function slotReader(
   { nodeId, finishedAt }: Resumption,
   slot: VolumeSlot,
 ): () => Promise<SlotState | undefined> {
+  const errors = new LastingErrors();
   let earlierIds: readonly string[] | undefined;
   return async () => {
     const service = await api.get<ServiceObject>(`/services/${slot.Service}`).catch(ignoreNotFound);
@@ -121,35 +125,39 @@ function slotReader(
     const failed = allFailed.filter(({ ID }) => !earlierIds?.includes(ID));
     const { State = 'stopped', Err = failed.at(-1)?.Status.Err } = current?.Status ?? {};
     const isRunning = State === 'running' && (!nodeId || current?.NodeID === nodeId);
+    const diagnosis = current
+      ? await fetchDiagnosis(api, 'task', current.ID)
+      : await fetchDiagnosis(api, 'service', service.ID);
+    // The next restart decides on a failure from before, unless none is allowed.
+    const isNews = ({ task }: Finding) => !current || !earlierIds?.includes(task?.id ?? '');
     return {
       ...slot,
       runningId: isRunning ? current?.ID : undefined,
       status: isRunning ? 'verifying that it is stable' : Err || State,
-      isFailing: failed.length >= FAILURES_MAX,
-      verifyMs: Math.min(VERIFY_MS_MAX, verifyPeriodMs(service, failed.concat(current ?? []))),
+      failure: errors.observe(diagnosis?.findings.filter(isNews) ?? [], performance.now()),
+      verifyMs: stableAfterMs(diagnosis),
     };
   };
 }
 
 /** Why to stop waiting for a slot that does not run; undefined if it may yet start. */
-async function problemOf(
-  context: Context,
-  { Service, isFailing, status }: SlotState,
+function problemOf(
+  { Service, failure, status }: SlotState,
   waitedMs: number,
   timeoutNs: number | undefined,
-): Promise<string | undefined> {
+): string | undefined {
   const hint = `See \`swarmctl why ${Service}\`.`;
-  if (isFailing) return `keeps failing: ${status}\n${hint}`;
-  if (timeoutNs !== undefined) {
-    const timeoutMs = timeoutNs / 1e6 || Infinity;
-    return waitedMs > timeoutMs
-      ? `is not running after ${formatDuration(timeoutMs)}: ${status}\n${hint}`
-      : undefined;
-  }
-  if (waitedMs <= FINDINGS_DELAY_MS) return undefined;
-  const findings = (await serviceFindings(context.api, Service)).filter(({ task }) => task);
-  if (findings.some(({ kind }) => STARTING.includes(kind))) return undefined;
-  return `does not run\n${findings.map(describeFinding)[0] ?? hint}`;
+  const hasFailed = failure?.task?.error && !START_BLOCKERS.includes(failure.kind);
+  if (hasFailed || failure?.kind === 'task-rejected')
+    return `keeps failing: ${failure?.task?.error ?? status}\n${hint}`;
+  if (timeoutNs === undefined) return failure && `does not run\n${describeFinding(failure)}`;
+  const timeoutMs = timeoutMsOf(timeoutNs);
+  if (waitedMs <= timeoutMs) return undefined;
+  return `is not running after ${formatDuration(timeoutMs)}: ${status}\n${hint}`;
+}
+
+function timeoutMsOf(timeoutNs: number): number {
+  return timeoutNs / 1e6 || Infinity;
 }
 
 /** For a command that has said what it restarts, so only a terminal shows the wait. */

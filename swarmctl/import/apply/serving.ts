@@ -1,16 +1,19 @@
 import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
+import type { Finding } from '../../../common/findings.ts';
 import { IMPORT_LIMITS } from '../../../common/limits/import.ts';
 import { CliError } from '../../cli-error.ts';
 import { filtersQuery } from '../../client.ts';
 import type { Context } from '../../context.ts';
 import { poll } from '../../poll.ts';
-import { serviceFindings } from '../../service/findings.ts';
+import {
+  fetchDiagnosis,
+  LastingErrors,
+  serviceFindings,
+  stableAfterMs,
+} from '../../service/findings.ts';
 import { checkServing } from '../../service/serving.ts';
 import { shouldServe, type Workload } from '../plan/workloads.ts';
 import type { Session } from '../session.ts';
-
-/** As in a stack's rollout. */
-const STABILITY_MS = 3_000;
 
 /** Docker's stacks have no start order, so a service may fail for as long as another is starting. */
 export async function requireServing(
@@ -20,34 +23,46 @@ export async function requireServing(
   const names = workloads.filter(shouldServe).map(({ name }) => name);
   if (names.length === 0) return;
   const deadline = performance.now() + IMPORT_LIMITS.start.max * 1000;
-  let stable = { tasks: '', since: 0 };
-  const failures = new Map<string, string>();
-  let startingAt = performance.now();
+  let stable = { tasks: '', at: Infinity };
+  const errors = new LastingErrors();
+  const failures = new Map<string, Finding>();
   for await (const services of poll(() => readServices(context, names))) {
     const now = performance.now();
     const tasks = `${services.map(({ running }) => running)}`;
-    if (tasks !== stable.tasks) stable = { tasks, since: now };
     const lacking = services.filter(
       ({ running, desired }) => running.length < Math.max(1, desired),
     );
     const [short] = lacking;
-    if (!short && now - stable.since >= STABILITY_MS) {
+    if (tasks !== stable.tasks)
+      stable = { tasks, at: short ? Infinity : now + (await stablePeriodMs(context, services)) };
+    if (!short && now >= stable.at) {
       for (const { id } of services) await checkServing(context, id);
       return;
     }
     for (const { id, name } of lacking) {
       const findings = id ? await serviceFindings(context.api, id) : [];
-      const fatal = findings.find(({ severity }) => severity === 'error');
-      if (fatal) failures.set(name, `${fatal.summary}. ${fatal.advice}`);
-      if (!failures.has(name)) startingAt = now;
+      const error = findings.find(({ severity }) => severity === 'error');
+      if (error) failures.set(name, error);
     }
-    if (short && now - startingAt > IMPORT_LIMITS.recovery.max * 1000)
-      throw new CliError(`${short.name} is not serving: ${failures.get(short.name)}`);
+    const causes = lacking.flatMap(({ name }) => failures.get(name) ?? []);
+    const fatal = short && errors.observe(causes.length === lacking.length ? causes : [], now);
+    if (fatal)
+      throw new CliError(`${fatal.object.name} is not serving: ${fatal.summary}. ${fatal.advice}`);
     if (now > deadline)
       throw new CliError(
         `${short?.name ?? 'a service'} does not keep its tasks running: see "swarmctl why"`,
       );
   }
+}
+
+async function stablePeriodMs(
+  { api }: Context,
+  services: readonly { id: string }[],
+): Promise<number> {
+  let longest = 0;
+  for (const { id } of services)
+    longest = Math.max(longest, stableAfterMs(await fetchDiagnosis(api, 'service', id)));
+  return longest;
 }
 
 async function readServices({ api }: Context, names: readonly string[]) {

@@ -1,14 +1,14 @@
 import type { NodeObject, SwarmInfo, TaskObject } from '../../../common/docker/api-types.ts';
+import type { Finding, FindingKind } from '../../../common/findings.ts';
 import { VERSION } from '../../../common/version.ts';
 import { unreadyReason } from '../plan/membership.ts';
 import { versionOf } from './plan.ts';
 
-const CRASH_LOOP_WINDOW_MS = 5 * 60_000;
+const CRASHES: readonly FindingKind[] = ['task-failed', 'crash-loop', 'oom-killed', 'unhealthy'];
 
 /** What a node says about itself. */
 export interface DaemonState {
   readonly swarm: SwarmInfo;
-  readonly nowMs: number;
   /** Changes with each start of the daemon. */
   readonly invocation: string;
   /** The names of running containers, by ID. */
@@ -28,11 +28,19 @@ export function unhealthyReason(
   return unreadyReason(node);
 }
 
-/** The tasks that must survive the restart: not jobs, nor those of services that were crashing before. */
-export function tasksToKeep(tasks: readonly TaskObject[], daemon: DaemonState): TaskObject[] {
-  const failedRecently = ({ Status }: TaskObject) =>
-    Status.State === 'failed' && daemon.nowMs - Date.parse(Status.Timestamp) < CRASH_LOOP_WINDOW_MS;
-  const crashing = new Set(tasks.filter(failedRecently).map(({ ServiceID }) => ServiceID));
+/**
+ * The tasks that must survive the restart: not jobs, nor those of services that were crashing before.
+ * `findings` are the swarm's; without them, any failure in the task history counts.
+ */
+export function tasksToKeep(
+  tasks: readonly TaskObject[],
+  findings: readonly Finding[] | undefined,
+  daemon: DaemonState,
+): TaskObject[] {
+  const crashing = new Set(
+    findings?.filter(({ kind }) => CRASHES.includes(kind)).map(({ object }) => object.id) ??
+      tasks.filter(({ Status }) => Status.State === 'failed').map(({ ServiceID }) => ServiceID),
+  );
   return tasks.filter(
     (task) => isRunning(task, daemon) && !task.JobIteration && !crashing.has(task.ServiceID),
   );

@@ -2,6 +2,7 @@ import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
 import type { NodeObject, TaskObject } from '../../../common/docker/api-types.ts';
 import { errorMessage } from '../../../common/errors.ts';
+import type { Finding } from '../../../common/findings.ts';
 import { plural, truncatedList } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
@@ -24,6 +25,8 @@ export interface ClusterDriver {
   /** A linearizable read; through `via` if that is a manager, which shows that it has caught up. */
   nodes(via?: Member): Promise<readonly NodeObject[]>;
   tasks(member: Member): Promise<readonly TaskObject[]>;
+  /** Undefined if the managers' release has none. */
+  findings(): Promise<readonly Finding[] | undefined>;
   daemon(member: Member): Promise<DaemonState>;
   /** Installs the package unless it is installed, starts its daemon, and unlocks it. */
   upgrade(member: Member): Promise<void>;
@@ -96,7 +99,8 @@ interface Baseline {
 
 async function baseline({ driver }: Rollout, member: Member): Promise<Baseline> {
   const daemon = await driver.daemon(member);
-  return { tasks: tasksToKeep(await driver.tasks(member), daemon), containers: daemon.containers };
+  const tasks = tasksToKeep(await driver.tasks(member), await driver.findings(), daemon);
+  return { tasks, containers: daemon.containers };
 }
 
 async function verify(

@@ -7,10 +7,12 @@ import type {
   Swarm,
   TaskObject,
 } from '../../../common/docker/api-types.ts';
+import type { Diagnosis, Finding } from '../../../common/findings.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { splitOnce } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
+import { ignoreNotFound } from '../../client.ts';
 import { FAILOVER_TIMEOUT_MS } from '../../poll.ts';
 import {
   installPackage,
@@ -132,13 +134,17 @@ export class SshDriver implements ClusterDriver {
     return this.#read(`/tasks?filters=${JSON.stringify({ node: [node.ID] })}`);
   }
 
+  async findings(): Promise<readonly Finding[] | undefined> {
+    return (await this.#read<Diagnosis>('/findings').catch(ignoreNotFound))?.findings;
+  }
+
   async daemon(member: Member): Promise<DaemonState> {
     const machine = this.#machine(member);
     const invocation = await machine.run(INVOCATION);
-    const info = await machine.api<Info & { SystemTime: string }>('GET', '/info');
+    const info = await machine.api<Info>('GET', '/info');
     const running = await machine.api<{ Id: string; Names: string[] }[]>('GET', '/containers/json');
     const containers = new Map(running.map(({ Id, Names }) => [Id, Names[0]?.slice(1) ?? Id]));
-    return { swarm: info.Swarm, nowMs: Date.parse(info.SystemTime), invocation, containers };
+    return { swarm: info.Swarm, invocation, containers };
   }
 
   /** Writes the cluster's spec, unless `change` returns undefined. */

@@ -10,6 +10,8 @@ const ROLLBACK = /service rollback/;
 /** A rollback restores the default timeout, so a busy machine has time to start the old version. */
 const ROLL_BACK_SOON = `${SHORT_WAIT} --update-failure-action rollback`;
 
+const ROLLS_BACK = { update_config: { order: 'stop-first', failure_action: 'rollback' } };
+
 /** An update that pauses while the old tasks keep serving. */
 function pausedUpdate(title: string, given: string, flags: string, cause: RegExp): Mishap {
   const why = { cause, advice: ROLLBACK };
@@ -22,6 +24,22 @@ const MISHAPS: readonly Mishap[] = [
     given: '--update-order start-first',
     apply: (web) => web.update('--env-add "BEFORE=sleep 90"'),
     outage: 'none',
+  },
+  {
+    title: "a stack's release crashes, and its service rolls back",
+    isOfStack: true,
+    given: (web) => web.deploy('true', ROLLS_BACK),
+    apply: (web) => web.deploy('exit 3', ROLLS_BACK),
+    fails:
+      /previous version of web serves again.* web was rolled back\. Fix the cause and deploy again\. ?$/,
+    outage: 'transient',
+  },
+  {
+    title: 'a server that has worked is told to quit',
+    given: `${ON_WORKER} -e 'BEFORE=httpd -p 80 -h /; until [ -e /quit ]; do sleep 0.2; done; exit'`,
+    apply: (web) => web.onContainer(WORKER, 'exec', 'touch /quit || true'),
+    outage: 'transient',
+    why: { cause: /exited with code 0/, advice: /^Look for the cause/, follow: async () => {} },
   },
   {
     title: 'a typo in the tag',

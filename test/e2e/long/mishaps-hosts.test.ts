@@ -109,6 +109,18 @@ const MISHAPS: readonly Mishap[] = [
     },
   },
   {
+    title: 'the node with the data is off for a while',
+    given: `${ON_WORKER} --mount src=rows,dst=/data`,
+    entryHosts: [MANAGER],
+    apply: ({ lab }) => lab.verb('poweroff', WORKER),
+    outage: 'lasting',
+    why: {
+      cause: /volume rows is on worker-1, which is down/,
+      advice: /^Start the node\.(?!.*volume release)/,
+      follow: ({ lab }) => lab.verb('restart', WORKER),
+    },
+  },
+  {
     title: 'the only eligible node loses power',
     given: ON_WORKER,
     entryHosts: [MANAGER],

@@ -103,7 +103,8 @@ test('while its node is off it waits, and says for which node', { skip }, () =>
     await lab.verb('poweroff', node);
     await converges(async () => {
       const { stdout } = await lab.trySwarmctl(lab.manager, 'why', 'redis');
-      assert.match(stdout, new RegExp(`data.*${node}[^]*volume release`));
+      assert.match(stdout, new RegExp(`data.*${node}[^]*Start the node`));
+      assert.doesNotMatch(stdout, /volume release|node rm/);
     });
     await lab.verb('restart', node);
   }),

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import type { TestContext } from 'node:test';
 import type { AlertObject } from '../../../common/alerts.ts';
 import type { Diagnosis } from '../../../common/findings.ts';
@@ -18,6 +19,7 @@ interface Init {
   readonly page: ServicesPage;
   readonly port: number;
   readonly entryHosts: readonly string[];
+  readonly isOfStack?: boolean;
 }
 
 /** The service that a mishap happens to, and its client. */
@@ -29,12 +31,12 @@ export class Subject {
   readonly name: string;
   readonly prober: Prober;
 
-  constructor({ t, lab, page, port, entryHosts }: Init) {
+  constructor({ t, lab, page, port, entryHosts, isOfStack }: Init) {
     this.t = t;
     this.lab = lab;
     this.page = page;
     this.port = port;
-    this.name = `web${port}`;
+    this.name = isOfStack ? `s${port}_web` : `web${port}`;
     this.prober = new Prober(lab, entryHosts, port);
     onEnd(t, () => this.swarmctl(`service rm ${this.name}`));
     onEnd(t, () => this.prober.stop());
@@ -53,6 +55,21 @@ export class Subject {
 
   update(flags: string): Promise<CommandResult> {
     return this.swarmctl(`service update -q ${flags} ${this.name}`);
+  }
+
+  /** `before` runs in the container before the server. */
+  async deploy(before: string, deploy: object): Promise<CommandResult> {
+    const web = {
+      image: image('busybox'),
+      command: ['sh', '-c', SERVER.replaceAll('$', '$$$$')],
+      environment: { LISTEN: '80', BEFORE: before },
+      init: true,
+      ports: [`${this.port}:80`],
+      deploy,
+    };
+    const file = `/srv/${this.name}.json`;
+    await writeFile(this.lab.file(this.lab.manager, file), JSON.stringify({ services: { web } }));
+    return this.swarmctl(`stack deploy -c ${file} s${this.port}`);
   }
 
   sh(host: string, script: string): Promise<string> {
@@ -76,6 +93,7 @@ export class Subject {
       const verdicts = {
         probes,
         why: diagnosis.serving,
+        verdict: serving ? diagnosis.verdict !== 'failing' : diagnosis.verdict === 'healthy',
         alerts: alerts.length === 0,
         dashboard: tone && tone !== 'bad',
       };

@@ -13,6 +13,8 @@ export interface Mishap {
   readonly title: string;
   /** The healthy service: flags of `service create`, or an action. False if `apply` creates it. */
   readonly given?: string | Action | false;
+  /** The service is `web` of a stack, for `Subject.deploy`. */
+  readonly isOfStack?: boolean;
   /** The hosts that the client sends to; by default all. */
   readonly entryHosts?: readonly string[];
   readonly apply: Action;
@@ -53,8 +55,11 @@ export function mishapSuite(
     });
     for (const [index, mishap] of selected.entries()) {
       test(mishap.title, (t) => {
-        const { entryHosts = lab.hosts } = mishap;
-        return run(mishap, new Subject({ t, lab, page, entryHosts, port: FIRST_PORT + index }));
+        const { entryHosts = lab.hosts, isOfStack = false } = mishap;
+        return run(
+          mishap,
+          new Subject({ t, lab, page, entryHosts, isOfStack, port: FIRST_PORT + index }),
+        );
       });
     }
   });

@@ -55,7 +55,7 @@ test('a crash loop is one alert, which ends when a task stays up', async (t) => 
   await world.failed('web', EXIT);
   const id = await world.task('web', { status: { state: TaskState.READY } });
   assert.deepEqual(await world.after(200), ['firing crash-loop web']);
-  assert.match(world.requests[0]!.notification.text, /web\.1 exited with code 3/);
+  assert.match(world.requests[0]!.notification.text, /web\.1 on a exited with code 3/);
   await run(world, id);
   assert.deepEqual(await world.after(120), ['firing crash-loop web', 'resolved crash-loop web']);
 });

@@ -27,9 +27,8 @@ test('without a webhook there is no timer and no write, also after the last one 
   assert.equal(world.store.appliedIndex, appliedIndex);
   const webhookId = await world.webhook('ops');
   assert.deepEqual(await world.after(60), ['firing node-down a']);
-  assert.equal(world.clock.pending, 0);
   await removeWebhook(world.context, { webhookId });
-  await world.after(0);
+  await world.after(10);
   assert.deepEqual([countAlerts(world), world.clock.pending], [0, 0]);
 });
 

@@ -7,7 +7,7 @@ import {
   VolumeMove,
 } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { NodeState, NodeStatus, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { volumeRecord } from './volume-record.ts';
 import { type World, webWorld } from './world.ts';
 
@@ -84,4 +84,18 @@ test("a node's refusal of a bind source is a wait for data, with its remedy", as
   const [finding] = (await world.why('web')).findings;
   assert.equal(finding?.kind, 'volume-unavailable');
   assert.equal(finding.advice, 'Run "swarmctl volume release a//db".');
+});
+
+test('the data of a node that is down is given up only after five minutes', async () => {
+  const world = await pinnedWorld();
+  const status = NodeStatus.fromPartial({
+    state: NodeState.DOWN,
+    since: new Date(world.clock.now()),
+  });
+  await world.store.update((tx) => tx.update('node', { ...tx.get('node', 'a')!, status }));
+  const advice = async () => `${(await world.why('web')).findings[0]?.advice}`;
+  assert.match(await advice(), /^Start the node\. Once it has been down for 5 minutes/);
+  assert.doesNotMatch(await advice(), /volume release/);
+  await world.clock.advance(5 * 60_000);
+  assert.match(await advice(), /^Start the node\..*"swarmctl volume release a\/data"/);
 });

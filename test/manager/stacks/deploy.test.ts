@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { STABILITY_MS } from '../../../manager/model/health/convergence.ts';
+import { STABLE_MS } from '../../../manager/model/health/thresholds.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -43,7 +43,7 @@ test('dependencies and pre-start steps order a deploy, and an unchanged one writ
   ]);
   assert.deepEqual(bench.images, ['db', 'done-seed', 'done1', 'done2', 'web']);
   const [db, seed] = bench.started;
-  assert.ok(seed!.at - db!.at >= STABILITY_MS, 'the job started before the database was stable');
+  assert.ok(seed!.at - db!.at >= STABLE_MS, 'the job started before the database was stable');
   const index = bench.plane.store.appliedIndex;
   assert.deepEqual(await bench.deploy(file), []);
   assert.equal(bench.plane.store.appliedIndex, index);

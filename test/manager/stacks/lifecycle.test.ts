@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CRON_LABELS } from '../../../common/cron/labels.ts';
 import { slotVolumeName } from '../../../common/data-names.ts';
-import { conditionsOf } from '../../../manager/alerts/conditions.ts';
+import { alertContext, candidatesFor } from '../../../manager/alerts/targets.ts';
 import { removableVolume } from '../../../manager/data/records/stack-volumes.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
 import { isRunnable } from '../../../manager/model/tasks.ts';
@@ -80,7 +80,7 @@ test('a stop outlasts a failover, and a start resumes every slot at its data', a
   );
   const target = { type: 'service', id: idOf(bench, 'db') } as const;
   assert.deepEqual(
-    bench.plane.store.view((tx) => conditionsOf(tx, target, 0, () => false)),
+    bench.plane.store.view((tx) => candidatesFor(alertContext(tx, 0), target)),
     [],
   );
   await act(bench, 'start', ...keys);

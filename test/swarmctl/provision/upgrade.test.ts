@@ -87,9 +87,9 @@ async function roll(initial: Changes, effects: Record<string, Changes> = {}) {
       task('running', stateOf(member).desired),
       ...(stateOf(member).hadCrash ? [task('failed', 'shutdown')] : []),
     ],
+    findings: async () => undefined,
     daemon: async (member) => ({
       swarm: swarmOf(stateOf(member)),
-      nowMs: clock.now(),
       invocation: stateOf(member).isRestarting ? `${clock.now()}` : '',
       containers: new Map(stateOf(member).hasContainer ? [['c', 'web.1']] : []),
     }),

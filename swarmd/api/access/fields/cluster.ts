@@ -103,13 +103,14 @@ export const CLUSTER_FIELDS = {
     advice: message,
   }),
   diagnosis: fieldsOf<Diagnosis>()({
-    $: 'serving omitted',
+    $: 'serving verdict stableAfterMs omitted',
+    parts: { $: 'verdict', object: objectRef },
     object: objectRef,
     status: message,
     checks: { $: 'name state', summary: message },
     findings: {
       [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
-      $: 'kind severity culprit serving since',
+      $: 'kind severity culprit serving graceMs since',
       object: objectRef,
       summary: message,
       details: message,

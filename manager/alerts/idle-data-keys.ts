@@ -1,30 +1,9 @@
-// The alert for the data of a service that has no task.
-
-import type { Node, Service, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
+import type { Node, VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { type Key, keysFor } from '../controller/controller.ts';
-import { isIdle, nextStartFinding } from '../findings/idle-data.ts';
+import { isIdle } from '../findings/idle-data.ts';
 import { serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { after, type Found, type IsFiring } from './condition.ts';
-
-/** Outlasts a daemon's restart, and the reports after a move. */
-const UNAVAILABLE_MS = 30_000;
-
-export function dataUnavailable(
-  tx: ReadTx,
-  service: Service,
-  isFiring: IsFiring,
-): Found | undefined {
-  const kind = 'data-unavailable';
-  // A start that has to wait is no recovery.
-  if (!isFiring(kind) && !isIdle(tx, service)) return undefined;
-  const finding = nextStartFinding(tx, service);
-  if (finding?.kind !== 'volume-unavailable') return undefined;
-  if (finding.severity !== 'error' && !isFiring(kind)) return undefined;
-  const { summary, advice } = finding;
-  return { kind, summary, advice, causes: after(UNAVAILABLE_MS), expires: true };
-}
 
 /** The idle services whose data a change concerns. No task of theirs changes with it. */
 export function idleDataKeysOf(change: StoreChange, tx: ReadTx): Key[] {

@@ -1,4 +1,4 @@
-// The alerts of backups. Their subject is a volume, or a target.
+// When to evaluate the alerts of backups. Their subject is a volume, or a target.
 
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { ALERT_LIMITS } from '../../common/limits/alerts.ts';
@@ -6,23 +6,16 @@ import { type Key, keysFor } from '../controller/controller.ts';
 import { type BackupProblem, holdsAt, targetBackupProblems } from '../data/backups/problems.ts';
 import { namesOf } from '../data/backups/records.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { after, type Found } from './condition.ts';
 
-/** A deploy may precede its target, and a restore that retries often gets past a brief fault. */
-const HOLD_DOWN_MS: Partial<Record<BackupProblem['kind'], number>> = {
-  'backup-target-missing': 60_000,
-  'restore-failed': 30_000,
-};
-
-export function backupConditions(problems: readonly BackupProblem[], now: number): Found[] {
-  const current = problems.filter((problem) => holdsAt(problem, now));
-  const byKind = new Map(current.map((problem) => [problem.kind, problem]));
-  return Array.from(byKind.values(), ({ kind, summary, advice }) => ({
-    kind,
-    summary: withoutTail(summary),
-    advice,
-    causes: after(HOLD_DOWN_MS[kind] ?? 0),
-  }));
+export function currentBackupProblems(
+  problems: readonly BackupProblem[],
+  now: number,
+): BackupProblem[] {
+  // Of two with one kind, the later is that of the policy.
+  return problems
+    .filter((problem) => holdsAt(problem, now))
+    .map((problem) => ({ ...problem, summary: withoutTail(problem.summary) }))
+    .reverse();
 }
 
 /** The next time at which a problem begins or ends without a change in the store. */
