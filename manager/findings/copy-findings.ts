@@ -143,7 +143,7 @@ function keptBackups(tx: ReadTx, volume: string): Problem[] {
         severity: 'info',
         summary: `${target} keeps ${plural(backups.length, 'backup')} of volume ${volume} ${WHY_KEPT[reason]}`,
         details: [],
-        advice: `No retention removes ${backups.length > 1 ? 'them' : 'it'}. You can: "swarmctl backup rm --target ${target} ${ids.join(' ')}".`,
+        advice: `To look at the data: "swarmctl backup restore --backup ${ids[0]} --as ${volume}-old ${volume}". No retention removes ${backups.length > 1 ? 'them' : 'it'}. You can: "swarmctl backup rm --target ${target} ${ids.join(' ')}".`,
       };
     },
   );

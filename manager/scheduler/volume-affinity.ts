@@ -3,11 +3,17 @@ import type { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { jobObstacle } from '../model/job-exclusion.ts';
 import { nodeName } from '../model/node-name.ts';
 import { satisfies } from '../model/satisfies.ts';
-import { copyState, narrow, wasReleased } from '../model/volumes/copy-state.ts';
+import {
+  copyState,
+  currentCopyOf,
+  isOnLostNode,
+  narrow,
+  wasReleased,
+} from '../model/volumes/copy-state.ts';
 import { mountsData, volumeNames } from '../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../model/volumes/locate-volume.ts';
 import { lostDataObstacle } from '../model/volumes/lost-data.ts';
-import { recoveryRemedy } from '../model/volumes/obstacles.ts';
+import { earlierCopyRemedy, recoveryRemedy } from '../model/volumes/obstacles.ts';
 import { type NodeRefusal, ownerRefusal } from '../model/volumes/permits.ts';
 import { awaitingRestore, lostCopyOfTask, restoresOfTask } from '../model/volumes/restores.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -21,6 +27,8 @@ export interface Pin {
   readonly node: Node | undefined;
   /** The remedy if the node is lost. */
   readonly recovery?: string | undefined;
+  /** No node that is up has the current copy. */
+  readonly isLastCopy?: boolean;
 }
 
 /** A volume that restricts a task to some nodes. */
@@ -136,13 +144,16 @@ function unmountableCopies(tx: ReadTx, task: Task): VolumeClaim[] {
     .filter((claim) => ['stale', 'moving'].includes(copyState(claim)));
 }
 
-function pinOf(tx: ReadTx, { volume, nodeId }: VolumeClaim): Pin {
+function pinOf(tx: ReadTx, claim: VolumeClaim): Pin {
+  const { volume, nodeId } = claim;
+  const current = currentCopyOf(tx, claim);
   return {
     volume,
     nodeId,
     node: tx.get('node', nodeId),
     nodeName: nodeName(tx, nodeId),
-    recovery: recoveryRemedy(tx, volume),
+    recovery: recoveryRemedy(tx, volume) ?? earlierCopyRemedy(tx, claim),
+    isLastCopy: !current || isOnLostNode(tx, current),
   };
 }
 

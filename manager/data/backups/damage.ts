@@ -14,7 +14,8 @@ export function damageIn(tx: WriteTx, cause: unknown): Pick<BackupRun, 'foundDam
 /** The target counts as damaged until a verification passes. */
 export function recordDamage(tx: WriteTx, run: BackupRun, error: string, now: number): void {
   const target = targetNamed(tx, run.target);
-  if (!target || target.failedVerification?.foundDamage) return;
+  const known = target?.failedVerification;
+  if (!target || (known?.foundDamage && (known.readsData || !run.readsData))) return;
   const failedVerification = { ...run, error, phase: Phase.FAILED, finishedAt: new Date(now) };
   tx.update('backupTarget', { ...target, failedVerification });
 }

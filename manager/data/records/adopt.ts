@@ -23,7 +23,11 @@ import {
   rivalsOf,
   stampOf,
 } from '../../model/volumes/copy-state.ts';
-import { overruleUnheardNodes, storesLineage } from '../../model/volumes/lineage.ts';
+import {
+  overruleUnheardNodes,
+  storesLineage,
+  UNHEARD_GENERATIONS,
+} from '../../model/volumes/lineage.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
@@ -103,7 +107,10 @@ export function makeCurrent(
   }
   const isCurrent = stampOf(chosen)?.state === State.ACTIVE && !isRewound(chosen);
   if (!replaced && superseded.length === 0 && isCurrent) return [];
-  const generation = 1 + Math.max(...all.map(highestGeneration));
+  // A copy that was moved away has a successor. If no record shows it, its node may yet report it.
+  const hasUnheardSuccessor = stampOf(chosen)?.state !== State.ACTIVE && superseded.length === 0;
+  const step = hasUnheardSuccessor ? UNHEARD_GENERATIONS : 1;
+  const generation = step + Math.max(...all.map(highestGeneration));
   restamp(tx, chosen.id, { id, generation, state: State.ACTIVE, transfer: '' });
   if (isOtherData) recordProvenance(tx, chosen.id, { dataIds });
   for (const one of superseded) restamp(tx, one.id, { state: State.SUPERSEDED, transfer: '' });

@@ -24,7 +24,7 @@ import { highestGeneration, stampOf } from './copy-state.ts';
 import { claimName } from './resolve-claim.ts';
 
 /** More than the moves, promotions and restores that a restored store can plausibly have missed. */
-const UNHEARD_GENERATIONS = 1_000;
+export const UNHEARD_GENERATIONS = 1_000;
 
 /** Whether this transaction may store lineages, which an older manager would drop. */
 export function storesLineage(tx: WriteTx): boolean {

@@ -53,6 +53,14 @@ export function recoveryRemedy(tx: ReadTx, volume: string): string | undefined {
   return mayHaveBackup && `restore it with "swarmctl backup restore ${volume}"`;
 }
 
+/** The remedy for a lost volume of which a move or a promotion has left a stale copy. */
+export function earlierCopyRemedy(tx: ReadTx, claim: VolumeClaim): string | undefined {
+  const [stale] = generationsOf(tx, claim)
+    .filter((one) => copyState(one) === 'stale' && !one.isReleased && !isOnLostNode(tx, one))
+    .sort((a, b) => highestGeneration(b) - highestGeneration(a));
+  return stale && `go back to an earlier copy with "swarmctl volume adopt ${claimName(tx, stale)}"`;
+}
+
 export function unusableCopy(
   tx: ReadTx,
   claim: VolumeClaim,
@@ -66,18 +74,14 @@ export function unusableCopy(
     ? 'restore its files'
     : (recoveryRemedy(tx, claim.volume) ?? `restore it with "swarmctl volume import ${copy}"`);
   if (claim.isMissing) {
-    const [stale] = generationsOf(tx, claim)
-      .filter((one) => copyState(one) === 'stale' && !one.isReleased && !isOnLostNode(tx, one))
-      .sort((a, b) => highestGeneration(b) - highestGeneration(a));
-    const earlier = stale
-      ? `go back to an earlier copy with "swarmctl volume adopt ${claimName(tx, stale)}", or `
-      : '';
+    const remedy = earlierCopyRemedy(tx, claim);
+    const earlier = remedy ? `${remedy}, or ` : '';
     const other = rival ? `use another copy with ${adopt}, or ` : earlier;
     return `${data} is missing on ${node}: ${other}${restore}, ${release}`;
   }
   if (isRewound(claim)) {
     const newer = recoveryRemedy(tx, claim.volume) ?? 'bring back the newer disk';
-    return `${data} on ${node} is behind its latest state, as after a boot from an older disk image: ${newer}, or continue from the older data with ${adopt}`;
+    return `${data} on ${node} is behind its latest state, as after a boot from an older disk image: ${newer}, or continue from the older data with "swarmctl volume adopt ${copy}"`;
   }
   if (claim.isReplaced) {
     return `${data} on ${node} was replaced by other data: ${restore}, or run ${adopt}`;

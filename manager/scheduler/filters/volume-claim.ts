@@ -47,10 +47,11 @@ function mismatchOf({ obstacle, pins, choices, stale }: VolumeAffinity, id: stri
   const volume = (pin ?? old ?? choices.find(({ nodeIds }) => !nodeIds.has(id)))?.volume ?? '';
   const wanted = `the data of ${describeData(volume)}`;
   if (pin) return { wanted, had: `none: it is on ${pin.nodeName}` };
-  return {
-    wanted,
-    had: old ? `${STALE}, which "swarmctl volume rm ${volume}" there removes` : 'none',
-  };
+  if (!old) return { wanted, had: 'none' };
+  const remedy = old.isLastCopy
+    ? `which may be the last one: "swarmctl volume adopt ${nameOf(old)}" continues from it`
+    : `which "swarmctl volume rm ${volume}" there removes`;
+  return { wanted, had: `${STALE}, ${remedy}` };
 }
 
 function splitData(one: Pin, other: Pin): string {

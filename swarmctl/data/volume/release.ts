@@ -24,7 +24,7 @@ async function release(context: Context, name: string): Promise<void> {
   print(context, Volume);
   context.err.write(
     FormerOwners.length > 0
-      ? `${slotsText(FormerOwners)} can now start without this copy: on another one, or with an empty volume. No files were removed.\n`
+      ? `${slotsText(FormerOwners)} can now start without this copy: on another one, or with an empty volume on a node that has no stale copy. No files were removed.\n`
       : 'The copy had no owner, and no task will wait for it. No files were removed.\n',
   );
 }

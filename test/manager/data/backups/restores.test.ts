@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { sleep } from '../../../../common/async/clock.ts';
+import { SwarmError } from '../../../../common/errors.ts';
 import { standbyOf, updateStandby } from '../../../../manager/model/volumes/standby.ts';
 import {
   BackupRun,
@@ -10,6 +11,7 @@ import {
 } from '../../../../proto/gen/swarm/backups.ts';
 import { StandbyCopy } from '../../../../proto/gen/swarm/protection.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
+import { DataVersion } from '../../../../proto/gen/swarm/volumes.ts';
 import { backupBench, HOUR, MINUTE } from './backup-bench.ts';
 
 async function backedUp(t: TestContext): ReturnType<typeof backupBench> {
@@ -245,4 +247,33 @@ test('a restore warns about the newer standby copy of a lost volume, and keeps i
   await bench.down('a');
   assert.match((await bench.restore())().warnings.join(), /newer.*swarmctl volume promote data/);
   assert.ok(isKept());
+});
+
+test('damage that a restore finds fails later backups, until all data has been verified', async (t) => {
+  const bench = await backedUp(t);
+  const { executor } = bench;
+  await bench.protect({ keep: { last: 1 } });
+  executor.steps.stage = () => Promise.reject(new SwarmError('SWM_DAMAGED', 'a pack is damaged'));
+  assert.equal((await bench.restore())().phase, Phase.FAILED);
+  await bench.verify();
+  assert.match((await bench.backUp())().error, /may not be restorable/);
+  assert.equal(executor.callsOf('expire').length, 0);
+  await bench.verify(true);
+  assert.equal((await bench.backUp())().error, '');
+});
+
+test('a restore names the much larger backup of an earlier volume of that name', async (t) => {
+  const bench = await backedUp(t);
+  const { backups } = bench.executor;
+  const own = backups.find(({ volume }) => volume === 'data')!;
+  const version = (dataId: string) => DataVersion.fromPartial({ dataId });
+  backups.splice(backups.indexOf(own), 1, { ...own, version: version('data') });
+  backups.unshift({
+    ...own,
+    id: 'feedface',
+    snapshotId: 'old',
+    bytes: 5e6,
+    version: version('old'),
+  });
+  assert.match(`${(await bench.restore())().warnings}`, /earlier volume .*5MB.*--backup feedface/);
 });

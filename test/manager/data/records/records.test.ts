@@ -138,3 +138,28 @@ test('a restored copy of a removed service is the home, not a stale copy of othe
     ['b/data'],
   );
 });
+
+test('an adopted stale copy outranks a successor that no manager has heard of', async (t) => {
+  const bench = await recordBench(t);
+  await bench.report('a', { ...USED_BY_DB, state: State.MOVED });
+  await bench.create();
+  await bench.adopt('a');
+  const { desiredStamp } = bench.store.view((tx) => tx.get('claim', 'a/data'))!;
+  await bench.report('a', desiredStamp);
+  await bench.report('b', { ...USED_BY_DB, generation: 2 });
+  assert.deepEqual([bench.places(), bench.states()], ['db.1@a', ['a current', 'b stale']]);
+});
+
+test('the copy that a move left is offered once the home is lost, and never its removal', async (t) => {
+  const bench = await recordBench(t);
+  await bench.report('a', { state: State.MOVED });
+  await bench.report('b', { ...USED_BY_DB, generation: 2 });
+  await bench.create();
+  await bench.down('b');
+  await bench.run(120_000);
+  assert.match(bench.places(), /is down: start the node, .*"swarmctl volume adopt a\/data"/);
+  await bench.down('c');
+  await bench.settled(bench.control.releaseVolume({ nodeId: 'b', volume: 'data' }));
+  assert.match(bench.places(), /"swarmctl volume adopt a\/data"/);
+  assert.doesNotMatch(bench.places(), /volume rm/);
+});

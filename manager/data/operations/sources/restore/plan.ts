@@ -3,6 +3,7 @@
 import type { Caller } from '../../../../../common/access.ts';
 import { latestCompleteGroup } from '../../../../../common/backups/groups.ts';
 import type { StoredBackup } from '../../../../../common/backups/stored-backup.ts';
+import { humanSize } from '../../../../../common/docker/units.ts';
 import { isVolumeName } from '../../../../../common/docker/volume-name.ts';
 import { conflict, failedPrecondition, invalid, SwarmError } from '../../../../../common/errors.ts';
 import { BACKUP_LIMITS } from '../../../../../common/limits/backups.ts';
@@ -78,6 +79,7 @@ export function planRestore(
   chooseNode(tx, run);
   const warnings = group.flatMap((backup) => [
     ...sideEffects(tx, backup, newName || backup.volume),
+    ...(request.backupId ? [] : largerPredecessor(tx, backup, backups, caller)),
   ]);
   return { ...run, warnings: [...warnings, ...leftOut(tx, namesOf(run))] };
 }
@@ -169,6 +171,27 @@ function* sideEffects(tx: ReadTx, backup: StoredBackup, name: string): Iterable<
   const owner = currentOwner(tx, name) ?? backup.stack;
   if (owner !== backup.stack)
     yield `the backup ${belongsTo(backup.stack)}, but volume ${name} ${belongsTo(owner)}`;
+}
+
+/** After `stack down --volumes` and a deploy, the latest backup is that of a new, empty volume. */
+function largerPredecessor(
+  tx: ReadTx,
+  { volume, version, bytes }: StoredBackup,
+  backups: readonly StoredBackup[],
+  caller: Caller | undefined,
+): string[] {
+  const earlier = backups.find(
+    (one) =>
+      one.volume === volume &&
+      one.version?.dataId !== version?.dataId &&
+      one.bytes > 2 * bytes &&
+      isOwnBackup(tx, one) &&
+      (!caller || maySeeBackup(tx, caller, one)),
+  );
+  if (!earlier || restoresPerNode(tx, earlier)) return [];
+  return [
+    `this backup of ${volume} has ${humanSize(bytes)}, but that of an earlier volume of the same name has ${humanSize(earlier.bytes)}: --backup ${earlier.id.slice(0, 8)}`,
+  ];
 }
 
 function leftOut(tx: ReadTx, names: readonly string[]): string[] {

@@ -7,6 +7,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { isDown } from '../../../../model/nodes.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import { damageIn, recordDamage } from '../../../backups/damage.ts';
 import { copiesOfRun } from '../../../backups/records.ts';
 import type { RunSession } from '../../../backups/run-session.ts';
 import type { Copy } from '../../holds/holds.ts';
@@ -106,6 +107,9 @@ export class BackupSource implements Source {
     const error = this.#session.describe(cause);
     const isUntouched = this.step === 'install' && (await this.#hasInstalledNothing());
     await this.#session.write((tx, run, now) => {
+      const damage = damageIn(tx, cause);
+      // A verification of the structure alone passes such damage.
+      if (damage.foundDamage) recordDamage(tx, { ...run, ...damage, readsData: true }, error, now);
       if (run.phase === Phase.INSTALLING && !tx.get('node', run.nodeId))
         return requeue(tx, { ...run, requestedNodeId: '' });
       const installingOn = run.installingOn.filter((id) => !isUntouched || id !== run.nodeId);
