@@ -326,7 +326,7 @@ export interface NetDriverApi {
   /** Follows `disableService`. Resolves when no proxy is connected to a routed port, or after `timeoutMs`. */
   drainRequests(containerId: string, timeoutMs: number): Promise<void>;
   /**
-   * The requests in flight at a drained container: those of its routes, or also the connections to any of its
+   * The requests in flight at a container: those of its routes, or also the connections to any of its
    * ports that await a response. 0 if that is unknown, as on the host's network.
    */
   openRequests(containerId: string, kind: 'routed' | 'all'): number;

@@ -4,6 +4,7 @@ export type TaskReasonName =
   | 'no-address'
   | 'awaiting-port'
   | 'awaiting-dependency'
+  | 'finishing-requests'
   | 'exited'
   | 'oom-killed'
   | 'unhealthy'

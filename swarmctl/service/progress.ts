@@ -11,6 +11,7 @@ import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
 import { Reconnect } from '../reconnect.ts';
 import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
+import { warnOfCutRequests } from './cut-requests.ts';
 import { fetchDiagnosis, stableAfterMs } from './findings.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
 import { PreparingLines } from './preparing.ts';
@@ -114,6 +115,8 @@ export async function waitUntilConverged(
           if (before) await checkNotRolledBack(context, before, service);
           screen.show([overall, `verify: Service ${serviceId} converged`]);
           if (service.Spec.EndpointSpec?.Ports?.length) await checkServing(context, serviceId);
+          if (service.UpdateStatus)
+            await warnOfCutRequests(context, `service=${serviceId}`, options);
           return printNotes(context, service, tasks);
         }
         const seconds = Math.ceil(left / 1000);

@@ -6,9 +6,10 @@ import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { warnOfCutRequests } from '../service/cut-requests.ts';
 import { waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
-import { revisionsOf } from './api.ts';
+import { revisionsOf, stackFilter } from './api.ts';
 import { StackCanaries } from './canaries.ts';
 import { awaitRollback, examine, type Failure, failureLines } from './failure-report.ts';
 import { progressLines } from './progress-lines.ts';
@@ -86,6 +87,7 @@ export async function followRevision(
     isScaledToZero: ({ ServiceID }) =>
       stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
   });
+  await warnOfCutRequests(context, stackFilter(name), flags);
   const stopped =
     stack?.Services.filter(({ State }) => State === 'stopped').map(({ Key }) => Key) ?? [];
   if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));

@@ -3,6 +3,7 @@ import type { AgentComponents } from '../../worker/agent/agent.ts';
 /** The network driver of an agent whose containers are simulated. */
 export const idleNetdriver: AgentComponents['netdriver'] = {
   listeners: () => undefined,
+  openRequests: () => 0,
   setBackup: () => undefined,
   enableService: async () => undefined,
   disableService: async () => undefined,

@@ -56,6 +56,7 @@ export interface AgentComponents {
     NetDriverApi,
     | 'enableService'
     | 'listeners'
+    | 'openRequests'
     | 'setBackup'
     | 'disableService'
     | 'setStackNames'

@@ -24,7 +24,7 @@ export interface Controller {
   /** Resolves when the task ended well; rejects with `TaskExitError` when it did not. */
   wait(signal: AbortSignal, report: Report): Promise<void>;
   /** Ends it, gently first. Idempotent. */
-  shutdown(signal: AbortSignal): Promise<void>;
+  shutdown(signal: AbortSignal, report: Report): Promise<void>;
   /** Removes every trace, running or not. Idempotent. */
   remove(): Promise<void>;
   /** The managers changed the task. May be called during an operation. */

@@ -142,11 +142,10 @@ export class TaskManager {
   #operation(operation: Operation): (signal: AbortSignal) => Promise<unknown> {
     const { controller } = this.#components;
     if (operation === 'wait') this.#addEphemeralVolume();
-    if (operation === 'start' || operation === 'wait') {
+    if (operation !== 'prepare') {
       return (signal) =>
         controller[operation](signal, (message, cause) => this.#refresh(message, cause));
     }
-    if (operation !== 'prepare') return (signal) => controller[operation](signal);
     this.#toldAt = this.#components.clock.monotonic();
     return (signal) => controller.prepare(signal, (progress) => this.#tell(progress, signal));
   }

@@ -13,6 +13,7 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.NO_ADDRESS]: 'spec',
   [TaskReason.AWAITING_PORT]: 'application',
   [TaskReason.AWAITING_DEPENDENCY]: 'platform',
+  [TaskReason.FINISHING_REQUESTS]: 'application',
   [TaskReason.EXITED]: 'application',
   [TaskReason.OOM_KILLED]: 'application',
   [TaskReason.UNHEALTHY]: 'application',

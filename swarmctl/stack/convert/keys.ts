@@ -71,7 +71,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       ),
       honour(
         under('depends_on.*', 'condition required restart'),
-        'orders the deploy; the target of `service_completed_successfully` becomes a job',
+        'orders the deploy and restarts; the target of `service_completed_successfully` becomes a job',
       ),
       honour(
         under('pre_start[]', 'command image user privileged working_dir environment'),

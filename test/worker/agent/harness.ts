@@ -126,6 +126,7 @@ export class AgentWorld {
             this.socketReads++;
             return this.sockets;
           },
+          openRequests: () => 0,
           setBackup: (_id, isBackup) => {
             this.isBackup = isBackup;
           },

@@ -38,6 +38,21 @@ test('an end has the reason of what caused it, whatever its exit code', async ()
   await world.agent.stop({ leave: false });
 });
 
+test('a host shutdown is the reason, also of an exit with 0 that the agent did not see', async () => {
+  const world = await AgentWorld.start();
+  await world.manager.put({ tasks: [task('unseen', 'n1'), task('stopped', 'n1')] });
+  for (const id of ['unseen', 'stopped']) await world.reaches(id, TaskState.RUNNING);
+  world.engine.exit('unseen', 0, 'host');
+  await world.reaches('unseen', TaskState.FAILED);
+  const done = world.agent.shutDown(Promise.resolve());
+  await world.reaches('stopped', TaskState.SHUTDOWN);
+  await world.run(1_000);
+  await done;
+  for (const id of ['unseen', 'stopped'])
+    assert.equal(statusOf(world, id).reason, TaskReason.HOST_REBOOTED);
+  await world.agent.stop({ leave: false });
+});
+
 test('a failed pull tells an outage from a wrong name', async () => {
   const world = await AgentWorld.start();
   const noHost = Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' });

@@ -35,7 +35,7 @@ export interface ContainerControllerComponents
     TaskContainerComponents {
   readonly netdriver: Pick<
     NetDriverApi,
-    'enableService' | 'disableService' | 'listeners' | 'setBackup'
+    'enableService' | 'disableService' | 'listeners' | 'openRequests' | 'setBackup'
   >;
   readonly logger: Logger;
   readonly secondWriters: SecondWriters;
@@ -109,9 +109,11 @@ export class ContainerController implements Controller {
   }
 
   /** Takes the task out of its services first, so that no request meets its end. */
-  async shutdown(signal: AbortSignal): Promise<void> {
+  async shutdown(signal: AbortSignal, report?: Report): Promise<void> {
     const alive = this.#inStopOrder().filter(({ isAlive }) => isAlive);
     if (alive.length === 0) return;
+    if (report && this.#hasOpenRequests())
+      report('finishing requests', { reason: TaskReason.FINISHING_REQUESTS });
     if (this.#main.isAlive) await this.#disableService();
     signal.throwIfAborted();
     // The engine drains a single container without hooks as part of its stop.
@@ -193,6 +195,12 @@ export class ContainerController implements Controller {
     onAbort(ended, unsubscribe);
     // The previous daemon may have left a notice that no longer holds.
     if (this.#task.status?.reason === TaskReason.HEALTH_UNKNOWN || this.notice()) report();
+  }
+
+  /** A deploy waits for the end of such a task, to tell whether any was cut. */
+  #hasOpenRequests(): boolean {
+    if (!this.#main.isAlive || !this.#ports.status) return false;
+    return this.#components.netdriver.openRequests(this.#main.require().id, 'all') > 0;
   }
 
   #isMarkStale(): boolean {

@@ -16,7 +16,7 @@ import { type Report, TemporaryError } from '../controller.ts';
 import { stopTimeoutOf } from './create-body.ts';
 import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
-import { exitError } from './exit-error.ts';
+import { exitError, lostWithHost } from './exit-error.ts';
 import { type Dependencies, injectedFiles } from './files.ts';
 import { unhealthyError, watchHealth } from './health.ts';
 import { hooksOf, hookTimeoutMs } from './hooks.ts';
@@ -203,8 +203,9 @@ export class TaskContainer {
           throw unhealthyError(this.find());
         }),
       ]);
-      if (exitCode === 0) return;
-      throw exitError(this.#task, { ...this.find()?.state, exitCode, error }, oomKill);
+      const state = this.find()?.state;
+      if (exitCode !== 0) throw exitError(this.#task, { ...state, exitCode, error }, oomKill);
+      if (state?.lostWith === 'host') throw lostWithHost();
     } finally {
       unsubscribe();
     }

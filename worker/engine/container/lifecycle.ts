@@ -137,7 +137,11 @@ export class Lifecycle {
   async stopForShutdown(entry: ContainerEntry): Promise<void> {
     entry.cancelRestart();
     entry.starts.cancel(entry.id, 'stopped');
-    await entry.lock.run(() => this.#terminate(entry, signalNumber(stopSignalOf(entry))));
+    await entry.lock.run(async () => {
+      if (!(await this.#terminate(entry, signalNumber(stopSignalOf(entry))))) return;
+      // For the agent after the next boot: a locked manager runs none now.
+      await this.#parts.table.note(entry, { state: { ...entry.record.state, lostWith: 'host' } });
+    });
   }
 
   restart(entry: ContainerEntry, options: StopOptions = {}): Promise<void> {
