@@ -34,10 +34,6 @@ export function isCanaryVolume(text: string): boolean {
   return text.includes(CANARY_VOLUME);
 }
 
-export function isOomKill(text: string): boolean {
-  return text.startsWith(OOM_KILL);
-}
-
 /** One line, because clients print it in a table cell. Exit code -1 is a check that did not exit. */
 export function unhealthyText(check: { exitCode: number; output: string } | undefined): string {
   if (!check) return UNHEALTHY;
@@ -45,10 +41,6 @@ export function unhealthyText(check: { exitCode: number; output: string } | unde
   if (check.exitCode < 0) return `${UNHEALTHY}: ${output}`;
   const exit = `${UNHEALTHY}: health check exited with ${check.exitCode}`;
   return output ? `${exit}: ${output}` : `${exit} and no output`;
-}
-
-export function isUnhealthy(text: string): boolean {
-  return text.startsWith(UNHEALTHY);
 }
 
 /** Any text that quotes `unhealthyText` or `hookFailureText`, without the command's output. */
@@ -59,10 +51,6 @@ export function withoutCheckOutput(text: string): string {
 /** `timeoutMs` is 0 for a wait without a deadline. */
 export function listenWaitText(ports: string, timeoutMs: number): string {
   return `${LISTEN_WAIT} ${ports}${timeoutMs ? ` (timeout ${formatDuration(timeoutMs)})` : ''}`;
-}
-
-export function isListenWait(text: string): boolean {
-  return text.startsWith(LISTEN_WAIT);
 }
 
 export function listenTimeoutText(ports: string, timeoutMs: number): string {
@@ -80,10 +68,6 @@ export function seedConflictText(paths: readonly string[]): string {
   return `${SEED_CONFLICT}: both the project and a container changed ${abbreviate(paths.join(', '), SEED_PATHS_MAX)}`;
 }
 
-export function isSeedConflict(text: string): boolean {
-  return text.startsWith(SEED_CONFLICT);
-}
-
 /** `outcome` is absent for a hook that did not start. */
 export function hookFailureText(
   hook: `${HookPhase} hook ${number}`,
@@ -94,10 +78,6 @@ export function hookFailureText(
   if (!outcome) return `${hook} did not start${detail}`;
   if ('exitCode' in outcome) return `${hook} exited with ${outcome.exitCode}${detail}`;
   return `${hook} timed out after ${formatDuration(outcome.timeoutMs)}${detail}`;
-}
-
-export function isPostStartFailure(text: string): boolean {
-  return text.startsWith('post-start hook ');
 }
 
 export function healthUnknownText(cause: string): string {
@@ -115,10 +95,4 @@ export const SIDECAR_COMPLETED = 'exited with code 0';
 /** `sidecar` is empty for the main container. */
 export function sidecarText(sidecar: string, text: string): string {
   return sidecar ? `sidecar ${sidecar}: ${text}` : text;
-}
-
-/** The inverse of `sidecarText`. */
-export function splitSidecarText(whole: string): { sidecar: string; text: string } {
-  const [, sidecar = '', text = whole] = /^sidecar ([\w-]+): (.*)$/s.exec(whole) ?? [];
-  return { sidecar, text };
 }

@@ -165,6 +165,11 @@ function obstacleCause(task: Task, error: string): FailureCause {
   const isLoss = reason === TaskReason.HOST_REBOOTED || reason === TaskReason.RUNTIME_FAILED;
   if (isLoss && stateOf(task) !== TaskState.REJECTED)
     return { kind: 'task-lost', text: `was lost: ${known?.text}`, details: [error], advice };
-  const text = known ? `could not start: ${known.text}` : 'could not start';
+  // A full disk also ends tasks that have run.
+  const verb =
+    reason === TaskReason.DISK_FULL && stateOf(task) === TaskState.FAILED
+      ? 'failed'
+      : 'could not start';
+  const text = known ? `${verb}: ${known.text}` : verb;
   return { kind: 'task-rejected', text, details: [error], advice };
 }

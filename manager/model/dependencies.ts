@@ -9,11 +9,10 @@ import {
 import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
+import { consecutiveFailures, keepsFailing } from './health/failures.ts';
 import { isOwnFailure, reasonOf } from './health/reason.ts';
 import {
-  CRASH_LOOP_FAILURES,
   DEPENDENCY_WAIT_MS,
-  FAILURES_SHOWN_MS,
   NODE_REPORT_MS,
   UNPLACED_DEPENDENCY_WAIT_MS,
 } from './health/thresholds.ts';
@@ -86,7 +85,7 @@ export function dependencyWait(
   const slots = groupBy(all, (task) => slotKey(service, task));
   const coming = wanted.filter((task) => {
     const slot = slots.get(slotKey(service, task)) ?? [];
-    return !isMet(task) && !isCrashLoop(slot) && (!hasEnded(task) || mayRestart(task, slot));
+    return !isMet(task) && !isFailing(slot, task) && (!hasEnded(task) || mayRestart(task, slot));
   });
   const name = nameOf(service.spec);
   const hasNode = (task: Task) =>
@@ -121,12 +120,9 @@ function mayBeLost(tx: ReadTx, task: Task, replaced: Task, now: number): boolean
   return stateSince(task) < registeredAt && Math.abs(now - registeredAt) < NODE_REPORT_MS;
 }
 
-function isCrashLoop(slot: readonly Task[]): boolean {
-  const last = slot.filter(hasEnded).slice(-CRASH_LOOP_FAILURES);
-  const wasBrief = (task: Task) =>
-    stateSince(task) - (task.meta?.createdAt?.getTime() ?? 0) < FAILURES_SHOWN_MS;
-  return (
-    last.length === CRASH_LOOP_FAILURES &&
-    last.every((task) => isOwnFailure(task) && wasBrief(task))
-  );
+/** Failures before a reboot say nothing about the start after it. */
+function isFailing(slot: readonly Task[], current: Task): boolean {
+  const failures = consecutiveFailures(slot, current);
+  const rebootAt = failures.findLastIndex((task) => reasonOf(task) === TaskReason.HOST_REBOOTED);
+  return keepsFailing(failures.slice(rebootAt + 1));
 }

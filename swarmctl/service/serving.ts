@@ -1,5 +1,5 @@
 import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
-import { isListenTimeout, isListenWait } from '../../common/docker/task-errors.ts';
+import { taskReasonOf } from '../../common/docker/task-reason.ts';
 import { SERVING_FAULTS } from '../../common/findings.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
@@ -88,10 +88,10 @@ export function throwIfNeverListening(
   tasks: readonly TaskObject[],
 ): void {
   if (UpdateStatus?.State !== 'completed' || !tasks.some(awaitsPort)) return;
-  const failed = tasks.find(({ Status }) => isListenTimeout(Status.Err ?? ''));
+  const failed = tasks.find((task) => taskReasonOf(task) === 'listen-timeout');
   if (failed) throw new CliError(`service update failed: a task was ${failed.Status.Err}`);
 }
 
 function awaitsPort({ Status }: TaskObject): boolean {
-  return Status.State === 'starting' && isListenWait(Status.Message ?? '');
+  return taskReasonOf({ Status }) === 'awaiting-port';
 }

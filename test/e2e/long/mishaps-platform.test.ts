@@ -27,7 +27,11 @@ async function reasonsOf({ lab, name }: Subject): Promise<(string | undefined)[]
 }
 
 /** Applies `loss` twice, and checks the reason of both ends. */
-function twice(loss: (web: Subject) => Promise<unknown>, reason: string): Mishap['apply'] {
+function twice(
+  loss: (web: Subject) => Promise<unknown>,
+  reason: string,
+  cause: RegExp,
+): Mishap['apply'] {
   return async (web) => {
     for (const count of [1, 2]) {
       await loss(web);
@@ -35,6 +39,7 @@ function twice(loss: (web: Subject) => Promise<unknown>, reason: string): Mishap
         assert.equal((await reasonsOf(web)).filter((one) => one === reason).length, count),
       );
       await web.agreeOn(true);
+      assert.match((await web.swarmctl(`why ${web.name}`)).stdout, cause);
     }
   };
 }
@@ -83,13 +88,17 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: 'two power cuts, and one restart attempt',
     given: ONE_ATTEMPT,
-    apply: twice(powerCut, 'host-rebooted'),
+    apply: twice(powerCut, 'host-rebooted', /lost: the node rebooted/),
     outage: 'transient',
   },
   {
     title: 'the shim dies twice, and one restart attempt',
     given: ONE_ATTEMPT,
-    apply: twice((web) => signalShim(web, 'KILL'), 'runtime-failed'),
+    apply: twice(
+      (web) => signalShim(web, 'KILL'),
+      'runtime-failed',
+      /lost: the container runtime failed/,
+    ),
     outage: 'transient',
   },
   {
