@@ -147,7 +147,7 @@ const MISHAPS: readonly Mishap[] = [
         },
         deploy,
       };
-      const connectOnce = 'wget -T 3 -qO /index.html db; exec httpd -f -p 80 -h /';
+      const connectOnce = 'wget -qO /index.html db; exec httpd -f -p 80 -h /';
       const depends_on = { db: { condition: 'service_healthy' } };
       return stackOf(web).tryDeploy({
         services: { db, web: { ...composeService(web, connectOnce), depends_on, deploy } },
