@@ -66,13 +66,13 @@ function composeService(web: Subject, script: string): object {
   };
 }
 
-/** Runs `update` while two slow requests are in flight, and checks that both then fail. */
+/** Runs `update` during two slow requests, and checks that both fail. The proxy would repeat a GET. */
 async function cutting(
   web: Subject,
   curl: readonly string[],
   update: () => Promise<CommandResult>,
 ): Promise<CommandResult> {
-  const requests = [1, 2].map(() => web.lab.client('curl', '-sf', ...curl));
+  const requests = [1, 2].map(() => web.lab.client('curl', '-sf', '-d', 'x', ...curl));
   await converges(async () =>
     assert.equal(lines(await web.onContainer(MANAGER, 'exec', 'ls /busy')).length, 2),
   );
