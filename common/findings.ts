@@ -23,6 +23,7 @@ export type FindingKind =
   | 'task-paused'
   // Tasks that ended.
   | 'listen-timeout'
+  | 'bad-responses'
   | 'task-failed'
   | 'crash-loop'
   | 'task-rejected'

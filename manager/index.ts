@@ -163,6 +163,7 @@ export {
   type ServiceRoute,
   tlsModeOf,
 } from './model/routes/hosts.ts';
+export { isOnProbation } from './model/routes/response-check.ts';
 export { routeStatus } from './model/routes/status.ts';
 export { satisfies } from './model/satisfies.ts';
 export { startAdvice } from './model/serving.ts';
@@ -195,6 +196,12 @@ export { isStandbyOverdue, standbyAgeMs } from './model/volumes/standby.ts';
 export { lastCopyWarnings } from './nodes/last-copies.ts';
 export { oneOffStatus } from './one-off/status.ts';
 export { loadNodes } from './orchestrator/placement.ts';
+export type {
+  ProbeFailure,
+  ProbeRequest,
+  ProbeResponse,
+  SendProbe,
+} from './response-checks/probe.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export { runsOnPlatform } from './scheduler/filters/platform.ts';

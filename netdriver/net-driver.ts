@@ -322,6 +322,13 @@ export class NetDriver implements NetDriverApi {
     return this.#components.kernel.openSocket(this.#require(containerId).netns, init).fd;
   }
 
+  openProxySocket(): number {
+    const netns = this.#parts.overlays.ingress?.balancer?.sandbox.netns;
+    if (!netns) throw new SwarmError('SWM_UNAVAILABLE', 'the node has no ingress network');
+    const init = { protocol: 'tcp', address: '0.0.0.0', port: 0 } as const;
+    return this.#components.kernel.openSocket(netns, init).fd;
+  }
+
   setBackup(containerId: string, isBackup: boolean): void {
     const sandbox = this.#sandboxes.get(containerId);
     if (!sandbox || sandbox.isBackup === isBackup) return;

@@ -311,6 +311,8 @@ export interface NetDriverApi {
   listeners(containerId: string): readonly Listener[] | undefined;
   /** An unconnected socket in the container's network namespace. The caller closes the descriptor. */
   openTcpSocket(containerId: string, family: 4 | 6): number;
+  /** The same in `ingress_sbox`, from where the proxy reaches routed tasks. Throws while there is none. */
+  openProxySocket(): number;
   /** A backup gets connections only while no other task accepts them, even after `enableService`. */
   setBackup(containerId: string, isBackup: boolean): void;
   /**

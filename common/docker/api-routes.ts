@@ -19,6 +19,8 @@ export interface ApiRoute {
   readonly State: 'serving' | 'pending' | 'failing';
   /** Why it is not serving, and the remedy. */
   readonly Message: string;
+  /** It is `failing` only by the responses that clients have been getting. */
+  readonly RequestsFail?: boolean;
   /** Only with `?nodes=1`, which queries the entry nodes. `State` then reflects their answers. */
   readonly Nodes?: readonly ApiRouteNode[];
 }

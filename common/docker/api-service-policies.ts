@@ -30,6 +30,8 @@ export interface CanaryStatus {
   /** One for each judged step. */
   readonly Results: readonly CanaryComparison[];
   readonly Message: string;
+  /** `Message` says what holds the step up. */
+  readonly Waiting?: boolean;
 }
 
 export interface CanaryComparison {

@@ -218,6 +218,10 @@ export interface ServiceObject extends Versioned {
     readonly StartedAt?: string;
     readonly CompletedAt?: string;
     readonly Message?: string;
+    /** Ours: the task that halted the update. */
+    readonly FailedTaskID?: string;
+    /** Ours: the old tasks that a completed update left running. */
+    readonly KeptTasks?: number;
   };
   readonly ServiceStatus?: {
     readonly RunningTasks: number;

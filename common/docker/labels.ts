@@ -1,7 +1,9 @@
 // Who writes which `swarm.*` label. `npm run docs:api` turns the table into docs/reference/labels.md.
+
 import { SHARED_LABEL } from '../access.ts';
 import { POLICY_LABELS } from '../backups/policy-labels.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../service-policies/labels.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
@@ -56,6 +58,7 @@ const ROWS: readonly Row[] = [
   [AUTOSCALE_LABEL, 'deployer', ['service'], 'The range and targets of autoscaling'],
   [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
+  [RESPONSE_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update tolerates bad responses'],
   [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],
   [SEED_LABEL, 'deployer', ['volume'], 'The project directory that seeds the volume'],
   [POLICY_LABELS.standby, 'deployer', ['volume'], 'The interval of the standby copy'],

@@ -5,6 +5,8 @@ export type TaskReasonName =
   | 'awaiting-port'
   | 'awaiting-dependency'
   | 'finishing-requests'
+  | 'awaiting-response'
+  | 'bad-responses'
   | 'exited'
   | 'oom-killed'
   | 'unhealthy'

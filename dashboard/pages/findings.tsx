@@ -25,6 +25,7 @@ const REMEDIES: Partial<Record<FindingKind, readonly (typeof RollBack)[]>> = {
   unhealthy: [RollBack],
   'awaiting-port': [RollBack],
   'listen-timeout': [RollBack],
+  'bad-responses': [RollBack],
   'not-listening': [RollBack],
   'port-closed': [Restart],
   'task-paused': [Restart],

@@ -14,6 +14,7 @@ import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
 import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import {
   SERVICE_POLICIES_FEATURE_LEVEL,
@@ -23,6 +24,7 @@ import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
 import { isEnlarged } from '../model/networks.ts';
 import { OWNED_KINDS } from '../model/owners.ts';
+import { RESPONSES_FEATURE_LEVEL } from '../model/routes/response-check.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
 import { declaresPerNodePolicies, declaresPolicies } from '../model/volumes/declared-policies.ts';
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
@@ -126,6 +128,9 @@ export const FEATURES: readonly Feature[] = [
   ),
   feature(3, 'managers', 'service', 'a listen timeout', ({ spec }) =>
     Boolean(spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]),
+  ),
+  feature(RESPONSES_FEATURE_LEVEL, 'managers', 'service', 'a response timeout', ({ spec }) =>
+    Boolean(spec?.annotations?.labels[RESPONSE_TIMEOUT_LABEL]),
   ),
   PER_NODE_BACKUPS,
   feature(PER_NODE_FEATURE_LEVEL, 'managers', 'backupRun', 'a run for a per-node volume', (run) =>

@@ -18,7 +18,7 @@ export function routeKeysOf(change: StoreChange, tx: ReadTx): Key[] {
   const affectsAll = change.kind === 'routeConfig' || losesLastEntryNode(change, tx);
   const hosts = affectsAll
     ? [...routedHosts(tx)]
-    : [...changedHosts(change), ...refusedHosts(change)];
+    : [...changedHosts(change), ...reportedHosts(change)];
   const keys = hosts.map(hostKey);
   const isNewlyRouted =
     change.kind === 'service' && !(change.type === 'update' && change.old.spec?.routing);
@@ -31,9 +31,16 @@ export function hostKey(host: string): Key {
   return { kind: 'certificate', id: host };
 }
 
-function refusedHosts({ kind, object }: StoreChange): string[] {
-  const refused = kind === 'node' ? object.refusedRoutes?.routes : undefined;
-  return refused?.map(({ name }) => name.replace(/\/.*/, '')) ?? [];
+/** The hosts of the routes that an entry node refuses, or sees failing. */
+function reportedHosts(change: StoreChange): string[] {
+  if (change.kind !== 'node') return [];
+  const nodes = change.type === 'update' ? [change.object, change.old] : [change.object];
+  return nodes
+    .flatMap((node) => [
+      ...(node.refusedRoutes?.routes ?? []),
+      ...(node.failingRoutes?.routes ?? []),
+    ])
+    .map(({ name }) => name.replace(/\/.*/, ''));
 }
 
 function losesLastEntryNode(change: StoreChange, tx: ReadTx): boolean {

@@ -25,6 +25,7 @@ const SUSPENDED = {
   phase: Phase.STARTING,
   share: 0,
   message: 'suspended while the service runs no tasks',
+  isWaiting: false,
 };
 
 /** Feeds samples to the active canaries and commits their decisions. The orchestrator runs their tasks. */

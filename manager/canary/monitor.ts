@@ -8,11 +8,11 @@ import {
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { splitsRequests, stableReplicas, stepShare } from '../model/canary.ts';
 import { canaryObstacle } from '../model/canary-obstacle.ts';
+import { isOwnFailure } from '../model/health/reason.ts';
 import { nodeName } from '../model/node-name.ts';
 import { entryStatus } from '../model/routes/entry-status.ts';
 import { endedByItself, stateSince } from '../model/tasks.ts';
 import { PROGRESS_DEADLINE_MS } from '../model/update-config.ts';
-import { MISPLACED } from '../orchestrator/misplaced.ts';
 import type { ReadTx } from '../store/types.ts';
 import { Measurement, SILENCE_MS } from './measurement.ts';
 import { exitOf, isNodeReady, type Readiness, readinessOf } from './readiness.ts';
@@ -51,6 +51,7 @@ export class CanaryMonitor {
   #unreadySince: number | undefined;
   #unplacedSince: number | undefined;
   #hasExcusedSilence = false;
+  #hasLostTask = false;
 
   constructor({ tx, service, canary, now }: CanaryView) {
     this.id = canary.id;
@@ -62,7 +63,11 @@ export class CanaryMonitor {
 
   /** Counted as it happens, since the task history may be short. */
   noteExit(task: Task): void {
-    if (task.status?.err === MISPLACED) return;
+    if (!isOwnFailure(task)) {
+      // Its requests have failed too, through no fault of the release.
+      this.#hasLostTask ||= task.canary?.id === this.id;
+      return;
+    }
     if (!task.canary) this.#restarts.stable++;
     else if (task.canary.id === this.id) {
       this.#restarts.canary++;
@@ -79,7 +84,7 @@ export class CanaryMonitor {
     const isReady = this.#unreadySince === undefined;
     const comparison = this.measurement.compare(
       {
-        isComplete: isDue && isReady && !missing,
+        isComplete: isDue && isReady && !missing && !tasks.isUnproven,
         stable: { tasks: stableReplicas(service), restarts: this.#restarts.stable },
         canary: { tasks: tasks.wanted, restarts: this.#restarts.canary },
       },
@@ -110,8 +115,9 @@ export class CanaryMonitor {
     if (isNewPhase) this.#phase = { key, since: now };
     const hasLostNode = this.#nodeIds.some((id) => !isNodeReady(tx, id));
     const isIdle = tasks.ready === 0 && this.measurement.failedAt === undefined;
-    if (isNewPhase || hasLostNode || isIdle)
+    if (isNewPhase || hasLostNode || isIdle || this.#hasLostTask)
       this.measurement = new Measurement(service, canary, now);
+    this.#hasLostTask = false;
     this.#nodeIds = tasks.nodeIds;
 
     // Once a step runs, a lack of nodes comes from a scale-up or an outage, not from the release.
@@ -126,7 +132,7 @@ export class CanaryMonitor {
     if (tasks.dead) return `task ${tasks.dead.id} ended: ${exitOf(tasks.dead)}`;
     if (now - (this.#unplacedSince ?? now) >= NODE_TIMEOUT_MS)
       return `a new task could not be scheduled beside the old ones: ${tasks.unplaced[0]?.status?.err}`;
-    if (now - (this.#unreadySince ?? now) >= PROGRESS_DEADLINE_MS + tasks.listenTimeoutMs)
+    if (now - (this.#unreadySince ?? now) >= PROGRESS_DEADLINE_MS + tasks.startWaitMs)
       return this.#withLastExit(`the new version did not become ready: ${tasks.delay}`);
     // The volumes of the old image may become known only after the canary has started.
     return canaryObstacle(service)?.reason;
@@ -167,14 +173,15 @@ export class CanaryMonitor {
     tasks: Readiness,
     missing: string | undefined,
   ): Partial<CanaryStatus> {
-    if (this.#unreadySince !== undefined) return { message: STARTING };
+    if (this.#unreadySince !== undefined) return { message: STARTING, isWaiting: true };
     const share = effectiveShare(service, canary, tasks.wanted);
     if (canary.phase === Phase.AWAITING_PROMOTION) return { share, message: AWAITING_PROMOTION };
     const awaitsStable = tasks.stableReady === 0 && now - this.#phase.since < STABLE_TIMEOUT_MS;
     if (canary.phase === Phase.STARTING && awaitsStable)
-      return { message: 'waiting for a task of the old version' };
+      return { message: 'waiting for a task of the old version', isWaiting: true };
     const isLate = missing && this.measurement.overtimeMs(now) >= SILENCE_MS;
-    return { phase: Phase.MEASURING, share, message: isLate ? `waiting: ${missing}` : MEASURING };
+    const message = isLate ? `waiting: ${missing}` : MEASURING;
+    return { phase: Phase.MEASURING, share, message, isWaiting: Boolean(isLate) };
   }
 
   #withLastExit(reason: string): string {

@@ -1,13 +1,14 @@
-import { isCanaryVolume, isListenTimeout } from '../../common/docker/task-errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { isListening } from '../../common/net/listening.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
+import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { canaryReplicas } from '../model/canary.ts';
+import { reasonOf } from '../model/health/reason.ts';
 import { listenStatusOf } from '../model/listen-wait.ts';
 import { isDraining, isInvalid } from '../model/nodes.ts';
 import { isExhausted } from '../model/restart-policy.ts';
+import { isUnproven } from '../model/routes/response-check.ts';
 import {
   byAge,
   endedByItself,
@@ -16,7 +17,11 @@ import {
   isUnplaced,
   stateOf,
 } from '../model/tasks.ts';
+import { startWaitMs } from '../model/update-config.ts';
 import type { ReadTx } from '../store/types.ts';
+
+/** Another attempt would end in the same way. */
+const FINAL = [TaskReason.LISTEN_TIMEOUT, TaskReason.CANARY_VOLUME, TaskReason.BAD_RESPONSES];
 
 /** The state of a canary's tasks. Counts are of slots, since a drain doubles a slot's tasks. */
 export interface Readiness {
@@ -33,7 +38,9 @@ export interface Readiness {
   readonly dead: Task | undefined;
   /** What a slot that is not ready waits for. */
   readonly delay: string;
-  readonly listenTimeoutMs: number;
+  readonly startWaitMs: number;
+  /** A ready task has yet to pass its response check. */
+  readonly isUnproven: boolean;
 }
 
 export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Readiness {
@@ -53,9 +60,10 @@ export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Rea
     hasLostNode: others.some((task) => hasLostNode(tx, task)),
     dead:
       exhausted.flatMap((slot) => slot.slice(-1)).find(endedByItself) ??
-      others.find((task) => isListenTimeout(exitOf(task)) || isCanaryVolume(exitOf(task))),
+      others.find((task) => endedByItself(task) && FINAL.includes(reasonOf(task))),
     delay: delayOf(waiting[0]),
-    listenTimeoutMs: waiting[0]?.listenWait?.timeoutMs ?? 0,
+    startWaitMs: waiting[0] ? startWaitMs(waiting[0]) : 0,
+    isUnproven: ready.some(isUnproven),
   };
 }
 

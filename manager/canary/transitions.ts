@@ -40,7 +40,7 @@ export function ended(service: Service, phase: Phase, message: string, now: numb
     ...service,
     stableEndpoint: undefined,
     canaryStatus: canary
-      ? { ...canary, phase, share, message, endedAt: new Date(now) }
+      ? { ...canary, phase, share, message, isWaiting: undefined, endedAt: new Date(now) }
       : service.canaryStatus,
   };
 }
@@ -70,6 +70,7 @@ export function failed(
       ...service.updateStatus,
       state: UpdateState.PAUSED,
       message: `update paused: ${message}; the previous spec is refused: ${refusal.message}`,
+      rollbackObstacle: `the previous spec is refused: ${refusal.message}`,
     };
     return { ...service, canaryStatus: judged.canaryStatus, updateStatus };
   }
@@ -115,7 +116,14 @@ export function passed(
 /** The share stays until the step's tasks are ready. */
 export function atStep(canary: CanaryStatus, step: number, now: number): CanaryStatus {
   const stepStartedAt = new Date(now);
-  return { ...canary, step, phase: Phase.STARTING, stepStartedAt, message: STARTING };
+  return {
+    ...canary,
+    step,
+    phase: Phase.STARTING,
+    stepStartedAt,
+    message: STARTING,
+    isWaiting: true,
+  };
 }
 
 /** Docker's clients show only the update's message. */

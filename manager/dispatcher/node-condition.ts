@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock } from '../../common/async/clock.ts';
+import { boundedFailures } from '../../common/routes/failing-routes.ts';
 import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
+import { judgesResponses } from '../model/routes/response-check.ts';
 import type { ReadTx, Store } from '../store/types.ts';
 import { withDiskState } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
@@ -43,7 +45,7 @@ export function noteCondition(
   writeThrottled(components, session, 'peers', (tx, node) =>
     withUnreachablePeers(tx, node, unreachablePeers?.ids),
   );
-  writeThrottled(components, session, 'proxy', (_, node) => withProxyErrors(node, report));
+  writeThrottled(components, session, 'proxy', (tx, node) => withProxyErrors(tx, node, report));
   writeThrottled(components, session, 'mtu', (tx, node) =>
     withMtuBlackHoles(tx, node, report.mtuBlackHoles?.paths),
   );
@@ -74,12 +76,15 @@ function withConntrack(node: Node, isFull: boolean): Node | undefined {
   return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
 }
 
-function withProxyErrors(node: Node, reported: Condition): Node | undefined {
+function withProxyErrors(tx: ReadTx, node: Node, reported: Condition): Node | undefined {
   const proxyError = abbreviate(reported.proxyError ?? '', PROXY_ERROR_LENGTH_MAX) || undefined;
   const refusedRoutes = boundedRefusals(reported.refusedRoutes?.routes);
+  const failures = boundedFailures(reported.failingRoutes?.routes);
+  const failingRoutes = failures && judgesResponses(tx) ? failures : undefined;
   const isStored =
-    proxyError === node.proxyError && isDeepStrictEqual(refusedRoutes, node.refusedRoutes);
-  return isStored ? undefined : { ...node, proxyError, refusedRoutes };
+    proxyError === node.proxyError &&
+    isDeepStrictEqual([refusedRoutes, failingRoutes], [node.refusedRoutes, node.failingRoutes]);
+  return isStored ? undefined : { ...node, proxyError, refusedRoutes, failingRoutes };
 }
 
 function writeThrottled(

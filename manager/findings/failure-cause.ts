@@ -8,6 +8,7 @@ import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { serviceRef, splitRemedy } from './describe.ts';
 import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
+import { badResponsesCause } from './routes/bad-responses.ts';
 
 /** Why a task ended by itself. */
 export interface FailureCause {
@@ -115,6 +116,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       advice: awaitedPortAdvice(task, service),
     };
   }
+  if (reason === TaskReason.BAD_RESPONSES) return badResponsesCause(error, name);
   if (reason === TaskReason.UNHEALTHY) {
     return {
       kind: 'unhealthy',

@@ -1,3 +1,4 @@
+import { failedTaskIdOf, rollbackObstacleOf } from '../../common/docker/update-message.ts';
 import type { Finding } from '../../common/findings.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
@@ -11,11 +12,6 @@ import type { Condition } from './condition.ts';
 import type { Context } from './context.ts';
 import { evidenceOf, serviceRef, timestamp } from './describe.ts';
 import { failureCause } from './failure-cause.ts';
-
-/** The orchestrator records the task that halted an update only in the status message. */
-const CULPRIT = /(?:termination of|because) task (\w+)/;
-/** The end of the message, if the update paused because it could not roll back. */
-const ROLLBACK_OBSTACLE = /; ((?:there is no|the) previous spec.*)$/;
 
 export function updateFinding(context: Context, service: Service): Condition | undefined {
   const { updateStatus: status } = service;
@@ -77,6 +73,9 @@ function blame(
   service: Service,
   summary: string,
 ): Pick<Finding, 'summary' | 'details' | 'task'> | undefined {
+  const protocolFailure = service.updateStatus?.protocolCheck?.failure;
+  if (protocolFailure)
+    return { summary: `${summary}: a route has the wrong protocol`, details: [protocolFailure] };
   const culprit = culpritOf(context, service);
   if (!culprit) return undefined;
   const task = evidenceOf(context.tx, culprit);
@@ -85,21 +84,21 @@ function blame(
     ? failureCause(culprit, service)
     : { text: stalled, details: task.error ? [task.error] : [] };
   const where = task.node ? ` on ${task.node}` : '';
-  const obstacles = ROLLBACK_OBSTACLE.exec(service.updateStatus?.message ?? '')?.slice(1) ?? [];
+  const obstacles = rollbackObstacleOf(service.updateStatus) ?? [];
   return {
     summary: `${summary}: task ${task.id.slice(0, 12)} (${task.name}${where}) ${text}`,
-    details: [...details, ...obstacles],
+    details: details.concat(obstacles),
     task,
   };
 }
 
 /**
- * The task that the status message names. A completed rollback has replaced that message, and a
- * crash loop pushes the task out of the history: then the first failure of the same spec stands in.
+ * The task that the status names. A crash loop pushes it out of the history, and the completed
+ * rollback of an earlier release names none: then the first failure of the same spec stands in.
  */
 function culpritOf({ tx }: Context, service: Service): Task | undefined {
-  const { message = '', state } = service.updateStatus ?? {};
-  const named = tx.get('task', CULPRIT.exec(message)?.[1] ?? '');
+  const { state } = service.updateStatus ?? {};
+  const named = tx.get('task', failedTaskIdOf(service.updateStatus) ?? '');
   if (named) return named;
   const isPaused = state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED;
   const tasks = tx.find('task', { serviceId: service.id });

@@ -14,6 +14,7 @@ import type { Context } from './context.ts';
 import { createdAt, splitRemedy, stateName } from './describe.ts';
 import { withRelease } from './last-resort.ts';
 import { awaitedPortAdvice } from './port-advice.ts';
+import { AWAITING_RESPONSE } from './routes/bad-responses.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
 /** A task that the allocator or the scheduler has refused. */
@@ -114,6 +115,7 @@ function startPhase(task: Task): { text: string; advice: string } {
       advice: 'If this makes no progress, check that the node reaches the registry.',
     };
   }
+  if (reasonOf(task) === TaskReason.AWAITING_RESPONSE) return AWAITING_RESPONSE;
   if (state === TaskState.STARTING) {
     const spec = task.endpoint?.spec;
     const container = task.status?.container?.containerId.slice(0, 12);

@@ -9,6 +9,7 @@ import type { BackupExecutor, ClusterArchiver } from '../data/backups/executor.t
 import type { VolumeCopier } from '../data/operations/sources/move/copier.ts';
 import type { StandbyCopier } from '../data/standby/copier.ts';
 import type { GossipOpinion } from '../dispatcher/liveness.ts';
+import type { SendProbe } from '../response-checks/probe.ts';
 
 /** What the leader needs from the daemon. */
 export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {
@@ -22,6 +23,8 @@ export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {
   readonly isHostUp?: ((address: string) => Promise<boolean>) | undefined;
   /** Sends a notification; by default over HTTP. */
   readonly postWebhook?: PostWebhook | undefined;
+  /** Sends a request to a routed task over the ingress network. */
+  readonly sendProbe?: SendProbe | undefined;
   /** Multiplies the hold-down times of alerts, which are longer than a simulated run. */
   readonly alertTimeScale?: number | undefined;
 }

@@ -31,6 +31,7 @@ import { ConstraintEnforcer } from '../orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
+import { ResponseChecker } from '../response-checks/controller.ts';
 import { HistoryRecorder } from '../samples/history/recorder.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 
@@ -46,6 +47,7 @@ export const CONTROLLERS = [
   [ProtectionKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
   [CanaryController, 'canary'],
+  [ResponseChecker, 'orchestrator'],
   [Autoscaler, 'autoscaler'],
   [CronScheduler, 'cron'],
   [ConstraintEnforcer, 'constraints'],

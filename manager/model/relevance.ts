@@ -12,6 +12,7 @@ export function isRelevantTaskChange(change: StoreChange & { kind: 'task' }): bo
   const { object, old } = change;
   if (object.desiredState !== old.desiredState) return true;
   if (!isDeepStrictEqual(object.plannedMove, old.plannedMove)) return true;
+  if (object.responseCheck?.phase !== old.responseCheck?.phase) return true;
   if (isUnplaced(object) !== isUnplaced(old)) return true;
   // A task that is held at READY may be what its predecessor's shutdown waits for.
   const first = object.desiredState === TaskState.READY ? TaskState.READY : TaskState.RUNNING;

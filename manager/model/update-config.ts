@@ -1,9 +1,10 @@
 import { durationMs } from '../../common/docker/duration.ts';
-import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   UpdateConfig,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
+import { UNAVAILABLE_FACTOR } from './health/thresholds.ts';
 import { defaultOrderOf } from './update-order.ts';
 
 /** A service's disruption budget is its update config. Updates, drains and rebalances share it. */
@@ -21,6 +22,12 @@ export function configOf(service: Service): UpdateConfig {
 
 export function monitorMs(service: Service): number {
   return durationMs(configOf(service).monitor, DEFAULT_MONITOR_MS);
+}
+
+/** How long a task's own checks may keep it STARTING, on top of the progress deadline. */
+export function startWaitMs({ listenWait, responseCheck }: Task): number {
+  const heldMs = responseCheck?.holdsTraffic ? UNAVAILABLE_FACTOR * responseCheck.timeoutMs : 0;
+  return (listenWait?.timeoutMs ?? 0) + heldMs;
 }
 
 export function delayMs(service: Service): number {

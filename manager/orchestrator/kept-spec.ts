@@ -4,6 +4,7 @@ import { isDirty } from '../model/dirty.ts';
 import { reasonOf } from '../model/health/reason.ts';
 import { isJob } from '../model/modes.ts';
 import { isInvalid } from '../model/nodes.ts';
+import { isUnproven } from '../model/routes/response-check.ts';
 import { awaitsUpdate, slotKey } from '../model/slots.ts';
 import { isRunnable, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdating, monitorMs } from '../model/update-config.ts';
@@ -46,6 +47,7 @@ function isSpecProven(plan: Plan): boolean {
     task.specVersion?.index === service.specVersion?.index &&
     isRunnable(task) &&
     isRunning(task) &&
+    !isUnproven(task) &&
     plan.stateSince(task) + monitorMs(service) <= view.now;
   const isProven = proven.get(plan) ?? view.tasks.some(proves);
   proven.set(plan, isProven);

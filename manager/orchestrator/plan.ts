@@ -11,6 +11,7 @@ import { nextLogicalTime } from '../model/logical-time.ts';
 import { slotKey } from '../model/slots.ts';
 import { byAge, isRunnable, stateSince } from '../model/tasks.ts';
 import type { Store } from '../store/types.ts';
+import { responseCheckFor } from './response-check.ts';
 
 /** What one service looks like, as its reconciliation sees it. */
 export interface ServiceView {
@@ -140,6 +141,7 @@ export class Plan {
             tasks: view.allTasks ?? view.tasks,
             isMove: place.replaces !== undefined,
           }),
+      responseCheck: place.like ? undefined : responseCheckFor(service, view, !!place.standby),
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -256,6 +258,7 @@ export function newTask(
     logicalTime: number;
     endpoint: Endpoint;
     listenWait: Task['listenWait'];
+    responseCheck?: Task['responseCheck'];
     canary?: CanaryTask | undefined;
   },
 ): Task {
@@ -268,6 +271,7 @@ export function newTask(
     specVersion: (init.like ?? service).specVersion,
     endpoint: init.endpoint,
     listenWait: init.listenWait,
+    responseCheck: init.responseCheck,
     canary: init.canary,
     replaces: init.replaces,
     standby: init.standby || undefined,

@@ -1,7 +1,12 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import { UpdateConfig_UpdateOrder as Order, TaskState } from '../../proto/gen/swarm/types.ts';
+import {
+  UpdateConfig_UpdateOrder as Order,
+  TaskReason,
+  TaskState,
+} from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
+import { reasonOf } from '../model/health/reason.ts';
 import { isGlobal, isJob, targetStateOf } from '../model/modes.ts';
 import { isDown, isInvalid } from '../model/nodes.ts';
 import { mayRestart, restartOf } from '../model/restart-policy.ts';
@@ -101,7 +106,8 @@ function move(
  * tried again while the update is not halted; the old one goes on meanwhile.
  */
 function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boolean {
-  if (isUpdatePaused(plan.service)) return false;
+  // Another attempt after bad responses would fail more of the clients' requests.
+  if (isUpdatePaused(plan.service) || reasonOf(task) === TaskReason.BAD_RESPONSES) return false;
   return (
     !isBeingReplaced(plan, task) && siblings.every((sibling) => isBeingReplaced(plan, sibling))
   );

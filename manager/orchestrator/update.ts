@@ -1,20 +1,22 @@
 import type { Steps } from '../../common/async/time-slices.ts';
-import { keptTasksText } from '../../common/docker/update-message.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../proto/gen/swarm/specs.ts';
 import {
+  ResponseCheck_Phase as CheckPhase,
   UpdateConfig_FailureAction as FailureAction,
   UpdateConfig_UpdateOrder as Order,
+  TaskReason,
   TaskState,
   UpdateStatus_UpdateState as UpdateState,
-  type UpdateStatus,
 } from '../../proto/gen/swarm/types.ts';
-import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
-import { failedCanary, promotedCanary } from '../model/canary.ts';
+import { promotedCanary } from '../model/canary.ts';
 import { isDirty } from '../model/dirty.ts';
+import { isOwnFailure, reasonOf } from '../model/health/reason.ts';
+import { PLATFORM_FAILURES } from '../model/health/thresholds.ts';
 import { updateTime } from '../model/logical-time.ts';
 import { hasHostPorts } from '../model/modes.ts';
 import { isExhausted, restartOf } from '../model/restart-policy.ts';
+import { isUndecided, isUnproven } from '../model/routes/response-check.ts';
 import { moveIn } from '../model/slots.ts';
 import {
   endedByItself,
@@ -32,6 +34,7 @@ import {
   isUpdating,
   monitorMs,
   PROGRESS_DEADLINE_MS,
+  startWaitMs,
 } from '../model/update-config.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import type { Plan } from './plan.ts';
@@ -39,12 +42,15 @@ import { isBeingReplaced, placementOf } from './restart.ts';
 import { supportsStandbys } from './standby.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
+import { begin, complete, halt, taskCause } from './update-status.ts';
 
 /** What an update remembers between two looks at its service; lost with the leader, and derived again. */
 export class UpdateMemory {
   /** By task id: when it was first seen running. */
   readonly runningSince = new Map<string, number>();
   readonly failed = new Set<string>();
+  /** By slot: the new tasks that the platform ended. The task history may be too short to count them. */
+  readonly lost = new Map<string, Task[]>();
   readonly placement = new PlacementMemory();
   /** The logical time of the update. */
   #update = 0;
@@ -52,6 +58,7 @@ export class UpdateMemory {
   clear(): void {
     this.runningSince.clear();
     this.failed.clear();
+    this.lost.clear();
     this.placement.clear();
   }
 
@@ -74,18 +81,18 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     memory.clear();
     if (
       state !== UpdateState.UNKNOWN ||
-      (yield* progressOf(plan)).every(({ dirty }) => dirty.length === 0)
+      (yield* progressOf(plan, memory)).every(({ dirty }) => dirty.length === 0)
     ) {
       return;
     }
-    setStatus(plan, UpdateState.UPDATING, 'update in progress');
+    begin(plan);
   }
   memory.follow(updateTime(plan.service));
   const startsFirst =
     (configOf(plan.service).order === Order.START_FIRST || isPromotedEarly(plan)) &&
     !mustStopFirst(plan.service);
-  if (startsFirst) yield* fallBackToStopFirst(plan, starts);
-  const slots = yield* progressOf(plan);
+  if (startsFirst) yield* fallBackToStopFirst(plan, starts, memory);
+  const slots = yield* progressOf(plan, memory);
   const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
   const [next] = waiting.sort(brokenFirst);
   const exempt = yield* exemptTasks(plan, { slots, next }, memory.placement);
@@ -101,6 +108,7 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     replace(plan, starts, slot, method);
     yield;
   }
+  if (isUndecided(plan.service.updateStatus?.protocolCheck)) return;
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, slots);
 }
 
@@ -111,9 +119,9 @@ function isPromotedEarly(plan: Plan): boolean {
 }
 
 /** A new task that only fits where the old one runs would wait for ever, so the old one stops first. */
-function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
+function* fallBackToStopFirst(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   if (!plan.view.tasks.some(isUnplaced)) return;
-  for (const slot of yield* progressOf(plan)) {
+  for (const slot of yield* progressOf(plan, memory)) {
     if (!slot.created || !(yield* needsOldPlace(plan, slot))) continue;
     plan.desire(slot.created, TaskState.SHUTDOWN);
     replace(plan, starts, slot, stopFirstMethod(plan));
@@ -122,7 +130,7 @@ function* fallBackToStopFirst(plan: Plan, starts: StartTimes): Steps {
 
 /**
  * Ends what is left over in slots with several tasks. With start-first, an old task goes when the
- * new one runs (and is healthy, if it can tell); of two that are as they should be, one goes.
+ * new one runs (is healthy, and has passed its response check); of two that are as they should be, one goes.
  */
 export function* retireReplaced(plan: Plan): Steps {
   for (const key of plan.slots.keys()) {
@@ -132,13 +140,15 @@ export function* retireReplaced(plan: Plan): Steps {
     const fit = runnable.filter((task) => !isBeingReplaced(plan, task));
     const running = fit.find((task) => stateOf(task) === TaskState.RUNNING);
     for (const task of runnable) {
-      const superfluous = fit.includes(task) ? task !== (running ?? fit[0]) : running !== undefined;
+      const superfluous = fit.includes(task)
+        ? task !== (running ?? fit[0])
+        : running && !isUnproven(running);
       if (superfluous) plan.desire(task, TaskState.SHUTDOWN);
     }
   }
 }
 
-function* progressOf(plan: Plan): Steps<Progress[]> {
+function* progressOf(plan: Plan, memory: UpdateMemory): Steps<Progress[]> {
   const progress: Progress[] = [];
   for (const [key, tasks] of plan.slots) {
     yield;
@@ -146,9 +156,28 @@ function* progressOf(plan: Plan): Steps<Progress[]> {
     if (!live) continue;
     const current = tasks.some(isRunnable) ? tasks.filter(isRunnable) : tasks.slice(-1);
     const dirty = current.filter((task) => isDirtyNow(plan, task));
-    progress.push({ key, dirty, created: successorIn(plan, tasks, dirty) });
+    progress.push({
+      key,
+      dirty,
+      created: keptFailing(plan, key, memory) ?? successorIn(plan, tasks, dirty),
+    });
   }
   return progress;
+}
+
+/** The task with which the platform has failed a slot too often for another attempt to be awaited. */
+function keptFailing(plan: Plan, key: string, { lost }: UpdateMemory): Task | undefined {
+  if (!isUpdating(plan.service)) return undefined;
+  const known = lost.get(key) ?? [];
+  const isNew = (task: Task) =>
+    wasLost(task) && isOfThisUpdate(plan.service, task) && !known.some(({ id }) => id === task.id);
+  const all = [...known, ...(plan.slots.get(key) ?? []).filter(isNew)].slice(0, PLATFORM_FAILURES);
+  if (all.length > known.length) lost.set(key, all);
+  return all[PLATFORM_FAILURES - 1];
+}
+
+function wasLost(task: Task): boolean {
+  return endedByItself(task) && !isOwnFailure(task);
 }
 
 /**
@@ -156,8 +185,9 @@ function* progressOf(plan: Plan): Steps<Progress[]> {
  * spec that is wanted now, and has yet to take over.
  */
 function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]): Task | undefined {
-  const made = slot.find((task) => isOfThisUpdate(plan.service, task) && !wasCalledOff(task));
-  if (made) return made;
+  const made = slot.filter((task) => isOfThisUpdate(plan.service, task) && !wasCalledOff(task));
+  // The replacement of a task that the platform ended is watched instead, if there is one.
+  if (made.length > 0) return made.find((task) => !wasLost(task)) ?? made.at(-1);
   if (dirty.length === 0) {
     // Any write, even a scale, resumes a paused update: it must not move past the slot that it broke.
     const isRollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
@@ -189,11 +219,16 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
       if (ran === undefined) memory.runningSince.set(created.id, plan.stateSince(created));
     } else if (endedByItself(created)) {
       if (isCompletedOneShot(plan, slot, created)) continue;
-      if (ran === undefined || plan.stateSince(created) - ran <= monitor)
+      const isEarly = ran === undefined || plan.stateSince(created) - ran <= monitor;
+      if (
+        isEarly ||
+        isUndecided(created.responseCheck) ||
+        reasonOf(created) === TaskReason.BAD_RESPONSES
+      )
         memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
       const start = memory.placement.deadlineStarts.get(created.id) ?? plan.watchedSince(created);
-      const deadline = start + PROGRESS_DEADLINE_MS + (created.listenWait?.timeoutMs ?? 0);
+      const deadline = start + PROGRESS_DEADLINE_MS + startWaitMs(created);
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }
@@ -212,60 +247,22 @@ function isCompletedOneShot(plan: Plan, { key, dirty }: Progress, task: Task): b
 /** True when the update does not go on: it is paused, or has become a rollback. */
 function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): boolean {
   const { failureAction, maxFailureRatio } = configOf(plan.service);
-  const total = slots.filter(({ dirty, created }) => created || dirty.length > 0).length;
-  if (failureAction === FailureAction.CONTINUE || memory.failed.size === 0) return false;
-  if (memory.failed.size / total <= maxFailureRatio) return false;
-
-  const cause = causeOf(slots, [...memory.failed].at(-1));
-  const { updateStatus } = plan.service;
-  const obstacle = failureAction === FailureAction.ROLLBACK ? rollbackObstacle(plan) : undefined;
-  if (updateStatus?.state === UpdateState.ROLLBACK_STARTED) {
-    setStatus(plan, UpdateState.ROLLBACK_PAUSED, `rollback paused ${cause}`);
-  } else if (failureAction === FailureAction.ROLLBACK && !obstacle) {
-    rollBack(plan, `update rolled back ${cause}`);
-  } else {
-    const lacks = obstacle ? `; ${obstacle}` : '';
-    setStatus(plan, UpdateState.PAUSED, `update paused ${cause}${lacks}`);
+  if (failureAction === FailureAction.CONTINUE) return false;
+  const { state, protocolCheck } = plan.service.updateStatus ?? {};
+  if (state === UpdateState.UPDATING && protocolCheck?.phase === CheckPhase.FAILED) {
+    halt(plan, { protocolCheck, text: `due to a route's new protocol: ${protocolCheck.failure}` });
+    return true;
   }
+  const total = slots.filter(({ dirty, created }) => created || dirty.length > 0).length;
+  if (memory.failed.size === 0 || memory.failed.size / total <= maxFailureRatio) return false;
+  halt(plan, taskCause(slots, [...memory.failed].at(-1)));
   return true;
-}
-
-function causeOf(slots: readonly Progress[], taskId: string | undefined): string {
-  const task = slots.find(({ created }) => created?.id === taskId)?.created;
-  if (task && isUnplaced(task))
-    return `because task ${taskId} could not be scheduled: ${task.status?.err}`;
-  const error = task?.status?.state === TaskState.REJECTED && task.status.err;
-  return `due to failure or early termination of task ${taskId}${error ? `: ${error}` : ''}`;
-}
-
-/** Why the previous spec cannot or may not run. */
-function rollbackObstacle({ service, view }: Plan): string | undefined {
-  const { previousSpec } = service;
-  if (service.isRestart) return 'a restart has nothing to roll back';
-  if (!previousSpec) return 'there is no previous spec';
-  const removed = view.removedReferences(previousSpec);
-  if (removed.length > 0) return `the previous spec uses the removed ${removed.join(', ')}`;
-  const refusal = view.read((tx) => automaticRollbackRefusal(tx, service, previousSpec));
-  return refusal && `the previous spec is refused: ${refusal.message}`;
-}
-
-function rollBack(plan: Plan, message: string): void {
-  const { previousSpec, previousSpecVersion } = plan.service;
-  plan.changeService({
-    spec: previousSpec,
-    specVersion: previousSpecVersion,
-    previousSpec: undefined,
-    previousSpecVersion: undefined,
-    updateStatus: newStatus(plan, UpdateState.ROLLBACK_STARTED, message),
-  });
-  // The slots are looked at again with the other spec.
-  plan.wake(plan.view.now);
 }
 
 /** A slot holds its place until the new task has run, or failed, for the delay between updates. */
 function isBusy(plan: Plan, { created }: Progress, memory: UpdateMemory): boolean {
   if (!created) return false;
-  if (!hasEnded(created) && stateOf(created) < TaskState.RUNNING) {
+  if (stateOf(created) < TaskState.RUNNING || isUnproven(created)) {
     return !memory.failed.has(created.id);
   }
   const since = memory.runningSince.get(created.id) ?? plan.stateSince(created);
@@ -326,30 +323,4 @@ function isQuiet(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): 
   const until = lasts.reduce((latest, last) => Math.max(latest, last), 0);
   if (until > plan.view.now) plan.wake(until);
   return until <= plan.view.now;
-}
-
-function complete(plan: Plan, slots: readonly Progress[]): void {
-  const kept = slots.filter(({ dirty }) => dirty.some(isRunnable));
-  const suffix =
-    kept.length > 0 ? keptTasksText(kept.length, causeOf(kept, kept[0]?.created?.id)) : '';
-  const rollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
-  const canary = failedCanary(plan.service);
-  const updateStatus: UpdateStatus = {
-    ...(plan.service.updateStatus as UpdateStatus),
-    state: rollback ? UpdateState.ROLLBACK_COMPLETED : UpdateState.COMPLETED,
-    message: `${rollback ? 'rollback' : 'update'} completed${suffix}${canary ? `: ${canary.message}` : ''}`,
-    completedAt: new Date(plan.view.wallTime),
-  };
-  plan.changeService({ updateStatus });
-}
-
-function setStatus(plan: Plan, state: UpdateState, message: string): void {
-  plan.changeService({ updateStatus: newStatus(plan, state, message) });
-}
-
-function newStatus(plan: Plan, state: UpdateState, message: string): UpdateStatus {
-  const { logicalTime, service, view } = plan;
-  const begins = state === UpdateState.UPDATING || state === UpdateState.ROLLBACK_STARTED;
-  if (!begins) return { ...service.updateStatus, state, message };
-  return { state, message, startedAt: new Date(view.wallTime), logicalTime };
 }

@@ -36,6 +36,7 @@ import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
+import { withProtocolCheck } from '../response-checks/spec-write.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
@@ -132,6 +133,7 @@ export function putService(
   if (service.isRestart) service = { ...service, isRestart: undefined };
   if (stored) service = withCanary({ tx, stored, write, now, random: context.random }, service);
   if (stored) service = withWakingUpdate(tx, stored, service, now);
+  if (stored && !write.isStackRollback) service = withProtocolCheck(tx, service, now);
   service = withCurrentScaleStatus(service, stored);
   service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);

@@ -53,12 +53,13 @@ export class IngressRoutedTasks implements RoutedTasks {
       .routed(serviceId)
       .filter(({ record }) => record.routedPorts && subnetIndexOf(network, record.endpointIp) >= 0);
     return withoutStarting(entries)
-      .map(({ record }) => ({
+      .map(({ record, isDisplaced }) => ({
         taskId: record.taskId,
         address: record.endpointIp,
         ports: new Map(record.routedPorts?.map((port) => [port.targetPort, port.dialPort])),
         isReady: !record.serviceDisabled,
         ...(record.serviceStarting && { isStarting: true }),
+        ...(isDisplaced && { isDisplaced }),
         ...(record.canary && { canaryId: record.canary.id }),
       }))
       .sort((a, b) => (a.taskId < b.taskId ? -1 : 1));

@@ -3,6 +3,8 @@ import type { RoutedTasks } from './types.ts';
 
 /** The routed tasks. While gossip is incomplete, a task that it does not mention keeps its last state. */
 export class KnownTasks {
+  /** The services whose displaced tasks count as ready. */
+  readonly readmitted = new Set<string>();
   readonly #gossip: RoutedTasks;
   /** By service ID, then task ID. */
   readonly #last = new Map<string, Map<string, KnownTask>>();
@@ -20,7 +22,10 @@ export class KnownTasks {
       tasks.set(task.taskId, formerCanaryId ? { ...task, formerCanaryId } : task);
     }
     this.#last.set(serviceId, tasks);
-    return [...tasks.values()];
+    if (!this.readmitted.has(serviceId)) return [...tasks.values()];
+    return [...tasks.values()].map((task) =>
+      task.isDisplaced ? { ...task, isReady: true } : task,
+    );
   }
 
   /** Learns of a task from an enabled server of an adopted worker. */

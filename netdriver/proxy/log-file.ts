@@ -26,6 +26,8 @@ export class LogFile {
   readonly #clock: Clock;
   readonly #path: string;
   #fd: number | undefined;
+  /** Where `takeNew` goes on. */
+  #takenTo: number | undefined;
 
   constructor(clock: Clock, path: string) {
     this.#clock = clock;
@@ -52,6 +54,28 @@ export class LogFile {
   trim(): void {
     const start = retainedFrom(fstatSync(this.open()).size);
     if (start > 0) syscall('fallocate', this.open(), PUNCH_HOLE, 0, start);
+  }
+
+  /** The lines since the previous call, in chunks; at most the last `maxBytes` of them. */
+  async *takeNew(maxBytes: number): AsyncIterable<string[]> {
+    if (this.#fd === undefined) return;
+    const { size } = fstatSync(this.#fd);
+    let offset = Math.max(this.#takenTo ?? size, size - maxBytes);
+    this.#takenTo = offset;
+    if (offset >= size) return;
+    const file = await open(this.#path);
+    try {
+      while (offset < size) {
+        const chunk = await readText(file, offset, Math.min(size, offset + CHUNK_BYTES));
+        const used = chunk.lastIndexOf('\n') + 1;
+        if (used === 0) return;
+        offset += used;
+        this.#takenTo = offset;
+        yield chunk.slice(0, used - 1).split('\n');
+      }
+    } finally {
+      await file.close();
+    }
   }
 
   /** Ends when `signal` aborts or the log is closed. A slow reader skips what was trimmed. */

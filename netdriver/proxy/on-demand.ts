@@ -2,8 +2,8 @@ import { waitFor } from '../../common/async/abort.ts';
 import { Listeners } from '../../common/async/listeners.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
-import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
-import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
+import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
+import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { ProxyDirectory } from './directory.ts';
 import type { Supervisor, SupervisorComponents } from './supervisor.ts';
 import type {
@@ -74,6 +74,10 @@ export class OnDemandProxy implements EntryProxy {
     return this.#supervisor?.refusedRoutes() ?? [];
   }
 
+  failingRoutes(): readonly FailingRoute[] {
+    return this.#supervisor?.failingRoutes() ?? [];
+  }
+
   listeners(): EntryListeners | undefined {
     return this.#supervisor?.listeners();
   }
@@ -88,6 +92,10 @@ export class OnDemandProxy implements EntryProxy {
 
   async takeTraffic(): Promise<TrafficSample[] | undefined> {
     return this.#supervisor?.takeTraffic();
+  }
+
+  async takeChecked(): Promise<CheckedService[]> {
+    return this.#supervisor?.takeChecked() ?? [];
   }
 
   onHeld(listener: () => void): () => void {

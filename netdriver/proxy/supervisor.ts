@@ -6,14 +6,17 @@ import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { formatRoute } from '../../common/routes/format.ts';
-import type { EntryListeners, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
-import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
+import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
+import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
+import { Coalescer } from '../base/coalescer.ts';
 import { FILES, parseAccessLog } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
 import { KnownTasks } from './known-tasks.ts';
 import { HostListeners } from './listeners.ts';
 import { Loader } from './loader.ts';
 import { LogFile } from './log-file.ts';
+import { judgeNewLines } from './responses/log-follower.ts';
+import { ResponseWatch } from './responses/watch.ts';
 import { loadTable } from './saved-state.ts';
 import { HeldSignal } from './traffic/held-signal.ts';
 import { TrafficSampler } from './traffic/sampler.ts';
@@ -55,6 +58,11 @@ export class Supervisor {
   readonly #loader: Loader;
   readonly #sampler: TrafficSampler;
   readonly #held: HeldSignal;
+  readonly #responses: ResponseWatch;
+  readonly #judging = new Coalescer(() => {
+    this.#responses.follow(this.#loader.loaded?.backends ?? []);
+    return judgeNewLines(this.#components, this.#log, this.#responses);
+  });
   readonly #reconciling: TriggerLoop;
   /** Separate, so that a hung worker does not delay a restart. */
   readonly #collecting: TriggerLoop;
@@ -79,6 +87,7 @@ export class Supervisor {
     this.#log = new LogFile(clock, directory.path('log/access'));
     this.#sampler = new TrafficSampler({ ...shared, pool: this.#pool });
     this.#held = new HeldSignal({ clock, logger, onHeld }, `${directory.config}/${FILES.held}`);
+    this.#responses = new ResponseWatch({ ...shared, onReadmitted: (ids) => this.#refresh(ids) });
     this.#loader = new Loader({
       ...shared,
       pool: this.#pool,
@@ -95,7 +104,10 @@ export class Supervisor {
       act: () => this.#collect(),
       retryMs: COLLECT_MS,
       onFailure: (error) =>
-        logger.warn({ error: errorMessage(error) }, 'cannot remove old HAProxy processes'),
+        logger.warn(
+          { error: errorMessage(error) },
+          'cannot read the access log or remove old HAProxy processes',
+        ),
     });
   }
 
@@ -106,9 +118,7 @@ export class Supervisor {
       this.#listeners.adopt(pid, record);
     });
     this.#log.open();
-    this.#unsubscribe = this.#components.routedTasks.onChange((serviceIds) => {
-      for (const worker of this.#pool.all) worker.servers.refresh(serviceIds);
-    });
+    this.#unsubscribe = this.#components.routedTasks.onChange((ids) => this.#refresh(ids));
     try {
       this.#table = await loadTable(this.#components, this.#directory);
       if (this.#table) await this.#loader.adopt(this.#table);
@@ -136,11 +146,16 @@ export class Supervisor {
 
   setRoutes(table: RouteTable): void {
     this.#table = table;
+    this.#responses.assign(table);
     this.#reconciling.fire();
   }
 
   refusedRoutes(): RefusedRoute[] {
     return Array.from(this.#loader.loaded?.errors ?? [], ([name, error]) => ({ name, error }));
+  }
+
+  failingRoutes(): FailingRoute[] {
+    return this.#responses.failingRoutes();
   }
 
   listeners(): EntryListeners | undefined {
@@ -180,6 +195,11 @@ export class Supervisor {
     return loaded && this.#sampler.take(loaded.backends);
   }
 
+  async takeChecked(): Promise<CheckedService[]> {
+    await this.#judging.run();
+    return this.#responses.takeChecked();
+  }
+
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {
     const routes = query.routes && new Set(query.routes);
     const parse = (line: string): AccessLogEntry | undefined => {
@@ -187,6 +207,10 @@ export class Supervisor {
       return entry && (routes?.has(entry.Route) ?? true) ? entry : undefined;
     };
     return this.#log.read({ ...query, parse }, signal);
+  }
+
+  #refresh(serviceIds?: ReadonlySet<string>): void {
+    for (const worker of this.#pool.all) worker.servers.refresh(serviceIds);
   }
 
   async #reconcile(): Promise<void> {
@@ -230,7 +254,7 @@ export class Supervisor {
 
   async #collect(): Promise<void> {
     this.#log.trim();
-    await this.#pool.collect();
+    await Promise.all([this.#judging.run(), this.#pool.collect()]);
     this.#collecting.fireIn(untilNextTick(this.#components.clock, COLLECT_MS));
   }
 

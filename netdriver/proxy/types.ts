@@ -2,10 +2,11 @@ import type { ApiAccessLogEntry } from '../../common/docker/api-routes.ts';
 import type {
   EntryListeners,
   EntrySettings,
+  FailingRoute,
   RefusedRoute,
   VirtualHost,
 } from '../../proto/gen/swarm/routes.ts';
-import type { TrafficSample } from '../../proto/gen/swarm/samples.ts';
+import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 
 /** What the managers assign to an entry node. An unchanged host usually keeps its identity. */
 export interface RouteTable {
@@ -24,6 +25,8 @@ export interface RoutedTask {
   readonly isReady: boolean;
   /** It does not listen yet, and is ready only because no other task is. */
   readonly isStarting?: boolean | undefined;
+  /** It could take requests, and is not ready only because its slot has a later task. */
+  readonly isDisplaced?: boolean | undefined;
   /** The canary that it belongs to, until that is promoted. */
   readonly canaryId?: string | undefined;
 }
@@ -81,6 +84,8 @@ export interface EntryProxy {
   /** Why the node does not serve its routes, with the remedy. */
   error(): string | undefined;
   refusedRoutes(): readonly RefusedRoute[];
+  /** The routes whose requests have been failing. */
+  failingRoutes(): readonly FailingRoute[];
   /** The listener settings that HAProxy has loaded. */
   listeners(): EntryListeners | undefined;
   /** Undefined without routes. */
@@ -92,6 +97,8 @@ export interface EntryProxy {
    * Undefined if HAProxy cannot be read.
    */
   takeTraffic(): Promise<TrafficSample[] | undefined>;
+  /** The responses of the services in an update, since the previous call. */
+  takeChecked(): Promise<CheckedService[]>;
   /** A request has started to wait for a task. Returns the unsubscribe function. */
   onHeld(listener: () => void): () => void;
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry>;

@@ -8,6 +8,7 @@ import {
   forRoutes,
   isServing,
   type NameHolder,
+  type RoutedEntry,
 } from './new-connections.ts';
 
 export const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
@@ -123,7 +124,7 @@ export class NetworkRecords {
   }
 
   /** `endpoints`, and the routed-only canary tasks. */
-  routed(group: string): EndpointEntry[] {
+  routed(group: string): RoutedEntry[] {
     return forRoutes(this.lingering(group), this.#silent);
   }
 

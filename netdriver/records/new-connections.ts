@@ -46,13 +46,22 @@ export function forNewConnections(
   );
 }
 
+export interface RoutedEntry extends EndpointEntry {
+  /** It is disabled only because its slot has a later task. */
+  readonly isDisplaced?: boolean;
+}
+
 /** The backends of routes. Stable tasks on a silent node do not yield to a canary, whose share may be 0. */
 export function forRoutes(
   rows: readonly EndpointEntry[],
   silent: ReadonlySet<string>,
-): EndpointEntry[] {
+): RoutedEntry[] {
   const canaries = rows.some(isRoutedOnly) ? selectBackends(rows, silent).filter(isRoutedOnly) : [];
-  return [...forNewConnections(rows, silent), ...canaries];
+  const open = rows.filter(({ owner, record }) => isServing(record) && !silent.has(owner));
+  const able = new Set(open.map(({ record }) => record.taskId));
+  return [...forNewConnections(rows, silent), ...canaries].map((row) =>
+    row.record.serviceDisabled && able.has(row.record.taskId) ? { ...row, isDisplaced: true } : row,
+  );
 }
 
 function isRoutedOnly({ record }: EndpointEntry): boolean {
@@ -91,7 +100,7 @@ export function forNames(
 }
 
 /** Without those that start while another task of their service takes connections. */
-export function withoutStarting(rows: readonly EndpointEntry[]): EndpointEntry[] {
+export function withoutStarting<Row extends EndpointEntry>(rows: readonly Row[]): Row[] {
   const served = new Set(
     rows.filter(({ record }) => isServing(record)).map(({ record }) => record.serviceId),
   );

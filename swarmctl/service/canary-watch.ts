@@ -7,6 +7,7 @@ import {
 } from '../../common/docker/api-service-policies.ts';
 import type { ServiceObject } from '../../common/docker/api-types.ts';
 import { formatDuration } from '../../common/docker/duration.ts';
+import { isCanaryWaiting } from '../../common/docker/update-message.ts';
 import { shellWord } from '../../common/text.ts';
 import { CliError } from '../cli-error.ts';
 import { filtersQuery } from '../client.ts';
@@ -59,7 +60,7 @@ export class CanaryWatch {
     this.#printVerdicts(status, known?.Results.length ?? 0);
     const heading = this.#line(phaseText(status));
     // A step that takes longer than its interval says why.
-    const cause = status.Message.startsWith('waiting') ? [`  ${status.Message}`] : [];
+    const cause = isCanaryWaiting(status) ? [`  ${status.Message}`] : [];
     if (status.Phase === 'measuring' && cause.length === 0)
       return this.#liveLines(heading, service.ID, status);
     if (status.Phase === 'measuring' || status.Phase === 'starting') return [heading, ...cause];

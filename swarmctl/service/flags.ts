@@ -61,6 +61,7 @@ export interface CommonFlags extends HealthFlags, CronFlags, PolicyFlags {
   updateDelay?: number;
   updateFailureAction?: string;
   updateListenTimeout?: number;
+  updateResponseTimeout?: number;
   updateMaxFailureRatio?: number;
   updateMonitor?: number;
   updateOrder?: string;
@@ -148,6 +149,11 @@ export function addUpdateFlags(command: Command): Command {
   command.option(
     '--update-listen-timeout <duration>',
     'time for a new task to listen on the published ports that the old one served; 0 for no wait (default: 2m30s, more after a slow start)',
+    parseDuration,
+  );
+  command.option(
+    '--update-response-timeout <duration>',
+    'time for a new task to answer its routes as well as the old one; 0 for no check (default: 30s)',
     parseDuration,
   );
   for (const kind of ['update', 'rollback']) {

@@ -86,7 +86,7 @@ export async function waitUntilConverged(
     const nodes = await read<NodeObject[]>(context, '/nodes');
     const listedMs = performance.now() - began;
     const { Message } = service.UpdateStatus ?? {};
-    if (hasKeptTasks(Message)) throw new CliError(`service ${Message}`);
+    if (hasKeptTasks(service.UpdateStatus)) throw new CliError(`service ${Message}`);
     await throwIfPaused(context, service);
     throwIfNeverListening(service, tasks);
     if (containerSpecsOf(service.Spec).some(({ Mounts }) => Mounts?.length))

@@ -57,9 +57,10 @@ export async function applyToRoutes(
 
 function reportProblems(context: Context, routes: readonly ApiRoute[], wait: RouteWait): void {
   const unserved = routes.filter((route) => isUnserved(route, wait));
-  for (const problem of problemsOf(unserved.filter((route) => !wait.isRequired(route))))
+  // Such failures predate the command, whose update has compared the responses of both versions.
+  const failed = unserved.filter((route) => wait.isRequired(route) && !route.RequestsFail);
+  for (const problem of problemsOf(unserved.filter((route) => !failed.includes(route))))
     context.err.write(`WARNING: ${problem}\n`);
-  const failed = unserved.filter(wait.isRequired);
   if (!failed[0]) return;
   const step = failed.some(({ State }) => State === 'failing') ? 'Fix the cause' : 'Wait';
   const remedy = `${wait.outcome} ${step}, then check with "swarmctl why ${failed[0].Host}".`;

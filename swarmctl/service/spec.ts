@@ -6,9 +6,10 @@ import type {
   TaskTemplate,
   UpdateConfig,
 } from '../../common/docker/api-types.ts';
-import { formatDuration } from '../../common/docker/duration.ts';
 import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
+import { timeoutLabel } from '../../common/docker/timeout-label.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../common/docker/unready-tasks.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
 import { CliError } from '../cli-error.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
@@ -28,7 +29,7 @@ export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): Service
     ...spec,
     TaskTemplate: taskTemplate(spec.TaskTemplate, flags),
     ...compact({
-      Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags), ...listenTimeoutLabel(flags) }),
+      Labels: orUndefined({ ...spec.Labels, ...cronLabelsOf(flags), ...timeoutLabels(flags) }),
       Mode: scaledMode(spec.Mode, flags),
       UpdateConfig: update,
       RollbackConfig: rollback,
@@ -37,8 +38,11 @@ export function applyCommonFlags(spec: ServiceSpec, flags: CommonFlags): Service
   };
 }
 
-function listenTimeoutLabel({ updateListenTimeout: ns }: CommonFlags): Record<string, string> {
-  return ns === undefined ? {} : { [LISTEN_TIMEOUT_LABEL]: formatDuration(Math.ceil(ns / 1e6)) };
+function timeoutLabels(flags: CommonFlags): Record<string, string> {
+  return {
+    ...timeoutLabel(LISTEN_TIMEOUT_LABEL, flags.updateListenTimeout),
+    ...timeoutLabel(RESPONSE_TIMEOUT_LABEL, flags.updateResponseTimeout),
+  };
 }
 
 function taskTemplate(task: TaskTemplate, flags: CommonFlags): TaskTemplate {

@@ -31,6 +31,7 @@ export interface ManagerSupervisorComponents extends Pacing, DataPorts {
   readonly acceptApiTunnel?: ManagerComponents['acceptApiTunnel'];
   readonly onProposed?: ManagerComponents['onProposed'];
   readonly acmeNetwork?: ManagerComponents['acmeNetwork'];
+  readonly sendProbe?: ManagerComponents['sendProbe'];
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }
 

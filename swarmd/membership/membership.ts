@@ -16,6 +16,7 @@ import type {
   Manager,
   ManagerMode,
   SecurityConfig,
+  SendProbe,
 } from '../../manager/index.ts';
 import type { ManagerTunnels, MemberLinks, NetDriverApi } from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -73,6 +74,7 @@ export interface MembershipComponents extends Pacing {
   readonly onProposed?: ((ms: number) => void) | undefined;
   readonly dataPorts?: DataPorts;
   readonly acmeNetwork?: AcmeNetwork | undefined;
+  readonly sendProbe?: SendProbe | undefined;
 }
 
 export interface MembershipInit {
@@ -146,6 +148,7 @@ export class Membership {
         onProposed,
         ...components.dataPorts,
         acmeNetwork: components.acmeNetwork,
+        sendProbe: components.sendProbe,
         securityConfig,
       },
       { stateDir: swarmDir(init.stateDir), record: () => this.#record, keys, onChange },

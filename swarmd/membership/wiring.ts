@@ -32,6 +32,11 @@ export function createNode(
       systemInfo: () => ({ ...(context.machine as MachineInfo), ...engine.runtimeInfo() }),
       dataPorts: createDataPorts(context),
       acmeNetwork: new HttpAcmeNetwork(() => registrySettings(context.options, process.env).proxy),
+      sendProbe: async (request, signal) => {
+        const { sendProbe } = await import('./route-probe.ts');
+        const { clock } = context.base('node');
+        return sendProbe({ clock, openSocket: () => netdriver.openProxySocket() }, request, signal);
+      },
       onProposed: (ms) => metrics.proposed(ms),
     },
     { stateDir, gossipPort },

@@ -14,6 +14,8 @@ import { OneOffReaper } from '../../manager/one-off/reaper.ts';
 import { ConstraintEnforcer } from '../../manager/orchestrator/constraint-enforcer.ts';
 import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
+import { ResponseChecker } from '../../manager/response-checks/controller.ts';
+import type { SendProbe } from '../../manager/response-checks/probe.ts';
 import { SampleFeed } from '../../manager/samples/sample-feed.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
@@ -44,6 +46,8 @@ export class ControlPlane {
   dispatcher!: Dispatcher;
   broker!: LogBroker;
   samples!: SampleFeed;
+  /** What tasks answer the leader. */
+  sendProbe: SendProbe = async () => ({ status: 200 });
   #parts: Startable[] = [];
   #violation: unknown;
 
@@ -174,6 +178,11 @@ export class ControlPlane {
       runnerOf(ClaimKeeper, world),
       runnerOf(Orchestrator, world),
       runnerOf(CanaryController, { ...world, samples: this.samples }),
+      runnerOf(ResponseChecker, {
+        ...world,
+        samples: this.samples,
+        sendProbe: (request, signal) => this.sendProbe(request, signal),
+      }),
       runnerOf(Autoscaler, { ...world, samples: this.samples }),
       runnerOf(TaskReaper, world),
       runnerOf(ConstraintEnforcer, world),

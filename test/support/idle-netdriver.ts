@@ -11,5 +11,10 @@ export const idleNetdriver: AgentComponents['netdriver'] = {
   renewGrant: () => undefined,
   setStackNames: () => undefined,
   readGrantsFrom: () => undefined,
-  proxy: { setRoutes: () => undefined, error: () => undefined, refusedRoutes: () => [] },
+  proxy: {
+    setRoutes: () => undefined,
+    error: () => undefined,
+    refusedRoutes: () => [],
+    failingRoutes: () => [],
+  },
 };

@@ -33,6 +33,7 @@ export function startable(
       setRoutes: () => {},
       error: () => undefined,
       refusedRoutes: () => [],
+      failingRoutes: () => [],
       onHeld: () => () => {},
     },
     ...more,

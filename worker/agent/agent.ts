@@ -8,6 +8,7 @@ import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { isRemovedFromSwarm } from '../../common/removed-node.ts';
+import { boundedFailures } from '../../common/routes/failing-routes.ts';
 import { boundedRefusals } from '../../common/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../common/routes/route.ts';
 import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
@@ -63,7 +64,9 @@ export interface AgentComponents {
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'
-  > & { readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes'> };
+  > & {
+    readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes' | 'failingRoutes'>;
+  };
   readonly sampleSources?: SampleSources;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
@@ -446,12 +449,14 @@ export class Agent implements AgentApi {
     const { proxy } = this.#components.netdriver;
     const proxyError = proxy.error();
     const refusedRoutes = boundedRefusals(proxy.refusedRoutes());
+    const failingRoutes = boundedFailures(proxy.failingRoutes());
     return {
       conntrackFull: this.#init.isConntrackFull?.() ?? false,
       shutdown: this.#shutdown,
       ...this.#init.hostCondition?.(),
       ...(ids.length > 0 && { unreachablePeers: { ids } }),
       ...(refusedRoutes && { refusedRoutes }),
+      ...(failingRoutes && { failingRoutes }),
       ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),
     };
   }

@@ -14,6 +14,7 @@ import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
 import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
 import { invalid } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../../../common/routes/response-timeout.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import {
   type ConfigReference,
@@ -79,7 +80,12 @@ export function* containerWarnings(spec: ContainerSpec): Iterable<string> {
   if (!disable && Object.values(label).some(Boolean)) {
     yield 'SELinuxContext is ignored: nodes set no SELinux labels';
   }
-  for (const key of [CRON_LABELS.schedule, REBALANCE_LABEL, LISTEN_TIMEOUT_LABEL]) {
+  for (const key of [
+    CRON_LABELS.schedule,
+    REBALANCE_LABEL,
+    LISTEN_TIMEOUT_LABEL,
+    RESPONSE_TIMEOUT_LABEL,
+  ]) {
     if (spec.labels[key] === undefined) continue;
     yield `The container label ${key} is ignored: set it as a service label (deploy.labels in a stack file)`;
   }

@@ -1,8 +1,10 @@
 import { checkAlias } from '../../../common/docker/container-names.ts';
 import { checkListenTimeout, LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
+import { checkTimeout } from '../../../common/docker/timeout-label.ts';
 import { invalid } from '../../../common/errors.ts';
 import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
+import { RESPONSE_TIMEOUT } from '../../../common/routes/response-timeout.ts';
 import {
   type EndpointSpec,
   EndpointSpec_ResolutionMode,
@@ -51,6 +53,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
   const rebalance = spec.annotations?.labels[REBALANCE_LABEL];
   yield* attempt(checkRebalanceLabel, rebalance, spec.mode?.$case === 'replicated');
   yield* attempt(checkListenTimeout, spec.annotations?.labels[LISTEN_TIMEOUT_LABEL]);
+  yield* attempt(checkTimeout, RESPONSE_TIMEOUT, spec.annotations?.labels[RESPONSE_TIMEOUT.key]);
   yield* endpointViolations(spec.endpoint);
   yield* networkTargetViolations(spec);
   yield* networkModeViolations(spec);

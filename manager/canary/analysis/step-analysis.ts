@@ -1,4 +1,3 @@
-import { quantileMs } from '../../../common/samples/latency.ts';
 import { plural } from '../../../common/text.ts';
 import {
   type CanaryComparison,
@@ -7,8 +6,16 @@ import {
 } from '../../../proto/gen/swarm/canary.ts';
 import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
 import { BaselineCheck } from './baseline-check.ts';
-import { addCounts, type Counts, errorRate, noCounts, type Versions } from './counts.ts';
-import { describeErrors, describeLatency, failedRequests } from './reasons.ts';
+import {
+  addCounts,
+  type Counts,
+  errorRate,
+  findsNothing,
+  latencyMs,
+  noCounts,
+  type Versions,
+} from './counts.ts';
+import { describeErrors, describeLatency, describeNotFound, failedRequests } from './reasons.ts';
 import { restartFailure, type TaskCounts } from './restarts.ts';
 import { TrafficComparison } from './traffic-comparison.ts';
 import { Unanswered } from './unanswered.ts';
@@ -56,7 +63,7 @@ export class StepAnalysis {
     const { canaryId, share } = this.#init;
     const { stable } = sample;
     const canary = sample.canaryId === canaryId ? sample.canary : undefined;
-    addCounts(this.#totals.stable, stable);
+    addCounts(this.#totals.stable, stable, 'stable');
     addCounts(this.#totals.canary, canary);
     // At any share, the control group is missing for as long as the old version has no requests.
     if (share < 100 && stable?.requests) this.#baseline = new BaselineCheck(this.#init.previous);
@@ -102,6 +109,8 @@ export class StepAnalysis {
 
   #trafficFailure(isComplete: boolean): string | undefined {
     if (this.#traffic.hasMoreErrors(isComplete)) return describeErrors(this.#totals);
+    if (findsNothing(this.#totals) && this.#traffic.hasMoreNotFound(isComplete))
+      return describeNotFound(this.#totals);
     const slowBucket = this.#traffic.slowBucket(isComplete);
     if (slowBucket !== undefined) return describeLatency(this.#totals, slowBucket);
     if (!this.#baseline.hasMoreErrors(isComplete)) return undefined;
@@ -137,16 +146,14 @@ export class StepAnalysis {
   }
 }
 
-function figures(
-  { requests, errors, latency }: Counts,
-  { tasks, restarts }: TaskCounts,
-): VersionFigures {
+function figures(counts: Counts, { tasks, restarts }: TaskCounts): VersionFigures {
+  const { requests, errors } = counts;
   return {
     tasks,
     restarts,
     requests,
     errors,
-    medianMs: quantileMs(latency, 0.5),
-    p95Ms: quantileMs(latency, 0.95),
+    medianMs: latencyMs(counts, 0.5),
+    p95Ms: latencyMs(counts, 0.95),
   };
 }

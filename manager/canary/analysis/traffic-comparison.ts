@@ -1,4 +1,4 @@
-import { LATENCY_BOUNDS_MS } from '../../../common/samples/latency.ts';
+import { FINE_BOUNDS_MS } from '../../../common/samples/latency.ts';
 import type { RequestCounts } from '../../../proto/gen/swarm/samples.ts';
 import { addCounts, type Counts, countFrom, errorRate, noCounts, type Versions } from './counts.ts';
 import { StratifiedTest } from './stratified-test.ts';
@@ -29,10 +29,10 @@ const MAX_WARM_UP_MS = 6000;
 const STRATUM_REQUESTS = 20;
 const STRATUM_MS = 10_000;
 
-/** Per bucket bound, the first slow bucket of each version. The canary's includes the tolerance. */
-const CUTOFFS: readonly Versions<number>[] = LATENCY_BOUNDS_MS.flatMap((boundMs, bucket) => {
+/** Per fine bucket bound, the first slow bucket of each version. The canary's includes the tolerance. */
+const CUTOFFS: readonly Versions<number>[] = FINE_BOUNDS_MS.flatMap((boundMs, bucket) => {
   const toleratedMs = Math.max(boundMs * TOLERATED_LATENCY_FACTOR, boundMs + TOLERATED_LATENCY_MS);
-  const tolerated = LATENCY_BOUNDS_MS.findIndex((ms) => ms >= toleratedMs);
+  const tolerated = FINE_BOUNDS_MS.findIndex((ms) => ms >= toleratedMs);
   return tolerated < 0 ? [] : [{ stable: bucket + 1, canary: tolerated + 1 }];
 });
 
@@ -41,6 +41,7 @@ export class TrafficComparison {
   readonly #warmUpMs: number;
   readonly #strata = new Map<string, Stratum>();
   readonly #errors = new StratifiedTest({ oddsRatio: TOLERATED_ERROR_ODDS_RATIO, alpha: ALPHA });
+  readonly #notFound = new StratifiedTest({ oddsRatio: TOLERATED_ERROR_ODDS_RATIO, alpha: ALPHA });
   readonly #latency = CUTOFFS.map((cutoff) => ({
     cutoff,
     // The Bonferroni correction.
@@ -66,7 +67,7 @@ export class TrafficComparison {
       openedMs: elapsedMs,
     };
     this.#strata.set(nodeId, stratum);
-    addCounts(stratum.stable, sample.stable);
+    addCounts(stratum.stable, sample.stable, 'stable');
     addCounts(stratum.canary, sample.canary);
     const requests = stratum.stable.requests + stratum.canary.requests;
     if (requests >= STRATUM_REQUESTS) this.#close(nodeId, stratum, elapsedMs);
@@ -83,6 +84,10 @@ export class TrafficComparison {
     return (
       this.#errors.effect().overall >= SEVERE_ERRORS || exceeds(this.#errors, ERRORS, isComplete)
     );
+  }
+
+  hasMoreNotFound(isComplete: boolean): boolean {
+    return exceeds(this.#notFound, ERRORS, isComplete);
   }
 
   /** The highest bucket that too many of the canary's requests reached, if any. */
@@ -103,6 +108,8 @@ export class TrafficComparison {
     this.#compared.canary += canary.requests;
     const failed = ({ errors, requests }: Counts) => ({ hits: errors, total: requests });
     this.#errors.add({ stable: failed(stable), canary: failed(canary) }, elapsedMs);
+    const missed = ({ notFound, requests }: Counts) => ({ hits: notFound, total: requests });
+    this.#notFound.add({ stable: missed(stable), canary: missed(canary) }, elapsedMs);
     if (stratum.openedMs >= this.#warmUpMs) this.#addLatency(stratum, elapsedMs);
   }
 

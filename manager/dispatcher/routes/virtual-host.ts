@@ -16,6 +16,7 @@ import {
   type ServiceRoute,
   tlsModeOf,
 } from '../../model/routes/hosts.ts';
+import { reportsResponses } from '../../model/routes/response-check.ts';
 import { certificateIn } from '../../model/routes/secret-certificate.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -36,6 +37,7 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
       previousPort: claimOf({ route, service }).previousPort,
       htpasswd: textOf(route.basicAuth && tx.get('secret', route.basicAuth.id)),
       ...(route.redirect ? {} : policiesOf(service)),
+      ...(!route.redirect && reportsResponses(service) && { isChecked: true }),
     })),
   };
 }

@@ -2,7 +2,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { SAMPLE_REPORT_LIMITS as LIMITS } from '../../../common/limits/sample-reports.ts';
 import { isCanaryId } from '../../../common/samples/canary-id.ts';
-import { LATENCY_BOUNDS_MS } from '../../../common/samples/latency.ts';
+import { FINE_BOUNDS_MS, LATENCY_BOUNDS_MS } from '../../../common/samples/latency.ts';
 import type {
   RequestCounts,
   SampleReport,
@@ -43,14 +43,18 @@ export function validReport(
     coversTraffic: isEntry && report.coversTraffic,
     traffic: isEntry ? report.traffic.filter(isRouted).map(withBoundedErrors) : [],
     tasks: report.tasks.filter(isOwn),
+    ...(isEntry && report.checked && { checked: report.checked }),
   };
 }
 
-function checkReport({ durationMs, tasks, traffic }: SampleReport): void {
+function checkReport({ durationMs, tasks, traffic, checked }: SampleReport): void {
   if (durationMs === 0) throw invalid('its duration is 0');
   checkAmount(LIMITS.duration, 'duration', durationMs / 1000);
   checkLimit(LIMITS.tasks, 'tasks', tasks.length);
   checkLimit(LIMITS.services, 'traffic', traffic.length);
+  const services = checked?.services ?? [];
+  checkLimit(LIMITS.services, 'checked', services.length);
+  checkLimit(LIMITS.tasks, 'checked', services.flatMap((service) => service.tasks).length);
   checkDistinct(
     'task',
     tasks.map(({ taskId }) => taskId),
@@ -67,8 +71,15 @@ function checkTraffic(sample: TrafficSample): void {
   for (const field of ['concurrency', 'open', 'held'] as const)
     checkAmount(LIMITS.concurrency, field, sample[field]);
   if (sample.canaryId && !isCanaryId(sample.canaryId)) throw invalid('a canary ID is malformed');
-  const buckets = Math.max(sample.stable?.latency.length ?? 0, sample.canary?.latency.length ?? 0);
-  if (buckets > LATENCY_BOUNDS_MS.length + 1) throw invalid('a histogram has too many buckets');
+  if ([sample.stable, sample.canary].some(hasExcessBuckets))
+    throw invalid('a histogram has too many buckets');
+}
+
+function hasExcessBuckets(counts: RequestCounts | undefined): boolean {
+  return (
+    (counts?.latency.length ?? 0) > LATENCY_BOUNDS_MS.length + 1 ||
+    (counts?.fineLatency?.counts.length ?? 0) > FINE_BOUNDS_MS.length + 1
+  );
 }
 
 /** `checkLimit` also refuses NaN. */

@@ -4,7 +4,6 @@ import type { ApiRoute } from '../../../common/docker/api-routes.ts';
 import type { Finding, ObjectRef } from '../../../common/findings.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { routeName } from '../../../common/routes/route.ts';
-import { plural, shellWord } from '../../../common/text.ts';
 import { isSleeping } from '../../model/autoscale.ts';
 import { backendsOf } from '../../model/routes/backends.ts';
 import { certificateStatus } from '../../model/routes/certificate-status.ts';
@@ -23,6 +22,7 @@ import { redirectLoop } from './redirect-loop.ts';
 import { addRouteAdvice } from './resolve-host.ts';
 import {
   entryFindings,
+  errorsFinding,
   faultFinding,
   hostCertificateFinding,
   refusalFinding,
@@ -82,9 +82,11 @@ export function routeCheck(context: Context, facts: HostFacts, live: readonly Ap
     if (loop) return faultFinding('redirect-loop', object, loop);
     const reported = live.find(({ Name }) => Name === routeName(target.route));
     const refusal = refusalFinding(context.tx, facts.entry, target.route, object);
-    if (refusal || !reported) return refusal ?? [];
     return (
-      liveFinding(context, facts, target, reported) ?? errorsFinding(object, target, reported) ?? []
+      refusal ??
+      (reported && liveFinding(context, facts, target, reported)) ??
+      errorsFinding(context.tx, facts.entry, target, object) ??
+      []
     );
   });
   return { summary: listOf(selected, routeText), findings };
@@ -111,29 +113,6 @@ function liveFinding(
     summary: `route ${Name} ${State === 'serving' ? 'could not be checked' : 'is not served'} on ${names(failed)}`,
     details: causes.map(([error, nodes]) => `${names(nodes)}: ${error}`),
     advice: `If this lasts, run "swarmctl network doctor", and read the log of swarmd on ${failed[0].NodeName}.`,
-  };
-}
-
-/** A task with the wrong protocol passes every other check. */
-function errorsFinding(
-  object: ObjectRef,
-  { route, service }: ServiceRoute,
-  { Name, State, Nodes = [] }: ApiRoute,
-): Finding | undefined {
-  const count = (status: string) =>
-    Nodes.reduce((sum, { Responses }) => sum + (Responses[status] ?? 0), 0);
-  const errors = count('5xx');
-  // A redirect to HTTPS or a 401 from the proxy may precede each failed request.
-  const hasWorked =
-    count('1xx') + count('2xx') > 0 || Math.max(count('3xx'), count('4xx')) > errors;
-  if (State !== 'serving' || route.redirect || errors === 0 || hasWorked) return undefined;
-  return {
-    kind: 'route-errors',
-    severity: 'warning',
-    object,
-    summary: `route ${Name} has answered ${plural(errors, 'request')} with 5xx, and none with 2xx`,
-    details: [],
-    advice: `If new requests fail too, check that port ${route.port} speaks ${route.h2c ? 'HTTP/2' : 'HTTP/1.1'} without TLS, or change the route's protocol. See "swarmctl route logs ${shellWord(Name)}" and "swarmctl service logs ${nameOf(service.spec)}".`,
   };
 }
 

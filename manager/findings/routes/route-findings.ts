@@ -1,4 +1,5 @@
 // What the store says against routes, as findings of a service, a node or a host.
+
 import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
 import type { Finding, FindingKind, ObjectRef } from '../../../common/findings.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
@@ -15,7 +16,8 @@ import {
   refusalFault,
 } from '../../model/routes/entry-status.ts';
 import type { RouteFault } from '../../model/routes/fault.ts';
-import { routesOf } from '../../model/routes/hosts.ts';
+import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { requestFailures } from '../../model/routes/request-failures.ts';
 import { certificateFault } from '../../model/routes/status.ts';
 import type { Serving } from '../../model/serving.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -43,6 +45,7 @@ export function routeFindings({ tx, now }: Context, service: Service, serving: S
     ...certificates.flatMap((certificate) => hostCertificateFinding(tx, certificate, object) ?? []),
     ...routes.flatMap((route) => refusalFinding(tx, entry, route, object) ?? []),
     ...unready,
+    ...routes.flatMap((route) => errorsFinding(tx, entry, { route, service }, object) ?? []),
   ];
 }
 
@@ -69,6 +72,19 @@ export function refusalFinding(
 ): Finding | undefined {
   const fault = refusalFault(tx, entry, route);
   return fault && faultFinding('route-not-loaded', object, fault, `route ${routeName(route)}: `);
+}
+
+export function errorsFinding(
+  tx: ReadTx,
+  entry: EntryStatus,
+  target: ServiceRoute,
+  object: ObjectRef,
+): Finding | undefined {
+  const failures = requestFailures(tx, entry, target);
+  if (!failures) return undefined;
+  const prefix = `route ${routeName(target.route)}: `;
+  const { serving: _, ...finding } = faultFinding('route-errors', object, failures, prefix);
+  return failures.isDown ? { ...finding, serving: false } : { ...finding, severity: 'warning' };
 }
 
 export function entryNodeFinding(tx: ReadTx, node: Node): Finding | undefined {

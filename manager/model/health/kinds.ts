@@ -45,6 +45,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'task-paused': spec,
 
   'listen-timeout': application,
+  'bad-responses': application,
   'task-failed': application,
   'crash-loop': application,
   'task-rejected': spec,

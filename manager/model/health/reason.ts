@@ -14,6 +14,8 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.AWAITING_PORT]: 'application',
   [TaskReason.AWAITING_DEPENDENCY]: 'platform',
   [TaskReason.FINISHING_REQUESTS]: 'application',
+  [TaskReason.AWAITING_RESPONSE]: 'application',
+  [TaskReason.BAD_RESPONSES]: 'application',
   [TaskReason.EXITED]: 'application',
   [TaskReason.OOM_KILLED]: 'application',
   [TaskReason.UNHEALTHY]: 'application',

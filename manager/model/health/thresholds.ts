@@ -41,3 +41,12 @@ export const NODE_LOST_MS = 5 * 60_000;
 /** Above the default threshold of image garbage collection, which may free the space first. */
 export const DISK_FULL_PERCENT = 90;
 export const DISK_RECOVERED_PERCENT = 85;
+
+/** How long a new task may answer its routes worse than the old version, unless its service says otherwise. */
+export const RESPONSE_TIMEOUT_MS = 30_000;
+/** A task gets so many times as long if it may be starting, or if no old task can tell whether a database is down. */
+export const UNAVAILABLE_FACTOR = 4;
+/** Clients' requests pass a release after this time, or after twice as long if they are few. They fail none before that. */
+export const TRIAL_MS = 5_000;
+/** So many new tasks of one slot that the platform ends or rejects halt an update. */
+export const PLATFORM_FAILURES = 3;

@@ -1,5 +1,6 @@
 // Whether a route serves, according to the store. Updates and rollouts never ask: replacing tasks
 // cures neither a certificate nor an entry node.
+
 import type { ApiCertificate, ApiRoute } from '../../../common/docker/api-routes.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -12,6 +13,7 @@ import { certificateStatus } from './certificate-status.ts';
 import { type EntryStatus, entryStatus, refusalFault } from './entry-status.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
 import type { ServiceRoute } from './hosts.ts';
+import { requestFailures } from './request-failures.ts';
 
 /** For many routes, pass one `entry`: computing it visits every node. */
 export function routeStatus(
@@ -19,7 +21,7 @@ export function routeStatus(
   target: ServiceRoute,
   now: Date,
   entry: EntryStatus = entryStatus(tx),
-): Pick<ApiRoute, 'State' | 'Message' | 'ReadyTasks'> {
+): Pick<ApiRoute, 'State' | 'Message' | 'ReadyTasks' | 'RequestsFail'> {
   const { route, service } = target;
   const certificate = route.tls === 'off' ? undefined : certificateStatus(tx, route.host, now);
   const backends = backendsOf(tx, target, servingOf(tx, service), now.getTime());
@@ -29,12 +31,20 @@ export function routeStatus(
     refusalFault(tx, entry, route),
     backends.fault,
   ];
-  const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean);
-  const note = route.redirect ? '' : trafficNote(service);
+  const failures = requestFailures(tx, entry, target);
+  const outage = failures?.isDown ? failures : undefined;
+  const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean) ?? outage;
+  const note = route.redirect ? '' : (failures?.problem ?? trafficNote(service));
   if (!fault) return { State: 'serving', Message: note, ReadyTasks: backends.ready };
   const { isPending, problem, advice } = fault;
   const Message = advice ? `${problem.replace(/\.$/, '')}. ${advice}` : problem;
-  return { State: isPending ? 'pending' : 'failing', Message, ReadyTasks: backends.ready };
+  const State = isPending ? 'pending' : 'failing';
+  return {
+    State,
+    Message,
+    ReadyTasks: backends.ready,
+    ...(fault === outage && { RequestsFail: true }),
+  };
 }
 
 function trafficNote(service: Service): string {

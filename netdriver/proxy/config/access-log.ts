@@ -1,14 +1,58 @@
+import { GRPC_UNIMPLEMENTED } from '../../../common/routes/grpc-status.ts';
 import type { AccessLogEntry } from '../types.ts';
+import { SELF_REDIRECT } from './disguised-errors.ts';
 import { parseServerName } from './servers.ts';
 
 /** The client's text is in hexadecimal, and truncated so that a line fits HAProxy's 1,024 bytes. */
 export const LOG_FORMAT =
-  'access %Ts%ms %b %s %ST %B %Ta %[var(txn.client)] %[var(txn.request),bytes(0,380),hex]';
+  'access %Ts%ms %b %s %ST %B %Ta %[var(txn.client)] %[var(txn.request),bytes(0,380),hex] %ts %[var(txn.error)] %[var(txn.grpc)]';
 
 /** Saves the request before any rule rewrites it. */
 export const LOG_RULE = `http-request set-var(txn.request) 'method,concat(" ",txn.host),concat(" ",txn.path)'`;
 
-const LINE = /(?:^|[ >])access (\d{1,15}) (\S+) (\S+) (-?\d+) (\d+) (-?\d+) (\S+) ([0-9A-F]+)\s*$/;
+/** Workers that a release before 0.4.0 started omit the last three fields. */
+const LINE =
+  /(?:^|[ >])access (\d{1,15}) (\S+) (\S+) (-?\d+) (\d+) (-?\d+) (\S+) ([0-9A-F]+)(?: (\S+) (\S+) (\S+))?\s*$/;
+
+/** A client that gives up later than this, without a response, has met a task that hangs. */
+const HANG_MS = 3_000;
+export const NO_RESPONSE = 'no response';
+
+/** What a client got. */
+export interface Outcome {
+  readonly backend: string;
+  readonly server: string;
+  readonly client: string;
+  /** `METHOD HOST PATH`, in hexadecimal. */
+  readonly request: string;
+  /** `refused` is the client's fault, or a decision of the application. */
+  readonly kind: 'served' | 'failed' | 'not-found' | 'refused';
+  /** Follows "answered with". */
+  readonly response: string;
+}
+
+export function parseOutcome(line: string): Outcome | undefined {
+  const match = LINE.exec(line);
+  if (!match) return undefined;
+  const [, , backend = '', server = '', status = '', , duration, client = '', request = ''] = match;
+  const [termination, error = '-', grpc] = [match[9], match[10], match[11]];
+  let kind = kindOf(Number(status), Number(grpc));
+  let response = status;
+  if (error !== '-') {
+    kind = 'failed';
+    response = error === SELF_REDIRECT ? 'a redirect to itself' : `gRPC status ${error}`;
+  } else if (termination === 'CH') {
+    kind = Number(duration) >= HANG_MS ? 'failed' : 'refused';
+    response = NO_RESPONSE;
+  }
+  return { backend, server, client, request, kind, response };
+}
+
+function kindOf(status: number, grpcStatus: number): Outcome['kind'] {
+  if (status >= 500) return 'failed';
+  if (status === 404 || grpcStatus === GRPC_UNIMPLEMENTED) return 'not-found';
+  return status >= 100 && status < 400 ? 'served' : 'refused';
+}
 
 /** Undefined for HAProxy's other messages, and for connections without a valid request. */
 export function parseAccessLog(

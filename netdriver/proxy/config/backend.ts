@@ -2,6 +2,7 @@ import type { Route } from '../../../common/routes/route.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { basicAuthRules } from './basic-auth.ts';
 import { companionName, hasFallback } from './companions.ts';
+import { disguisedErrorRules } from './disguised-errors.ts';
 import { fallbackRules, holdTimeoutRule } from './fallback.ts';
 import { prefixRules } from './matching.ts';
 import { maxBodyRules } from './max-body.ts';
@@ -101,6 +102,7 @@ function proxyRules(
     ...maxBodyRules(route.maxBodyBytes, version),
     ...when(route.stickyCookie, ...stickyRules(name, route, hasFallback(source))),
     ...when(route.stickyCookie && role === 'canary', cookieTagRule(route.stickyCookie)),
+    ...disguisedErrorRules(route),
     ...(source.isSampled ? samplingRules(source) : []),
   ];
 }

@@ -6,6 +6,7 @@ import {
 } from '../../../proto/gen/swarm/routes.ts';
 import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
 import { hasFallback } from './companions.ts';
+import { TARGET_RULE } from './disguised-errors.ts';
 import { FALLBACK_ADDRESS_RULES, FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
 import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
 import { matchingRules } from './matching.ts';
@@ -39,6 +40,7 @@ export function frontendSections(
     `http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.) if { req.fhdr(host) -m reg '^[A-Za-z0-9_.-]{1,254}(:[0-9]{0,5})?$' }`,
     'http-request set-var(txn.path) path',
     LOG_RULE,
+    TARGET_RULE,
     `${respond(400)} unless { path -m beg / }`,
     ...challengeRules(settings.acmeThumbprint, directory),
     ...httpsPortRules(listeners),

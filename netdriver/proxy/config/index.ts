@@ -1,4 +1,4 @@
-export { parseAccessLog } from './access-log.ts';
+export { NO_RESPONSE, type Outcome, parseAccessLog, parseOutcome } from './access-log.ts';
 export {
   addCertificate,
   addServer,

@@ -1,6 +1,7 @@
-import { LATENCY_BOUNDS_MS } from '../../../common/samples/latency.ts';
+import { FINE_BOUNDS_MS, fineBucketOf } from '../../../common/samples/latency.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { VIA_FALLBACK } from './companions.ts';
+import { IS_DISGUISED_ERROR, IS_NOT_FOUND } from './disguised-errors.ts';
 import { IS_FORCED, IS_SPLIT } from './split.ts';
 import { section, when } from './syntax.ts';
 
@@ -18,15 +19,15 @@ export const SAMPLING_TABLES = [
   // Started, open, answered and failed. An entry that expires and returns between two reads hides
   // a request, so the expiry is long and no common period.
   table(TABLES.requests, '431m', 'conn_cnt,conn_cur,gpc0,gpc1'),
-  // The number of responses in a bucket, and the sum of their milliseconds.
-  table(TABLES.latencies, '47s', 'conn_cnt,gpt0'),
+  // The number of responses in a bucket, the sum of their milliseconds, and those with 404.
+  table(TABLES.latencies, '47s', 'conn_cnt,gpt0,gpc0'),
   table(TABLES.holds, '10s', 'conn_cur'),
 ];
 
 /** From milliseconds to a bucket; the first match wins. */
 export const BUCKET_LINES = [
-  ...LATENCY_BOUNDS_MS.map((bound, bucket) => `:${bound - 1} ${bucket}`),
-  `0: ${LATENCY_BOUNDS_MS.length}`,
+  ...FINE_BOUNDS_MS.map((bound, bucket) => `:${bound - 1} ${bucket}`),
+  `0: ${FINE_BOUNDS_MS.length}`,
 ];
 
 export interface SampleKey {
@@ -34,23 +35,24 @@ export interface SampleKey {
   /** Empty if the route was not split. */
   readonly canaryId: string;
   readonly version: 'stable' | 'canary' | 'forced';
-  /** Only in the table of latencies. */
+  /** Of `FINE_BOUNDS_MS`. Only in the table of latencies. */
   readonly bucket: number;
 }
 
 export function parseSampleKey(key: string): SampleKey {
-  const [serviceId = '', canaryId = '', version, , bucket] = key.split('/');
+  const [serviceId = '', canaryId = '', version, , bucket = 0, scale] = key.split('/');
   return {
     serviceId,
     canaryId,
     version: version === 'canary' || version === 'forced' ? version : 'stable',
-    bucket: Number(bucket ?? 0),
+    // A worker that an earlier release started counts in the wider buckets.
+    bucket: scale ? Number(bucket) : fineBucketOf(Number(bucket)),
   };
 }
 
 /** The last rules of a backend, so that refused requests do not count. `$BUCKETS` is the path of the bucket map. */
 export function samplingRules({ serviceId, canaryHeader }: HostRoute): string[] {
-  const isSound = '{ status lt 500 }';
+  const isSound = `{ status lt 500 } !${IS_DISGUISED_ERROR}`;
   const hasFailedOver = `${IS_SPLIT} ${VIA_FALLBACK}`;
   return [
     ...when(
@@ -67,11 +69,12 @@ export function samplingRules({ serviceId, canaryHeader }: HostRoute): string[] 
     'http-response set-var(res.ms) date(0,ms),sub(txn.sampled_at)',
     'http-response set-var(res.bucket) "var(res.ms),map_int($BUCKETS)"',
     // A basic-auth login has taken sc1, and goes without a latency.
-    `http-response track-sc1 var(txn.sample),concat(/,res.bucket) table ${TABLES.latencies} unless { status 101 }`,
+    `http-response track-sc1 var(txn.sample),concat(/,res.bucket,/fine) table ${TABLES.latencies} unless { status 101 }`,
     'http-response sc-set-gpt0(1) sc1_get_gpt0,add(res.ms)',
-    `http-response sc-inc-gpc0(2) unless !${isSound} || ${hasFailedOver}`,
+    `http-response sc-inc-gpc0(1) if ${IS_NOT_FOUND}`,
+    `http-response sc-inc-gpc0(2) unless { status ge 500 } || ${IS_DISGUISED_ERROR} || ${hasFailedOver}`,
     ...when(canaryHeader, `http-response sc-inc-gpc1(2) if ${isSound} ${hasFailedOver}`),
     // Only these rules also see HAProxy's own errors, and before 2.8 they have no sc-inc-gpc1.
-    'http-after-response set-var(txn.failures) sc2_inc_gpc1 if { status ge 500 }',
+    `http-after-response set-var(txn.failures) sc2_inc_gpc1 if { status ge 500 } || ${IS_DISGUISED_ERROR}`,
   ];
 }

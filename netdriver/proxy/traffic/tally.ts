@@ -1,9 +1,9 @@
-import { addHistogram, LATENCY_BOUNDS_MS } from '../../../common/samples/latency.ts';
+import { addHistogram, coarsened, FINE_BOUNDS_MS } from '../../../common/samples/latency.ts';
 import type { RequestCounts, TrafficSample } from '../../../proto/gen/swarm/samples.ts';
 import { RETRIES, type SampleKey } from '../config/index.ts';
 
 /** Slower requests mostly lie outside the period in which they end. */
-const FAST_BUCKETS = LATENCY_BOUNDS_MS.indexOf(1024) + 1;
+const FAST_BUCKETS = FINE_BOUNDS_MS.indexOf(1024) + 1;
 
 type Key = Omit<SampleKey, 'bucket'>;
 
@@ -12,6 +12,8 @@ class Figures {
   requests = 0;
   errors = 0;
   retries = 0;
+  notFound = 0;
+  /** In the buckets of `FINE_BOUNDS_MS`. */
   readonly latency: number[] = [];
   /** The sum of the latencies. */
   busyMs = 0;
@@ -89,7 +91,9 @@ function countsOf(parts: readonly Figures[], canaryId: string): RequestCounts {
   return {
     requests,
     errors: Math.min(requests, failed + rescued),
-    latency,
+    notFound: sum(parts, 'notFound'),
+    latency: coarsened(latency),
+    fineLatency: { counts: latency },
     waiting: sum(split, 'waiting'),
   };
 }

@@ -131,10 +131,12 @@ export class WorkerTraffic {
 
   #countLatencies(table: StickTable, tally: Tally): void {
     for (const [text, entry] of table) {
-      const { conn_cnt: count, gpt0: sumMs } = increaseOf(entry, this.#latencies.get(text));
-      if (count === 0) continue;
+      const increase = increaseOf(entry, this.#latencies.get(text));
+      const { conn_cnt: count, gpt0: sumMs, gpc0: notFound } = increase;
+      if (count + notFound === 0) continue;
       const key = parseSampleKey(text);
       tally.of(key).addLatency(key.bucket, count, sumMs);
+      tally.of(key).notFound += notFound;
     }
     this.#latencies = table;
   }

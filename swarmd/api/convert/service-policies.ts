@@ -34,6 +34,7 @@ export function canaryStatusToApi(status: CanaryStatus): Api.CanaryStatus {
     ...optional('EndedAt', endedAt && rfc3339(endedAt)),
     Results: status.results.map(comparisonToApi),
     Message: status.message,
+    ...optional('Waiting', status.isWaiting),
   };
 }
 

@@ -87,6 +87,8 @@ function updateStatusToApi(status: UpdateStatus | undefined) {
       State: updateStates.toWord(status.state),
       ...optional('StartedAt', startedAt && rfc3339(startedAt)),
       ...optional('CompletedAt', completedAt && rfc3339(completedAt)),
+      ...optional('FailedTaskID', status.failedTaskId),
+      ...optional('KeptTasks', status.keptTasks),
       // The Docker CLI uses a rollback's message as a format string.
       Message:
         status.state >= UpdateState.ROLLBACK_STARTED

@@ -1,6 +1,7 @@
 import {
   explainPlacement,
   isDirty,
+  isOnProbation,
   type ManagerApi,
   type ReadTx,
   taskName,
@@ -94,8 +95,9 @@ function matches(manager: ManagerApi, filters: Filters, task: Task): boolean {
 }
 
 function isUpToDate(tx: ReadTx, task: Task): boolean {
-  // The Docker CLI would count a canary's tasks, and report success before the verdict.
+  // The Docker CLI would count a canary's tasks or those on probation, and report success before the verdict.
   if (task.canary) return false;
   const service = tx.get('service', task.serviceId);
-  return service !== undefined && !isDirty(service, task, tx.get('node', task.nodeId));
+  if (!service || isOnProbation(service, task)) return false;
+  return !isDirty(service, task, tx.get('node', task.nodeId));
 }

@@ -4,13 +4,14 @@ import { converges, type Lab } from '../lab.ts';
 
 /** Enough to reach every task through every host. */
 const SAMPLE = 12;
-/** Its arguments are a port, and the files with the hosts' current addresses. */
+/** Its arguments are a port, a routed host or nothing, and the files with the hosts' current addresses. */
 const CLIENT = `
-  const [port, ...files] = process.argv.slice(1);
+  const [port, routed, ...files] = process.argv.slice(1);
+  const route = routed && { port: 80, path: '/page', headers: { host: routed } };
   let localAddress;
   process.stdin.on('data', (line) => (localAddress = String(line).trim())).on('end', process.exit);
   const get = (host) => new Promise((resolve, reject) => {
-    const request = require('node:http').get({ host, port, localAddress, agent: false, timeout: 3000 }, resolve);
+    const request = require('node:http').get({ host, port, localAddress, agent: false, timeout: 3000, ...route }, resolve);
     // Takes effect once connected: a slow response only means a busy machine.
     request.setTimeout(15000, () => request.destroy(new Error('timeout'))).on('error', reject);
   }).then(require('node:stream/consumers').text);
@@ -27,9 +28,16 @@ export class Prober {
   readonly #client: Conversation;
   #start = 0;
 
-  constructor(lab: Lab, hosts: readonly string[], port: number) {
+  constructor(lab: Lab, hosts: readonly string[], port: number, routedHost = '') {
     const files = hosts.map((host) => lab.file(host, 'address'));
-    this.#client = lab.talkAsClient(process.execPath, '-e', CLIENT, `${port}`, ...files);
+    this.#client = lab.talkAsClient(
+      process.execPath,
+      '-e',
+      CLIENT,
+      `${port}`,
+      routedHost,
+      ...files,
+    );
   }
 
   /** Whether all of the next requests succeed. */

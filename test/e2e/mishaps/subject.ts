@@ -20,6 +20,7 @@ interface Init {
   readonly port: number;
   readonly entryHosts: readonly string[];
   readonly isOfStack?: boolean;
+  readonly isRouted?: boolean;
 }
 
 /** The service that a mishap happens to, and its client. */
@@ -31,13 +32,13 @@ export class Subject {
   readonly name: string;
   readonly prober: Prober;
 
-  constructor({ t, lab, page, port, entryHosts, isOfStack }: Init) {
+  constructor({ t, lab, page, port, entryHosts, isOfStack, isRouted }: Init) {
     this.t = t;
     this.lab = lab;
     this.page = page;
     this.port = port;
     this.name = isOfStack ? `s${port}_web` : `web${port}`;
-    this.prober = new Prober(lab, entryHosts, port);
+    this.prober = new Prober(lab, entryHosts, port, isRouted ? `${this.name}.test` : '');
     onEnd(t, () => this.swarmctl(`service rm ${this.name}`));
     onEnd(t, () => this.prober.stop());
   }

@@ -17,6 +17,8 @@ export interface Mishap {
   readonly isOfStack?: boolean;
   /** The hosts that the client sends to; by default all. */
   readonly entryHosts?: readonly string[];
+  /** The client requests `/page` of the route `NAME.test`, instead of a published port. */
+  readonly isRouted?: boolean;
   readonly apply: Action;
   /** The command of `apply` fails with this output. Otherwise it must exit with 0. */
   readonly fails?: RegExp;
@@ -55,10 +57,10 @@ export function mishapSuite(
     });
     for (const [index, mishap] of selected.entries()) {
       test(mishap.title, (t) => {
-        const { entryHosts = lab.hosts, isOfStack = false } = mishap;
+        const { entryHosts = lab.hosts, isOfStack = false, isRouted = false } = mishap;
         return run(
           mishap,
-          new Subject({ t, lab, page, entryHosts, isOfStack, port: FIRST_PORT + index }),
+          new Subject({ t, lab, page, entryHosts, isOfStack, isRouted, port: FIRST_PORT + index }),
         );
       });
     }

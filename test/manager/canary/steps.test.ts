@@ -87,3 +87,18 @@ test('a service that cannot run twice is refused with the reason', async (t) => 
   await assert.rejects(submit({ spec: { endpoint: { ports } } }), /host mode/);
   await submit({ mounts: [NFS, mount('assets', { readonly: true })] });
 });
+
+test('tasks that the platform ends fail no canary', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: MANUAL });
+  await bench.release('v2', Phase.AWAITING_PROMOTION);
+  for (let count = 0; count < 4; count++) {
+    const [id = ''] = bench.ids('v2');
+    bench.nodeOf('v2').engine.exit(id, 255, 'runtime');
+    await bench.stack.until(
+      () =>
+        (bench.ids('v2')[0] !== id && bench.running !== 'v1 v1') ||
+        bench.status.phase === Phase.FAILED,
+    );
+    assert.equal(bench.status.phase, Phase.AWAITING_PROMOTION, bench.status.message);
+  }
+});

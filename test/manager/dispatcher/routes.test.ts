@@ -187,3 +187,18 @@ test("the table follows a canary's status, and a stopped service holds nothing",
   assert.equal((await assigned(Phase.FAILED, 50)).split, undefined);
   assert.equal((await assigned(Phase.FAILED, 50, {})).holdsRequests, false);
 });
+
+test('failing routes cause a write only when they change', async () => {
+  const { sessionId } = await connect();
+  const route = { name: 'a.test', isDown: true, response: '500', taskIds: ['t1'], h2c: false };
+  const versions = new Set<unknown>();
+  for (let beat = 0; beat < 5; beat++) {
+    world.dispatcher.heartbeat(caller, sessionId, { failingRoutes: { routes: [{ ...route }] } });
+    await world.clock.advance(5_000);
+    versions.add(world.node('n1').meta?.version?.index);
+  }
+  assert.deepEqual([world.node('n1').failingRoutes, versions.size], [{ routes: [route] }, 1]);
+  world.dispatcher.heartbeat(caller, sessionId);
+  await settle();
+  assert.equal(world.node('n1').failingRoutes, undefined);
+});

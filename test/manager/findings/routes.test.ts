@@ -191,17 +191,20 @@ test('a stored refusal fails the route, host and service, while its node is an e
   assert.deepEqual(await verdict(world, 'web'), [true]);
 });
 
-test('a route that has only ever answered 5xx is not called healthy', async (t) => {
+test('failing requests are a condition of the route, until its tasks or its protocol change', async (t) => {
   const world = await routedWorld(t, PLAIN);
-  const after = (...counts: object[]) => {
-    const Nodes = counts.map((Responses) => ({ Responses }));
-    const live = { Name: HOST, State: 'serving', Nodes } as unknown as ApiRoute;
-    return verdict(world, HOST, { ...dns(), liveRoutes: async () => [live] });
+  await world.after(5);
+  const taskIds = world.store.view((tx) => [...tx.all('task')].map(({ id }) => id));
+  const after = async (report: object, state: string, ...expected: unknown[]) => {
+    const routes = [{ name: HOST, isDown: true, response: '500', taskIds, h2c: false, ...report }];
+    await world.patch('node', 'b', { failingRoutes: { routes } });
+    for (const ref of [HOST, 'web']) assert.deepEqual(await verdict(world, ref), expected);
+    assert.deepEqual(states(world), [state]);
   };
-  assert.deepEqual(await after({ '5xx': 2, '3xx': 1 }, {}), [true, 'warning route-errors']);
-  assert.deepEqual(await after({ '5xx': 2 }, { '2xx': 1 }), [true]);
-  assert.deepEqual(await after({ '5xx': 1, '4xx': 9 }), [true]);
-  assert.deepEqual(await after({}), [true]);
+  await after({}, 'failing', false, 'error route-errors');
+  await after({ isDown: false }, 'serving', true, 'warning route-errors');
+  await after({ taskIds: ['replaced'] }, 'serving', true);
+  await after({ h2c: true }, 'serving', true);
 });
 
 test('the advice on a failed order blames port 80 only after a rejection', async (t) => {

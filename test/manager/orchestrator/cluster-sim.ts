@@ -28,6 +28,8 @@ export interface Behaviour {
   /** What happens to a running task by itself. */
   readonly end?: { readonly state: TaskState; readonly afterMs: number };
   readonly stopMs?: number;
+  /** Of a task that fails or is rejected. */
+  readonly failure?: { readonly reason: TaskReason; readonly err: string };
 }
 
 const RUNS: Required<Pick<Behaviour, 'start' | 'stopMs'>> = {
@@ -291,6 +293,7 @@ export class ClusterSim {
           const now = new Date(this.clock.now());
           const status = TaskStatus.fromPartial({
             state: next.state,
+            ...(next.state >= TaskState.FAILED && this.behaviourOf(task).failure),
             timestamp: now,
             appliedAt: now,
           });

@@ -5,6 +5,7 @@ import { PROGRESS_DEADLINE_MS } from '../../../manager/model/update-config.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   NodeState,
+  TaskReason,
   TaskState,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
@@ -376,4 +377,28 @@ test('a global service is updated node by node, and a node that fails holds up n
   await watch(sim, UpdateState.COMPLETED, 20 * 60_000);
   assert.deepEqual(images(sim), { good: 1, new: 2 });
   await sim.stop();
+});
+
+test('the platform fails an update only with the third task of a slot', async () => {
+  for (const order of [0, 1]) {
+    const sim = await running(2, { parallelism: 1, order });
+    const failure = { reason: TaskReason.RUNTIME_FAILED, err: 'containerd is gone' };
+    const lost = (image: string) =>
+      sim.tasks('s').filter((task) => imageOf(task) === image && task.status?.err === failure.err);
+    for (const image of ['once', 'always'])
+      sim.behaviours[image] = { start: { state: TaskState.FAILED, afterMs: 100 }, failure };
+    await sim.updateService('s', withImage('once'));
+    await sim.until(() => lost('once').length === 1);
+    delete sim.behaviours['once'];
+    await watch(sim, UpdateState.COMPLETED, 60_000);
+    assert.deepEqual(images(sim), { once: 2 });
+
+    await sim.updateService('s', withImage('always'));
+    await watch(sim, UpdateState.PAUSED, 60_000);
+    const { message = '', failedTaskId } = sim.service('s').updateStatus ?? {};
+    assert.match(message, /containerd is gone/);
+    assert.equal(lost('always').length, 3);
+    assert.ok(lost('always').some(({ id }) => id === failedTaskId));
+    await sim.stop();
+  }
 });

@@ -121,6 +121,7 @@ export class AgentWorld {
             },
             error: () => undefined,
             refusedRoutes: () => [],
+            failingRoutes: () => [],
           },
           listeners: () => {
             this.socketReads++;

@@ -25,6 +25,7 @@ import {
 import { lostWithHost } from './exit-error.ts';
 import { portStatus } from './port-status.ts';
 import { PortWatch, type PortWatchComponents } from './port-watch.ts';
+import { ResponseGate } from './response-gate.ts';
 import type { SecondWriters } from './second-writers.ts';
 import { Sidecars } from './sidecars.ts';
 import { ephemeralVolumeOf } from './slot-volumes.ts';
@@ -48,6 +49,7 @@ export class ContainerController implements Controller {
   readonly #main: TaskContainer;
   readonly #sidecars: Sidecars;
   readonly #ports: PortWatch;
+  readonly #responses: ResponseGate;
   #canary: Task['canary'];
   #isListening = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
@@ -64,6 +66,7 @@ export class ContainerController implements Controller {
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
+    this.#responses = new ResponseGate(components.clock, init.task.responseCheck);
   }
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
@@ -98,12 +101,14 @@ export class ContainerController implements Controller {
     await this.#stoppingOnFailure(signal, (ended) => {
       this.#followProbes(ended, report);
       this.#ports.follow(ended, report);
-      return this.#sidecars.during(this.#main.wait(ended, report), ended, report);
+      const running = this.#sidecars.during(this.#main.wait(ended, report), ended, report);
+      return this.#responses.during(running, ended);
     });
     await this.shutdown(signal);
   }
 
-  update({ canary }: Task): void {
+  update({ canary, responseCheck }: Task): void {
+    this.#responses.update(responseCheck);
     this.#canary = canary;
     this.#reconcileMark();
   }
@@ -254,6 +259,10 @@ export class ContainerController implements Controller {
         this.#ports.untilOpen(signal, report),
         engine.wait(id, 'not-running', signal),
       ]);
+    }
+    if (this.#responses.isHolding && this.#main.isAlive) {
+      // Also ends when the container exits or turns unhealthy.
+      await Promise.race([this.#responses.untilAdmitted(signal, report), this.#main.wait(signal)]);
     }
     signal.throwIfAborted();
     if (holdsTraffic && !this.#sidecars.hasFailed) await engine.admitTraffic(id);

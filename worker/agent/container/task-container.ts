@@ -65,6 +65,7 @@ export class TaskContainer {
   /** The engine alone cannot tell when such a task is ready. */
   get holdsTraffic(): boolean {
     if (this.#sidecar) return false;
+    if (this.#task.responseCheck?.holdsTraffic) return true;
     return this.#task.spec?.sidecars !== undefined || this.hasHooks('post-start');
   }
 

@@ -28,6 +28,8 @@ export class Sampler {
   readonly #tasks: TaskSampler;
   readonly #due = new Trigger();
   #samplesTraffic = false;
+  /** The services in an update. */
+  #checked: ReadonlySet<string> = new Set();
   #isIdle = false;
   /** When the sources were last read; undefined if they have no baseline. */
   #readAt: number | undefined;
@@ -44,8 +46,12 @@ export class Sampler {
   }
 
   setRoutes(table: RouteTable | undefined): void {
-    const hosts = [...(table?.hosts.values() ?? [])];
-    this.#samplesTraffic = hosts.some(({ routes }) => routes.some(({ isSampled }) => isSampled));
+    const routes = [...(table?.hosts.values() ?? [])].flatMap((host) => host.routes);
+    this.#samplesTraffic = routes.some(({ isSampled }) => isSampled);
+    const checked = routes.flatMap(({ isChecked, serviceId }) => (isChecked ? serviceId : []));
+    // The leader must know of the service's traffic before its first new task is ready.
+    if (!this.#isIdle && checked.some((id) => !this.#checked.has(id))) this.#due.fire();
+    this.#checked = new Set(checked);
     this.#wake();
   }
 
@@ -72,7 +78,7 @@ export class Sampler {
   }
 
   get #isActive(): boolean {
-    return this.#samplesTraffic || this.#tasks.isActive;
+    return this.#samplesTraffic || this.#checked.size > 0 || this.#tasks.isActive;
   }
 
   #wake(): void {
@@ -92,10 +98,12 @@ export class Sampler {
 
   /** A failure drops the report and keeps the session: heartbeats decide whether the manager is gone. */
   async #report(connection: Connection, sessionId: string, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#components;
+    const { clock, logger, sources } = this.#components;
     const late = () => new Error('the manager did not respond');
     try {
-      const report = await this.#read(signal);
+      const load = await this.#read(signal);
+      const services = this.#checked.size > 0 ? await sources.checked().catch(() => []) : [];
+      const report = services.length > 0 ? { ...load, checked: { services } } : load;
       await within(clock, { ms: REPORT_TIMEOUT_MS, late, signal }, (limit) =>
         connection.reportSamples({ sessionId, report }, limit),
       );

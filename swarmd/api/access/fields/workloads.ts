@@ -54,7 +54,7 @@ export const WORKLOAD_FIELDS = {
     ...owned,
     $: 'ID CreatedAt UpdatedAt Stopped Sleeping',
     CanaryStatus: {
-      $: 'ID Phase Step Share Steps IntervalMs Manual Header StartedAt StepStartedAt EndedAt',
+      $: 'ID Phase Step Share Steps IntervalMs Manual Header StartedAt StepStartedAt EndedAt Waiting',
       Results: comparison,
       Message: message,
     },
@@ -66,7 +66,7 @@ export const WORKLOAD_FIELDS = {
     Spec: serviceSpec,
     PreviousSpec: serviceSpec,
     Endpoint: { Spec: endpointSpec, Ports: port, VirtualIPs: 'NetworkID Addr' },
-    UpdateStatus: { $: 'State StartedAt CompletedAt', Message: message },
+    UpdateStatus: { $: 'State StartedAt CompletedAt FailedTaskID KeptTasks', Message: message },
     ServiceStatus: 'RunningTasks DesiredTasks CompletedTasks',
     JobStatus: { $: 'LastExecution', JobIteration: 'Index' },
     Warnings: message,

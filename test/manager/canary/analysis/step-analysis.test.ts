@@ -21,18 +21,25 @@ const fails =
 const failsBetween =
   (fromMs: number, toMs: number): Version =>
   ({ atMs }) => ({ ms: 20, isError: atMs >= fromMs && atMs < toMs });
+const misses =
+  (rate: number): Version =>
+  (_, dice) => ({ ms: 20, isNotFound: dice < rate });
 const hangs: Version = () => undefined;
 const fine = takes(20);
 
 function judge(
   stable: Version,
   canary: Version,
-  { rps = 200, ...init }: Partial<StepInit> & { rps?: number } = {},
+  {
+    rps = 200,
+    oldNodes = 0,
+    ...init
+  }: Partial<StepInit> & { rps?: number; oldNodes?: number } = {},
 ) {
   const random = seededRandom(1);
   const respond = (request: Request) =>
     (request.isCanary ? canary : stable)(request, random.float());
-  return runStep(random, { rps, nodes: 2, respond }, init);
+  return runStep(random, { rps, nodes: 2, oldNodes, respond }, init);
 }
 
 function assertVerdict(comparison: CanaryComparison, verdict: Verdict, reason = /./): void {
@@ -44,6 +51,9 @@ const PASSES: readonly [string, Version, Version][] = [
   ['1 ms against 2 ms', takes(1), takes(2)],
   ['a slower node', takes(23), takes(40)],
   ['a warm-up of 10 s', fine, ({ atMs }) => ({ ms: atMs < 10_000 ? 900 : 20 })],
+  ['nearly twice the latency', takes(65), takes(127)],
+  ['a scanner', misses(0.8), misses(0.8)],
+  ['requests for old assets', fine, misses(0.6)],
   ['a shared outage', failsBetween(0, 30_000), failsBetween(0, 30_000)],
   ['a blip of the new task', fine, failsBetween(30_000, 32_000)],
   ['a fix of fast errors', () => ({ ms: 1, isError: true }), takes(80)],
@@ -67,15 +77,18 @@ const FAILURES: readonly [string, Version, Version, withinMs: number, RegExp][] 
     takes(2),
     takes(10),
     16_000,
-    /100% of its requests took at least 8 ms, against 0%/,
+    /100% of its requests took at least 10 ms, against 0%/,
   ],
   [
     'a much worse tail',
     fine,
     (_, dice) => ({ ms: dice < 0.06 ? 2000 : 20 }),
     60_000,
-    /at least 1536 ms/,
+    /at least 1920 ms/,
   ],
+  ['60 ms against 150 ms', takes(60), takes(150), 16_000, /slower/],
+  ['70 ms against 180 ms', takes(70), takes(180), 16_000, /median latency 1[78]\d ms against 6\d/],
+  ['only 404', misses(0.7), misses(1), 12_000, /answered 404 to (\d+) of \1 requests/],
   ['no response', fine, hangs, 10_000, /answered no request for 10s/],
 ];
 for (const [title, stable, canary, withinMs, reason] of FAILURES) {
@@ -86,6 +99,13 @@ for (const [title, stable, canary, withinMs, reason] of FAILURES) {
     assertVerdict(judge(stable, canary, { intervalMs: 5000, rps: 1000 }), Verdict.FAILED);
   });
 }
+
+test('entry nodes of 0.3.0 are judged by their wider buckets', () => {
+  for (const oldNodes of [1, 2]) {
+    assertVerdict(judge(takes(60), takes(150), { oldNodes }), Verdict.FAILED, /slower/);
+    assertVerdict(judge(takes(95), takes(130), { oldNodes }), Verdict.PASSED);
+  }
+});
 
 test('three unlucky requests never condemn, even if the new version got no others', () => {
   const analysis = new StepAnalysis({ ...STEP, share: 1, isSticky: true });

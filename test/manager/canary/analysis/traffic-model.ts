@@ -1,5 +1,5 @@
 import type { Random } from '../../../../common/random.ts';
-import { LATENCY_BOUNDS_MS } from '../../../../common/samples/latency.ts';
+import { FINE_BOUNDS_MS, LATENCY_BOUNDS_MS } from '../../../../common/samples/latency.ts';
 import { SAMPLE_PERIOD_MS } from '../../../../common/samples/period.ts';
 import { type Counts, noCounts } from '../../../../manager/canary/analysis/counts.ts';
 import { StepAnalysis, type StepInit } from '../../../../manager/canary/analysis/step-analysis.ts';
@@ -17,11 +17,14 @@ export interface Request {
 export interface Response {
   readonly ms: number;
   readonly isError?: boolean;
+  readonly isNotFound?: boolean;
 }
 
 export interface Traffic {
   readonly rps: number;
   readonly nodes: number;
+  /** The first so many nodes run a release without fine latencies and 404s. */
+  readonly oldNodes?: number;
   /** Undefined for a request that hangs. */
   readonly respond: (request: Request) => Response | undefined;
 }
@@ -78,14 +81,27 @@ function drawCounts(
     const response = traffic.respond({ atMs, node, isCanary });
     if (response) countResponse(isCanary ? counts.canary : counts.stable, response);
   }
-  return counts;
+  const isOld = node < (traffic.oldNodes ?? 0);
+  const reported = ({ requests, errors, latency, notFound, fine }: Counts) => ({
+    requests,
+    errors,
+    latency,
+    ...(!isOld && { notFound, fineLatency: { counts: fine } }),
+  });
+  return { stable: reported(counts.stable), canary: reported(counts.canary) };
 }
 
-export function countResponse(counts: Counts, { ms, isError }: Response): void {
+function countIn(histogram: number[], bounds: readonly number[], ms: number): void {
   let bucket = 0;
-  while (ms >= (LATENCY_BOUNDS_MS[bucket] ?? Infinity)) bucket++;
-  while (counts.latency.length <= bucket) counts.latency.push(0);
-  counts.latency[bucket]!++;
+  while (ms >= (bounds[bucket] ?? Infinity)) bucket++;
+  while (histogram.length <= bucket) histogram.push(0);
+  histogram[bucket]!++;
+}
+
+export function countResponse(counts: Counts, { ms, isError, isNotFound }: Response): void {
+  countIn(counts.latency, LATENCY_BOUNDS_MS, ms);
+  countIn(counts.fine, FINE_BOUNDS_MS, ms);
+  if (isNotFound) counts.notFound++;
   counts.requests++;
   if (isError) counts.errors++;
 }

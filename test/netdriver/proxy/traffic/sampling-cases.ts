@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { Agent, type RequestListener } from 'node:http';
+import { createServer } from 'node:http2';
 import { it, type TestContext } from 'node:test';
 import { quantileMs } from '../../../../common/samples/latency.ts';
+import { sumOf } from '../../../../manager/response-checks/trial.ts';
+import type { TaskResponses } from '../../../../proto/gen/swarm/samples.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { echoServer } from '../config/site.ts';
-import { ALWAYS, marked, NEVER, Shop, splitAt, taskOn } from './shop.ts';
+import { ALWAYS, HOST, marked, NEVER, Shop, splitAt, taskOn } from './shop.ts';
 
 const CLOSED_PORT = 9;
 
@@ -32,6 +35,39 @@ export function samplingCases(program: string): void {
     assert.ok(quantileMs(shop.total.canary.latency, 0.1) >= 32);
     assert.deepEqual(await shop.node.proxy.takeTraffic(), []);
     assert.equal((await shop.node.proxy.stats())[0]?.requests, 11);
+  });
+
+  it('counts 404s, and a redirect to the same URL as an error', async (t) => {
+    const shop = await withCanary(t, ({ url = '' }, response) => {
+      const location =
+        { '/self?a': url, '/absolute': `http://${HOST}:80${url}`, '/cookie': url }[url] ?? '/';
+      const cookie = url === '/cookie' && { 'set-cookie': 'a=1' };
+      response.writeHead(url === '/404' ? 404 : 302, { location, ...cookie }).end();
+    });
+    for (const path of ['/self?a', '/absolute', '/cookie', '/other', '/404'])
+      await shop.send({ path });
+    await shop.send({ path: '/self?a' }, 'a form');
+    const { canary } = await shop.sample();
+    assert.deepEqual([canary?.requests, canary?.errors, canary?.notFound], [6, 2, 1]);
+  });
+
+  it('counts gRPC statuses, per version and in an update per task', async (t) => {
+    const shop = await Shop.open(t, program, ',protocol=h2c');
+    const server = createServer().on('stream', (stream, headers) =>
+      stream.respond({ 'grpc-status': headers[':path']?.slice(1) }, { endStream: true }),
+    );
+    shop.node.setTasks(await shop.task('grpc', server));
+    await shop.assign({ isChecked: true });
+    await shop.node.proxy.takeChecked();
+    for (const code of [0, 5, 12, 13, 14]) await shop.send({ path: `/${code}` });
+    const { stable } = await shop.sample();
+    assert.deepEqual([stable?.requests, stable?.errors, stable?.notFound], [5, 2, 1]);
+    const tasks: TaskResponses[] = [];
+    await eventually(async () => {
+      tasks.push(...(await shop.node.proxy.takeChecked()).flatMap((one) => one.tasks));
+      const { requests, errors, notFound } = sumOf(tasks);
+      assert.deepEqual([tasks[0]?.taskId, requests, errors, notFound], ['grpc', 5, 2, 1]);
+    });
   });
 
   it('charges refused connections to the canary, while the old version answers', async (t) => {

@@ -1,0 +1,47 @@
+import { type Route, routeName } from '../../../common/routes/route.ts';
+import { shellWord, truncatedList } from '../../../common/text.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { nodeName } from '../node-name.ts';
+import { nameOf } from '../specs.ts';
+import { isRunnable, isRunning } from '../tasks.ts';
+import type { EntryStatus } from './entry-status.ts';
+import { failing, type RouteFault } from './fault.ts';
+import type { ServiceRoute } from './hosts.ts';
+
+const NODES_SHOWN = 3;
+
+export interface RequestFailures extends RouteFault {
+  /** Nearly all requests fail. */
+  readonly isDown: boolean;
+}
+
+/** What the entry nodes report of a route's requests. A report outlives its cause by a heartbeat. */
+export function requestFailures(
+  tx: ReadTx,
+  { serving }: EntryStatus,
+  { route, service }: ServiceRoute,
+): RequestFailures | undefined {
+  const wanted = routeName(route);
+  const stillRuns = (id: string) => {
+    const task = tx.get('task', id);
+    return task?.serviceId === service.id && isRunnable(task) && isRunning(task);
+  };
+  const reports = serving.flatMap(({ id, failingRoutes }) => {
+    const report = failingRoutes?.routes.find(({ name }) => name === wanted);
+    return report?.h2c === route.h2c && report.taskIds.some(stillRuns) ? { id, ...report } : [];
+  });
+  const worst = reports.find(({ isDown }) => isDown) ?? reports[0];
+  if (!worst) return undefined;
+  const { isDown, response } = worst;
+  const names = reports.filter((one) => one.isDown === isDown).map(({ id }) => nodeName(tx, id));
+  const problem = `${isDown ? 'nearly all' : 'many'} requests through ${truncatedList(names, NODES_SHOWN)} get ${response}`;
+  const logs = `See "swarmctl service logs ${nameOf(service.spec)}" and "swarmctl route logs ${shellWord(wanted)}".`;
+  return {
+    ...failing(problem, response === '502' ? `${protocolAdvice(route)} ${logs}` : logs),
+    isDown,
+  };
+}
+
+function protocolAdvice({ port, h2c }: Route): string {
+  return `Check that port ${port} speaks ${h2c ? 'HTTP/2' : 'HTTP/1.1'} without TLS, or change the route's protocol.`;
+}

@@ -1,0 +1,46 @@
+import { isRouted } from '../../common/net/routed-ports.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import {
+  type ResponseCheck,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../proto/gen/swarm/types.ts';
+import { isDirty } from '../model/dirty.ts';
+import { judgesResponses, newResponseCheck } from '../model/routes/response-check.ts';
+import { isRunnable, isRunning } from '../model/tasks.ts';
+import type { ReadTx } from '../store/types.ts';
+
+/** The part of a `ServiceView` that decides on a check. */
+interface View {
+  readonly tasks: readonly Task[];
+  readonly allTasks?: readonly Task[];
+  readonly isCanarySide?: boolean;
+  readonly mark?: unknown;
+  readonly read: <T>(read: (tx: ReadTx) => T) => T;
+}
+
+/** By view: whether an old routed task runs, which one plan would otherwise search for each new slot. */
+const hasOldVersion = new WeakMap<View, boolean>();
+
+/**
+ * A task is checked while another version serves. A rollback is not: it restores what was accepted.
+ * A task is held only while clients have another, and a canary's share bounds what its tasks get.
+ */
+export function responseCheckFor(
+  service: Service,
+  view: View,
+  isStandby: boolean,
+): ResponseCheck | undefined {
+  const check = newResponseCheck(service);
+  const state = service.updateStatus?.state ?? UpdateState.UNKNOWN;
+  if (!check || state >= UpdateState.ROLLBACK_STARTED || (view.isCanarySide && !view.mark))
+    return undefined;
+  const tasks = view.allTasks ?? view.tasks;
+  const serves = (task: Task) => isRunnable(task) && isRunning(task);
+  const isOld = (task: Task) =>
+    serves(task) && isRouted(task.endpoint?.spec) && isDirty(service, task, undefined);
+  if (!hasOldVersion.has(view))
+    hasOldVersion.set(view, tasks.some(isOld) && view.read(judgesResponses));
+  if (!hasOldVersion.get(view)) return undefined;
+  const isAlone = isStandby && tasks.find(serves) === tasks.findLast(serves);
+  return { ...check, holdsTraffic: !view.mark && !isAlone };
+}

@@ -1,0 +1,134 @@
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { NO_RESPONSE, type Outcome } from '../config/index.ts';
+
+const SLICE_MS = 5_000;
+const WINDOW_MS = 60_000;
+
+/** The requests of one client for one path to one task. It counts once, however often it repeats them. */
+interface Flow {
+  readonly taskId: string;
+  readonly client: string;
+  /** `METHOD HOST PATH`. */
+  readonly request: string;
+  served: number;
+  failed: number;
+  response: string;
+}
+
+interface Slice {
+  readonly startedAt: number;
+  lastAt: number;
+  readonly flows: Map<string, Flow>;
+}
+
+/** A slice with only the flows that say something about the route. */
+export interface Period extends Readonly<Omit<Slice, 'flows'>> {
+  readonly flows: readonly Readonly<Flow>[];
+  /** Its failures may all be of paths that never worked. */
+  readonly isDoubtful: boolean;
+}
+
+/** The last minute of one route's responses on this node, in bounded memory. */
+export class Evidence {
+  readonly #path: string;
+  #slices: Slice[] = [];
+  /** The requests that were served, least recent first. */
+  readonly #working = new Set<string>();
+  /** The tasks that have served the route's own path. */
+  readonly #rooted = new Set<string>();
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  get isEmpty(): boolean {
+    return this.#slices.length === 0;
+  }
+
+  add({ kind, client, request, response }: Outcome, taskId: string, now: number): void {
+    if (kind === 'refused') return;
+    if (kind === 'not-found' && !this.#hasLostRoot(taskId, request)) return;
+    const slice = this.#sliceAt(now);
+    const key = `${taskId} ${client} ${request}`;
+    const flow = slice.flows.get(key) ?? this.#open(slice, key);
+    if (!flow) return;
+    slice.lastAt = now;
+    if (kind !== 'served') {
+      if (flow.failed++ === 0) flow.response = copyOf(response);
+    } else if (flow.served++ === 0) this.#noteWorking(flow);
+  }
+
+  /** Oldest first. The responses of other tasks than `taskIds` are history. */
+  periods(taskIds: ReadonlySet<string>, now: number): Period[] {
+    this.#slices = this.#slices.filter(({ lastAt }) => now - lastAt < WINDOW_MS);
+    for (const id of this.#rooted) if (!taskIds.has(id)) this.#rooted.delete(id);
+    return this.#slices.flatMap(({ flows: all, ...times }) => {
+      const current = [...all.values()].filter(({ taskId }) => taskIds.has(taskId));
+      const credible = current.filter((flow) => this.#isCredible(flow, current));
+      const isDoubtful = credible.length === 0 && this.#working.size === 0;
+      const flows = isDoubtful ? current : credible;
+      return flows.length > 0 ? { ...times, flows, isDoubtful } : [];
+    });
+  }
+
+  clear(): void {
+    this.#slices = [];
+  }
+
+  /** One client that fails on a path which never worked has found a bug, not an outage. */
+  #isCredible({ request, client, served, response }: Flow, flows: readonly Flow[]): boolean {
+    if (served > 0 || this.#working.has(request) || this.#isRoot(request)) return true;
+    // A long poll gets no response either.
+    if (response === NO_RESPONSE) return false;
+    return (
+      response === '502' || flows.some((one) => one.request === request && one.client !== client)
+    );
+  }
+
+  /** A scanner's 404s say nothing, but a task that no longer finds the route's own path is broken. */
+  #hasLostRoot(taskId: string, hex: string): boolean {
+    const request = this.#rooted.has(taskId) ? decode(hex) : '';
+    return this.#working.has(request) && this.#isRoot(request);
+  }
+
+  #isRoot(request: string): boolean {
+    const [method, , path] = request.split(' ');
+    return (
+      (method === 'GET' || method === 'HEAD') && [this.#path, `${this.#path}/`].includes(path ?? '')
+    );
+  }
+
+  #sliceAt(now: number): Slice {
+    const last = this.#slices.at(-1);
+    if (last && now - last.startedAt < SLICE_MS) return last;
+    const slice = { startedAt: now, lastAt: now, flows: new Map() };
+    this.#slices.push(slice);
+    return slice;
+  }
+
+  #open({ flows }: Slice, key: string): Flow | undefined {
+    if (flows.size >= ROUTE_LIMITS.judgedRequests.max) return undefined;
+    const own = copyOf(key);
+    const [taskId = '', client = '', request = ''] = own.split(' ');
+    const flow = { taskId, client, request: decode(request), served: 0, failed: 0, response: '' };
+    flows.set(own, flow);
+    return flow;
+  }
+
+  #noteWorking({ request, taskId }: Flow): void {
+    if (this.#isRoot(request)) this.#rooted.add(taskId);
+    this.#working.delete(request);
+    this.#working.add(request);
+    const [oldest = ''] = this.#working;
+    if (this.#working.size > ROUTE_LIMITS.workingPaths.max) this.#working.delete(oldest);
+  }
+}
+
+function decode(hex: string): string {
+  return Buffer.from(hex, 'hex').toString('latin1');
+}
+
+/** A substring would keep its whole chunk of the log in memory. */
+function copyOf(text: string): string {
+  return Buffer.from(text, 'latin1').toString('latin1');
+}

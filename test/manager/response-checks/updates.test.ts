@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { RESPONSE_TIMEOUT_LABEL } from '../../../common/routes/response-timeout.ts';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { imageOf } from '../../../manager/model/specs.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { UpdateConfig_FailureAction as Action } from '../../../proto/gen/swarm/types.ts';
+import type { WebInit } from '../canary/bench.ts';
+import { failedGoodReleases } from './good-releases.ts';
+import { type Request, Site } from './site.ts';
+
+type App = (request: Request) => ReturnType<Site['app']>;
+
+const STOP_FIRST = { spec: { update: { order: 0, parallelism: 1 } } };
+const ROLLS_BACK = {
+  spec: { update: { order: 1, parallelism: 1, failureAction: Action.ROLLBACK } },
+};
+
+async function siteWith(
+  t: TestContext,
+  v1: App,
+  v2: App,
+  { rps = 0, ...init }: WebInit & { rps?: number } = {},
+): Promise<Site> {
+  const site = await Site.start(init);
+  t.after(() => site.plane.stop());
+  site.app = (request) => (request.image === 'v1' ? v1 : v2)(request);
+  site.rps = rps;
+  await site.plane.run(3_000);
+  return site;
+}
+
+const ok = () => 200;
+const messageOf = (site: Site) => site.service.updateStatus?.message ?? '';
+const redirect = (location: string) => ({ status: 302, location });
+
+const BROKEN: readonly [App, RegExp][] = [
+  [
+    () => 500,
+    /a request to web.test got 500 from the new version for 30s, and 200 from the old one/,
+  ],
+  [() => 'invalid', /got no HTTP\/1.1 response/],
+  [({ path }) => redirect(path === '/' ? '/a' : 'http://web.test/'), /got an endless redirect/],
+];
+for (const [v2, cause] of BROKEN) {
+  test(`a release is stopped before it gets a request: ${cause.source}`, async (t) => {
+    const site = await siteWith(t, ok, v2, { rps: 5 });
+    const [old] = site.tasks;
+    assert.equal(await site.update(), 'PAUSED');
+    assert.match(messageOf(site), cause);
+    const failed = site.plane.store.view((tx) =>
+      tx.get('task', site.service.updateStatus?.failedTaskId ?? ''),
+    );
+    assert.equal(imageOf(failed?.spec), 'v2');
+    assert.deepEqual([site.tasks.map(({ id }) => id), site.failures], [[old?.id], 0]);
+  });
+}
+
+const ACCEPTED: readonly [string, App, App][] = [
+  ['always answered 404', () => 404, () => 404],
+  ['always answered 500', () => 500, () => 500],
+  ['now asks for a login', ok, () => 401],
+  ['fixes the site', () => 500, ok],
+  [
+    'redirects until it has set a cookie',
+    ok,
+    ({ cookie }) => (cookie ? 200 : { ...redirect('/'), cookies: ['a=1; Path=/'] }),
+  ],
+  ['redirects to another site', ok, () => redirect('https://login.test/')],
+  ['cannot be reached from the leader', ok, () => 'unreachable'],
+];
+for (const [title, v1, v2] of ACCEPTED) {
+  test(`an application that ${title} deploys`, async (t) => {
+    const site = await siteWith(t, v1, v2, { rps: title.includes('reached') ? 0 : 5 });
+    assert.equal(await site.update(), 'COMPLETED', messageOf(site));
+    assert.equal(site.running, 'v2');
+  });
+}
+
+test('a good release gets one request per task, and one without the check none', async (t) => {
+  for (const [labels, v2, probes] of [
+    [{}, ok, 2],
+    [{ [RESPONSE_TIMEOUT_LABEL]: '0' }, () => 500, 0],
+  ] as const) {
+    const site = await siteWith(t, ok, v2, { replicas: 2, labels });
+    assert.deepEqual([await site.update(), site.probes], ['COMPLETED', probes]);
+  }
+});
+
+test('a server that answers 503 for a minute gets requests only afterwards', async (t) => {
+  const site: Site = await siteWith(
+    t,
+    ok,
+    () => (site.plane.clock.monotonic() < 70_000 ? 503 : 200),
+    { rps: 2 },
+  );
+  assert.deepEqual([await site.update(), site.failures], ['COMPLETED', 0]);
+});
+
+test('a release that fails on other paths is rolled back to the task that never stopped', async (t) => {
+  for (const replicas of [1, 3]) {
+    const v2: App = ({ path }) => (path === '/' ? 200 : 500);
+    const site = await siteWith(t, ok, v2, { ...ROLLS_BACK, replicas, rps: 20 });
+    const ids = () => site.tasks.map(({ id }) => id);
+    const before = ids();
+    assert.equal(await site.update(), 'ROLLBACK_COMPLETED');
+    const failed = site.plane.store.view((tx) =>
+      tx.get('task', site.service.updateStatus?.failedTaskId ?? ''),
+    );
+    assert.match(failed?.status?.err ?? '', /the new version failed \d+ of \d+ requests/);
+    assert.deepEqual(ids(), before);
+  }
+});
+
+test('a single stop-first task is compared with what its predecessor answered', async (t) => {
+  for (const v2 of [() => 500, ({ path }: Request) => (path === '/' ? 200 : 500)]) {
+    const site = await siteWith(t, ok, v2, { ...STOP_FIRST, rps: 5 });
+    assert.equal(await site.update(), 'PAUSED');
+  }
+});
+
+test("clients' requests decide whether a 404 for the route's own path matters", async (t) => {
+  const dropsRoot: App = ({ path }) => (path === '/' ? 404 : 200);
+  for (const [v2, rps, state] of [
+    [dropsRoot, 5, 'COMPLETED'],
+    [dropsRoot, 0, 'PAUSED'],
+    [() => 404, 5, 'PAUSED'],
+  ] as const) {
+    const site = await siteWith(t, ok, v2, { rps, replicas: 2 });
+    site.paths = ['/api'];
+    assert.equal(await site.update(), state);
+  }
+});
+
+test('a new protocol that the tasks do not speak is rolled back, and replaces no task', async (t) => {
+  const withH2c = (spec: ServiceSpec) => {
+    const labels = {
+      ...spec.annotations?.labels,
+      [ROUTES_LABEL]: 'web.test:80,tls=off,protocol=h2c',
+    };
+    return { ...spec, annotations: { ...spec.annotations!, labels } };
+  };
+  for (const [speaksH2c, state] of [
+    [false, 'ROLLBACK_COMPLETED'],
+    [true, 'COMPLETED'],
+  ] as const) {
+    const site = await siteWith(
+      t,
+      ({ h2c }) => (h2c === speaksH2c ? 200 : 'invalid'),
+      ok,
+      ROLLS_BACK,
+    );
+    const [task] = site.tasks;
+    assert.equal(await site.update(withH2c), state);
+    assert.deepEqual(
+      [site.tasks[0]?.id, site.service.spec?.routing?.routes[0]?.h2c],
+      [task?.id, speaksH2c],
+    );
+  }
+});
+
+test('a new leader finishes a check', async (t) => {
+  const site = await siteWith(t, ok, () => 500);
+  await site.submit();
+  await site.plane.run(10_000);
+  await site.plane.newLeader();
+  assert.deepEqual([await site.settle(), site.running], ['PAUSED', 'v1']);
+});
+
+test('a canary without traffic that answers 500 is not promoted', async (t) => {
+  const site = await siteWith(t, ok, () => 500, { policy: 'steps=10,interval=5s' });
+  assert.equal(await site.update(), 'ROLLBACK_COMPLETED');
+  assert.match(messageOf(site), /canary failed.*got 500/);
+});
+
+test('good releases pass amid background errors, a scanner and an outage of the database', async () => {
+  assert.deepEqual(await failedGoodReleases(10, { replicas: 1, startsFirst: true }), []);
+});
