@@ -3,6 +3,7 @@
 /** Stable: receivers match on these. docs/guides/alerts.md describes each. */
 export type AlertKind =
   | 'not-serving'
+  | 'route-errors'
   | 'crash-loop'
   | 'below-replicas'
   | 'update-failed'

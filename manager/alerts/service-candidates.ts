@@ -31,7 +31,7 @@ export function serviceCandidates(context: Context, service: Service): Found[] {
       if (kind === 'data-left-behind') return severity === 'error';
       // Only the run of a cron job fails, once all its tasks have ended.
       if (kind === 'job-failed') return !isStep && !service.cronStatus;
-      return !(outage && kind.startsWith('autoscale-'));
+      return !(outage && (kind === 'route-errors' || kind.startsWith('autoscale-')));
     }),
   );
   const ofSlots = isJob(service)

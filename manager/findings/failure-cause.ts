@@ -1,9 +1,11 @@
 import type { Culprit, FindingKind } from '../../common/findings.ts';
+import { openedPorts } from '../../common/net/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { lifetime } from '../model/health/failures.ts';
 import { culpritOf, reasonOf, sidecarOf } from '../model/health/reason.ts';
 import { RECOVERING_MS } from '../model/health/thresholds.ts';
+import { listenStatusOf } from '../model/listen-wait.ts';
 import { stateOf } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { serviceRef, splitRemedy } from './describe.ts';
@@ -149,7 +151,8 @@ function exitCause(task: Task, service: string): FailureCause {
 
 /** A server that has worked, and then exits with 0, was told to stop. */
 function endsByDesign(task: Task): string | undefined {
-  if (lifetime(task) >= RECOVERING_MS || task.status?.container?.ready) return undefined;
+  const hasListened = openedPorts(listenStatusOf(task)).length > 0;
+  if (hasListened || lifetime(task) >= RECOVERING_MS) return undefined;
   const remedy = stackOf('task', task)
     ? 'set restart: "no" in the Compose file'
     : 'use --mode replicated-job';

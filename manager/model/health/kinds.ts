@@ -135,7 +135,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'certificate-expired': { ...platform, ...alert('certificate-expiring', 0) },
   'no-route': spec,
   'redirect-loop': spec,
-  'route-errors': application,
+  'route-errors': { ...application, ...alert('route-errors', 120) },
   'route-not-loaded': spec,
   'route-not-ready': { ...application, isTransient: true },
 
@@ -151,6 +151,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
 /** How long a condition must be gone before its alert ends. */
 export const CLEAR_MS: Readonly<Record<AlertKind, number>> = {
   'not-serving': 30_000,
+  'route-errors': 60_000,
   'crash-loop': 60_000,
   'below-replicas': 60_000,
   'update-failed': 0,

@@ -89,3 +89,19 @@ test('a route that HAProxy refuses is an outage of its service', async (t) => {
   await world.patch('node', 'b', { refusedRoutes: undefined });
   assert.deepEqual((await world.after(45)).slice(1), ['resolved not-serving web']);
 });
+
+test('failing requests fire once, as an outage if nearly all fail', async (t) => {
+  for (const [isDown, kind] of [
+    [true, 'not-serving'],
+    [false, 'route-errors'],
+  ] as const) {
+    const world = await routedWorld(t, `${HOST}:80,tls=off`);
+    await world.after(5);
+    const taskIds = world.store.view((tx) => [...tx.all('task')].map(({ id }) => id));
+    const routes = [{ name: HOST, isDown, response: '500', taskIds, h2c: false }];
+    await world.patch('node', 'b', { failingRoutes: { routes } });
+    assert.deepEqual(await world.after(200), [`firing ${kind} web`]);
+    await world.patch('node', 'b', { failingRoutes: undefined });
+    assert.deepEqual((await world.after(80)).slice(1), [`resolved ${kind} web`]);
+  }
+});
