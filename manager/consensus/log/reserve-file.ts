@@ -53,6 +53,12 @@ export class ReserveFile {
     this.#size = size;
   }
 
+  /** Frees the part that holds no batch. */
+  async shrink(): Promise<void> {
+    await this.#file.truncate(this.#used);
+    this.#size = this.#used;
+  }
+
   /** Durable when it resolves with true; false if the batch does not fit. */
   async append(ops: readonly LogOp[]): Promise<boolean> {
     const stored = ops.map(

@@ -57,15 +57,16 @@ export class ReservedLogDb implements LogDb {
     this.#db = (components.openInner ?? levelLogDb)(dir);
   }
 
+  /** LevelDB writes when it opens. If the disk is too full for that, the reserve's unused part is freed. */
   async open(): Promise<void> {
-    await this.#db.open();
     try {
-      // Inside the database's directory, so that it is never replayed into another log.
-      this.#reserve = await ReserveFile.open(join(this.#dir, 'RESERVE'));
-      await this.#replay(this.#reserve);
+      await this.#open();
     } catch (error) {
-      await this.close();
-      throw error;
+      if (!isOutOfSpace(errorMessage((error as Error).cause ?? error))) throw error;
+      const reserve = await ReserveFile.open(this.#reservePath);
+      await reserve.shrink().finally(() => reserve.close());
+      this.#db = (this.#components.openInner ?? levelLogDb)(this.#dir);
+      await this.#open();
     }
   }
 
@@ -108,6 +109,22 @@ export class ReservedLogDb implements LogDb {
         this.#report();
       }
     });
+  }
+
+  /** Inside the database's directory, so that it is never replayed into another log. */
+  get #reservePath(): string {
+    return join(this.#dir, 'RESERVE');
+  }
+
+  async #open(): Promise<void> {
+    await this.#db.open();
+    try {
+      this.#reserve = await ReserveFile.open(this.#reservePath);
+      await this.#replay(this.#reserve);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
   }
 
   /** The database is reopened only while the disk is full. */

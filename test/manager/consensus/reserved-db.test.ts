@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, open, rm } from 'node:fs/promises';
+import { mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -73,6 +73,7 @@ test('a restart replays the reserve up to a torn record, and never opens without
   await db.batch([put('a', '1')], SYNC);
   await db.batch([put('b', 'x'.repeat(1_000))], SYNC);
   await assert.rejects(restart(), /No space/);
+  assert.ok((await stat(join(dir, 'RESERVE'))).size < 2_000, 'the unused part makes room');
   const file = await open(join(dir, 'RESERVE'), 'r+');
   await file.write(Buffer.alloc(512), 0, 512, 512);
   await file.close();
