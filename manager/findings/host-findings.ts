@@ -20,5 +20,9 @@ export function hostFindings(tx: ReadTx, target: Target): Finding[] {
 
 function tasksOf(tx: ReadTx, target: Target): readonly Task[] {
   if (target.type === 'task') return [target.task];
+  if (target.type === 'stack') {
+    const services = tx.find('service', { stack: target.name });
+    return services.flatMap(({ id }) => tx.find('task', { serviceId: id }));
+  }
   return target.type === 'service' ? tx.find('task', { serviceId: target.service.id }) : [];
 }

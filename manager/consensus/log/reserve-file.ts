@@ -43,6 +43,10 @@ export class ReserveFile {
     return this.#batches;
   }
 
+  get size(): number {
+    return this.#size;
+  }
+
   get usedShare(): number {
     return this.#used / (this.#size || 1);
   }

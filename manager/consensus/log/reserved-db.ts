@@ -173,16 +173,19 @@ export class ReservedLogDb implements LogDb {
 
   /** Idempotent, so a crash before `clear` is harmless. */
   async #replay(reserve: ReserveFile): Promise<void> {
-    const { hasSpace = hasDiskSpace, logger } = this.#components;
     if (reserve.batches.length > 0) await this.#db.batch(reserve.batches.flat(), { sync: true });
     await reserve.clear();
-    if (!(await hasSpace(this.#dir))) return;
-    const { blocks, bsize } = await statfs(this.#dir);
-    await reserve
-      .grow(Math.min(CLUSTER_LIMITS.raftReserve.max, Math.floor(blocks * bsize * RESERVE_SHARE)))
-      .catch((error: unknown) =>
-        logger.warn({ err: errorMessage(error) }, 'failed to allocate the raft log reserve'),
-      );
+    await this.#allocate(reserve).catch((error: unknown) => {
+      const err = errorMessage(error);
+      this.#components.logger.warn({ err }, 'failed to allocate the raft log reserve');
+    });
+  }
+
+  /** Takes at most half of the free space: the node's other databases may have yet to open. */
+  async #allocate(reserve: ReserveFile): Promise<void> {
+    const { bavail, blocks, bsize } = await statfs(this.#dir);
+    const wanted = Math.min(CLUSTER_LIMITS.raftReserve.max, blocks * bsize * RESERVE_SHARE);
+    await reserve.grow(Math.floor(Math.min(wanted, reserve.size + (bavail * bsize) / 2)));
   }
 
   #report(): void {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
+import type { Diagnosis } from '../../../common/findings.ts';
 import { eventually } from '../../support/eventually.ts';
-import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 import { startWebhookReceiver, type WebhookReceiver } from '../webhook-receiver.ts';
 
 /** A manager whose disk is full: real daemons on a real, small file system. */
@@ -143,6 +144,10 @@ describe('the only manager, and its disk is full', { skip }, () => {
   let lab: Lab;
   let acknowledged: readonly string[] = [];
   let receiver: WebhookReceiver;
+  const routeStatus = async (): Promise<string> => {
+    const curl = 'curl -s -o /dev/null -w %{http_code} -H Host:site.test'.split(' ');
+    return (await lab.client(...curl, `http://${inUrl(lab.address(lab.manager))}/`)).stdout.trim();
+  };
   const receives = (alert: string): Promise<void> =>
     converges(async () => assert.ok((await receiver.alertsOf(lab.manager)).includes(alert), alert));
   after(async () => {
@@ -154,6 +159,8 @@ describe('the only manager, and its disk is full', { skip }, () => {
     receiver = await startWebhookReceiver(lab, lab.manager);
     await lab.swarmctl(lab.manager, 'webhook', 'create', 'ops', receiver.url);
     await lab.swarmctl(lab.manager, 'service', 'create', '-q', '--name', 'web', image('whoami'));
+    const site = ['--name', 'site', '--route', 'site.test:80,tls=off', image('whoami')];
+    await lab.swarmctl(lab.manager, 'service', 'create', '-q', ...site);
     await fill(lab, lab.manager);
     const end = await writeUntilRefused(lab, lab.manager, 'before');
     acknowledged = end.acknowledged;
@@ -172,12 +179,16 @@ describe('the only manager, and its disk is full', { skip }, () => {
     await ctl('node', 'update', '--label-rm', 'a', lab.manager);
     await eventually(async () => {
       const { stdout, code } = await lab.trySwarmctl(lab.manager, 'why', '--format', 'json', 'web');
-      assert.match(stdout, /store-unwritable/);
+      const { verdict, findings } = JSON.parse(stdout) as Diagnosis;
+      assert.deepEqual([verdict, findings[0]?.kind], ['unknown', 'store-unwritable']);
       assert.equal(code, 1);
     }, SUSPENSION_TIMEOUT_MS);
     await receives('firing store-unwritable');
+    assert.equal(await routeStatus(), '200');
+    await ctl('kill', await ctl('ps', '-q', '-f', 'name=site'));
+    await converges(async () => assert.equal(await routeStatus(), '503'));
     await ctl('service', 'scale', 'web=0');
-    await converges(async () => assert.equal(await ctl('ps', '-q'), ''));
+    await converges(async () => assert.equal(await ctl('ps', '-q', '-f', 'name=web'), ''));
     await ctl('service', 'rm', 'web');
   });
 
@@ -185,7 +196,10 @@ describe('the only manager, and its disk is full', { skip }, () => {
     await makeRoom(lab, lab.manager);
     await lab.writeConfig(lab.manager, 'after');
     assertHolds(await configs(lab, lab.manager), [...acknowledged, 'after']);
+    await converges(async () => assert.equal(await routeStatus(), '200'));
+    await converges(() => lab.swarmctl(lab.manager, 'why'));
     await receives('resolved store-unwritable');
+    await lab.swarmctl(lab.manager, 'service', 'rm', 'site');
   });
 
   test('what fills the disk without an end can be stopped and removed', async () => {

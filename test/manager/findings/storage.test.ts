@@ -58,6 +58,7 @@ test('a manager that cannot commit says so about every object', async () => {
     assert.deepEqual(await kinds(world, ref), ['warning writes-refused']);
     see('suspended', 'a');
     assert.deepEqual(await kinds(world, ref), ['error store-unwritable']);
+    assert.equal((await world.why(ref)).verdict, 'unknown');
     see('suspended', 'b');
     assert.deepEqual(await kinds(world, ref), [], 'the leader has space');
     see('stopped', '');
