@@ -30,10 +30,6 @@ export function canaryVolumeText(target: string): string {
   return `${CANARY_VOLUME} ${target}, which its image declares: set the volume policy "any" if the data is disposable, or remove the canary policy`;
 }
 
-export function isCanaryVolume(text: string): boolean {
-  return text.includes(CANARY_VOLUME);
-}
-
 /** One line, because clients print it in a table cell. Exit code -1 is a check that did not exit. */
 export function unhealthyText(check: { exitCode: number; output: string } | undefined): string {
   if (!check) return UNHEALTHY;
@@ -55,10 +51,6 @@ export function listenWaitText(ports: string, timeoutMs: number): string {
 
 export function listenTimeoutText(ports: string, timeoutMs: number): string {
   return `${LISTEN_TIMEOUT} ${ports} after ${formatDuration(timeoutMs)}`;
-}
-
-export function isListenTimeout(text: string): boolean {
-  return text.startsWith(LISTEN_TIMEOUT);
 }
 
 export const SEED_CONFLICT_ADVICE =
