@@ -78,7 +78,7 @@ export async function updateError(
 
 /** What the starting tasks wait for, as a line of progress. */
 export function listenWaitLines(tasks: readonly TaskObject[]): string[] {
-  const task = tasks.find(awaitsPort);
+  const task = tasks.find((one) => awaitsPort(one) || awaitsResponse(one));
   return task ? [`  ${task.Status.Message}`] : [];
 }
 
@@ -94,4 +94,8 @@ export function throwIfNeverListening(
 
 function awaitsPort({ Status }: TaskObject): boolean {
   return taskReasonOf({ Status }) === 'awaiting-port';
+}
+
+function awaitsResponse({ Status }: TaskObject): boolean {
+  return Status.State === 'starting' && Status.Reason === 'awaiting-response';
 }
