@@ -1,22 +1,21 @@
 import { containersIn } from '../../../common/task-containers.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { isRunnable, stateSince } from '../tasks.ts';
-import { isUpdating, monitorMs } from '../update-config.ts';
+import { isUpdating } from '../update-config.ts';
 import { isOwnFailure } from './reason.ts';
 import { STABLE_MS, STABLE_WHEN_READY_MS } from './thresholds.ts';
 
 /** How long `tasks` must keep running before a command reports success. They include ended ones. */
 export function stablePeriodMs(service: Service, tasks: readonly Task[]): number {
-  const longest = Math.min(STABLE_MS, monitorMs(service));
   // The orchestrator can still pause or roll back the update, which would contradict a success.
-  if (isUpdating(service)) return longest;
+  if (isUpdating(service)) return STABLE_MS;
   const changedAt = service.meta?.updatedAt?.getTime() ?? 0;
   const isProven = (task: Task) =>
     hasHealthChecks(service) ||
     task.status?.container?.ready ||
-    changedAt - stateSince(task) >= longest;
+    changedAt - stateSince(task) >= STABLE_MS;
   const isSafe = !tasks.some(isOwnFailure) && tasks.filter(isRunnable).every(isProven);
-  return isSafe ? Math.min(STABLE_WHEN_READY_MS, longest) : longest;
+  return isSafe ? STABLE_WHEN_READY_MS : STABLE_MS;
 }
 
 /** An agent reports such a task as running only when its checks have passed. */

@@ -1,6 +1,6 @@
 // The times and counts behind every verdict. docs/reference/findings.md states them.
 
-/** A task that runs this long has proven itself, unless its service's update monitor is shorter. */
+/** A task that runs this long has proven itself. */
 export const STABLE_MS = 5_000;
 /** Likewise, once it listens. A busy node takes over a second to report an exit. */
 export const STABLE_WHEN_READY_MS = 2_000;

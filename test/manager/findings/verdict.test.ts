@@ -144,3 +144,8 @@ test('an update is watched for as long as the orchestrator monitors it', async (
   const updateStatus = { state: UpdateState.UPDATING };
   assert.equal(await stableAfterMs([READY], { updateStatus }), 5_000);
 });
+
+test('a short update monitor does not let a crashing task pass', async () => {
+  const spec = { update: { monitor: { seconds: 0, nanos: 1e8 } } };
+  assert.equal(await stableAfterMs([{}], { spec }), 5_000);
+});
