@@ -133,10 +133,9 @@ async function waitUntilDeployed(
     for (const failure of await Promise.all(failures.values())) {
       const { Key, ID = Key } = failure.service;
       const onWait = () => screen.show([escapeLine(`Waiting for the rollback of ${Key}...`)]);
-      const wasRolledBack =
-        stack.State === 'failed' && (await awaitRollback(context, failure, onWait));
-      if (wasRolledBack) rolledBack.push(Key);
-      reports.set(ID, await failureLines(context, { ...failure, wasRolledBack }, reports.get(ID)));
+      if (stack.State === 'failed' && (await awaitRollback(context, failure, onWait)))
+        rolledBack.push(Key);
+      reports.set(ID, await failureLines(context, failure, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
     if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);

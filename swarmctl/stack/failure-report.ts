@@ -14,10 +14,8 @@ export interface Failure {
   readonly service: StackServiceStatus;
   /** The findings of `swarmctl why`, with the task's last log lines. */
   readonly explanation: readonly string[];
-  /** The task spec that failed. */
-  readonly spec: TaskObject['Spec'] | undefined;
-  /** By its own failure action. */
-  readonly wasRolledBack?: boolean;
+  /** The one that failed. */
+  readonly task: TaskObject | undefined;
 }
 
 const LOG_LINES = 10;
@@ -39,7 +37,7 @@ export async function examine(context: Context, service: StackServiceStatus): Pr
       ? context.api.get<TaskObject>(`/tasks/${FailedTask}`).catch(() => undefined)
       : undefined,
   ]);
-  return { service, explanation, spec: task?.Spec };
+  return { service, explanation, task };
 }
 
 /** Waits for the service's own rollback, if one is under way. Resolves with whether one has completed. */
@@ -72,10 +70,7 @@ export async function failureLines(
   ];
 }
 
-async function servingLine(
-  context: Context,
-  { service, spec, wasRolledBack }: Failure,
-): Promise<string> {
+async function servingLine(context: Context, { service, task }: Failure): Promise<string> {
   const { ID, Key, Name } = service;
   const query = filtersQuery([`service=${ID}`]);
   const tasks = ID ? await context.api.get<TaskObject[]>('/tasks', query) : [];
@@ -83,12 +78,14 @@ async function servingLine(
     ({ DesiredState, Status }) => DesiredState === 'running' && Status.State === 'running',
   );
   const newest = tasks.toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))[0];
-  const old = running.filter(({ Spec }) => !isDeepStrictEqual(Spec, spec ?? newest?.Spec));
+  const old = running.filter(({ Spec }) => !isDeepStrictEqual(Spec, (task ?? newest)?.Spec));
   if (ID && old.length > 0) {
     const isDown = (await fetchDiagnosis(context.api, 'service', ID))?.serving === false;
+    const isNew = ({ CreatedAt }: TaskObject) =>
+      Date.parse(CreatedAt) > Date.parse(task?.CreatedAt ?? '');
     return isDown
       ? `The previous version of ${Key} has ${count(old)}, and does not serve: see "swarmctl why ${Name}".`
-      : `The previous version of ${Key} ${wasRolledBack ? 'serves again' : 'still serves'}, with ${count(old)}.`;
+      : `The previous version of ${Key} ${old.every(isNew) ? 'serves again' : 'still serves'}, with ${count(old)}.`;
   }
   return running.length > 0
     ? `${Key} has ${count(running)} of this version, and none of a previous one.`
