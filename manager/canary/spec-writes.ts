@@ -11,16 +11,15 @@ import {
 import { Endpoint, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import type { ServiceWrite } from '../admission/service/admit.ts';
-import { isSleeping, withReplicas } from '../model/autoscale.ts';
+import { isSleeping } from '../model/autoscale.ts';
 import { activeCanary, hasStableVersion, stableVersionOf } from '../model/canary.ts';
 import { changesTasks, isDirty, isNewRelease } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
-import { removedReferences } from '../model/references.ts';
 import { isExhausted } from '../model/restart-policy.ts';
 import { isSameMessage } from '../model/same-message.ts';
+import { servingVersion, withPrevious } from '../model/serving-version.ts';
 import { byAge, endedByItself, isRunnable, isRunning, isUnplaced } from '../model/tasks.ts';
-import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx } from '../store/types.ts';
 import { atStep, ended, logicalNow, withProgress } from './transitions.ts';
 
@@ -48,8 +47,9 @@ export function withCanary(change: SpecWrite, service: Service): Service {
     const message = 'canary skipped: no task of the old version could serve beside it';
     return ended({ ...service, canaryStatus }, Phase.SKIPPED, message, now);
   }
-  if (old.length > 0 && old.every((task) => isCurrent(tx, service, task))) return plain;
-  const stable = servingVersion(tx, stored, old);
+  if (old.length > 0 && old.every((task) => !isDirty(service, task, tx.get('node', task.nodeId))))
+    return plain;
+  const stable = servingVersion(tx, stored);
   const replicas = replicasOf(stored.spec) || 1;
   return started(change, withPrevious(service, stable, replicas), stable);
 }
@@ -116,11 +116,6 @@ function newStatus({ now, random }: SpecWrite, { spec }: Service): CanaryStatus 
   return atStep(CanaryStatus.fromPartial(init), 0, now);
 }
 
-function withPrevious(service: Service, { spec, specVersion }: Service, replicas: number): Service {
-  const previousSpec = spec && withReplicas(spec, replicas);
-  return { ...service, previousSpec, previousSpecVersion: specVersion };
-}
-
 /** The tasks that run, or that are starting in a slot which has not failed. */
 function viableTasks(tx: ReadTx, { id }: Service): Task[] {
   const tasks = tx.find('task', { serviceId: id }).filter(({ canary }) => !canary);
@@ -139,25 +134,4 @@ function isAboutToStart(tx: ReadTx, { id, spec }: Service): boolean {
   const tasks = tx.find('task', { serviceId: id }).filter(({ canary }) => !canary);
   if (!replicasOf(spec) || tasks.some(isRunnable)) return false;
   return ![...groupBy(tasks.sort(byAge), ({ slot }) => slot).values()].some(isExhausted);
-}
-
-/** The stored spec, unless its update has paused or has no running task yet, and the one before serves. */
-function servingVersion(tx: ReadTx, stored: Service, tasks: readonly Task[]): Service {
-  const { previousSpec: spec, previousSpecVersion: specVersion, updateStatus } = stored;
-  const runs = (version: Service) =>
-    tasks.some((task) => isRunning(task) && isCurrent(tx, version, task));
-  const isUnproven =
-    updateStatus?.state === UpdateState.PAUSED ||
-    (updateStatus?.state === UpdateState.UPDATING && !runs(stored));
-  if (!spec || !isUnproven || stored.isRestart) return stored;
-  const previous = { ...stored, spec, specVersion };
-  // Its ports were released, so another service may have them by now.
-  const isIntact =
-    isSameEndpointSpec(spec.endpoint, stored.spec?.endpoint) &&
-    removedReferences(tx, spec).length === 0;
-  return isIntact && runs(previous) ? previous : stored;
-}
-
-function isCurrent(tx: ReadTx, service: Service, task: Task): boolean {
-  return !isDirty(service, task, tx.get('node', task.nodeId));
 }

@@ -92,11 +92,15 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
   findings.push(await pass.step((context) => ingressFindings(context, nodes, SWARM)));
   const parts: Examination[] = [];
   for (const node of nodes) parts.push(await pass.step((context) => diagnoseNode(context, node)));
+  findings.push(parts.flatMap((part) => part.findings));
   const members = new Map<Service, Examination>();
-  for (const service of services) members.set(service, await serviceResult(pass, service));
+  for (const service of services) {
+    const result = await serviceResult(pass, service);
+    // Sleeping is a steady state, and hundreds of services may be in it.
+    findings.push(result.findings.filter(({ kind }) => kind !== 'sleeping'));
+    members.set(service, await withHostFindings(pass, service, result));
+  }
   parts.push(...members.values());
-  // Sleeping is a steady state, and hundreds of services may be in it.
-  findings.push(parts.flatMap((part) => part.findings.filter(({ kind }) => kind !== 'sleeping')));
   const byStack = groupBy(members, ([service]) => stackOf('service', service) ?? '');
   const managed = await pass.step(({ tx }) =>
     Array.from(tx.all('stack'), ({ spec }) => nameOf(spec)),
@@ -117,10 +121,24 @@ async function diagnoseSwarm(pass: Pass): Promise<Result> {
 }
 
 async function stackResult(pass: Pass, stack: string): Promise<Result> {
-  const parts: Examination[] = [];
+  const results = new Map<Service, Examination>();
   for (const service of await pass.step(({ tx }) => tx.find('service', { stack })))
-    parts.push(await serviceResult(pass, service));
-  return { ...(await pass.step((context) => diagnoseStack(context, stack, parts))), parts };
+    results.set(service, await serviceResult(pass, service));
+  const parts: Examination[] = [];
+  for (const [service, result] of results)
+    parts.push(await withHostFindings(pass, service, result));
+  const own = [...results.values()];
+  return { ...(await pass.step((context) => diagnoseStack(context, stack, own))), parts };
+}
+
+/** For the verdict on a part. The findings of the whole list each node only once. */
+async function withHostFindings(
+  pass: Pass,
+  service: Service,
+  result: Examination,
+): Promise<Examination> {
+  const ofHosts = await pass.step(({ tx }) => hostFindings(tx, { type: 'service', service }));
+  return { ...result, findings: [...result.findings, ...ofHosts] };
 }
 
 async function serviceResult(pass: Pass, service: Service): Promise<Result> {

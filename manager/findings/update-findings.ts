@@ -4,6 +4,7 @@ import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Stack_State as StackState } from '../../proto/gen/swarm/stacks.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { activeCanary, failedCanary } from '../model/canary.ts';
+import { culpritOf } from '../model/health/reason.ts';
 import { ROLLED_BACK_ALERT_MS } from '../model/health/thresholds.ts';
 import { byAge, endedByItself } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
@@ -29,14 +30,13 @@ export function updateFinding(context: Context, service: Service): Condition | u
     case UpdateState.ROLLBACK_PAUSED: {
       const isRollback = status.state === UpdateState.ROLLBACK_PAUSED;
       const summary = `the ${isRollback ? 'rollback' : 'update'} is paused`;
-      const rollBack = isRollback ? '' : `, or run "swarmctl service rollback ${object.name}"`;
       return {
         ...base,
         kind: 'update-paused',
         severity: 'error',
         summary,
         details: [status.message],
-        advice: `Fix the cause and update the service again${rollBack}.`,
+        advice: pauseAdvice(service, isRollback),
         ...blame(context, service, summary),
       };
     }
@@ -53,6 +53,19 @@ export function updateFinding(context: Context, service: Service): Condition | u
     default:
       return undefined;
   }
+}
+
+function pauseAdvice(service: Service, isRollback: boolean): string {
+  const { name } = serviceRef(service);
+  const stack = stackOf('service', service);
+  if (service.isRestart) {
+    const command = stack ? `stack restart -p ${stack} ${name}` : `service update --force ${name}`;
+    return `Fix the cause and run "swarmctl ${command}".`;
+  }
+  const canRollBack =
+    !isRollback && service.previousSpec && !rollbackObstacleOf(service.updateStatus);
+  const rollBack = canRollBack ? `, or run "swarmctl service rollback ${name}"` : '';
+  return `Fix the cause and update the service again${rollBack}.`;
 }
 
 /** The alert of a stack's failed deploy stands for the updates of its services. */
@@ -72,22 +85,27 @@ function blame(
   context: Context,
   service: Service,
   summary: string,
-): Pick<Finding, 'summary' | 'details' | 'task'> | undefined {
+): Pick<Finding, 'summary' | 'details' | 'task' | 'culprit'> | undefined {
   const protocolFailure = service.updateStatus?.protocolCheck?.failure;
   if (protocolFailure)
-    return { summary: `${summary}: a route has the wrong protocol`, details: [protocolFailure] };
-  const culprit = culpritOf(context, service);
-  if (!culprit) return undefined;
-  const task = evidenceOf(context.tx, culprit);
-  const stalled = culprit.nodeId ? 'did not start in time' : 'could not be scheduled';
-  const { text, details } = endedByItself(culprit)
-    ? failureCause(culprit, service)
+    return {
+      summary: `${summary}: a route has the wrong protocol`,
+      details: [protocolFailure],
+      culprit: 'spec',
+    };
+  const failed = failedTaskOf(context, service);
+  if (!failed) return undefined;
+  const task = evidenceOf(context.tx, failed);
+  const stalled = failed.nodeId ? 'did not start in time' : 'could not be scheduled';
+  const { text, details } = endedByItself(failed)
+    ? failureCause(failed, service)
     : { text: stalled, details: task.error ? [task.error] : [] };
   const where = task.node ? ` on ${task.node}` : '';
   const obstacles = rollbackObstacleOf(service.updateStatus) ?? [];
   return {
     summary: `${summary}: task ${task.id.slice(0, 12)} (${task.name}${where}) ${text}`,
     details: details.concat(obstacles),
+    culprit: culpritOf(failed),
     task,
   };
 }
@@ -96,7 +114,7 @@ function blame(
  * The task that the status names. A crash loop pushes it out of the history, and the completed
  * rollback of an earlier release names none: then the first failure of the same spec stands in.
  */
-function culpritOf({ tx }: Context, service: Service): Task | undefined {
+function failedTaskOf({ tx }: Context, service: Service): Task | undefined {
   const { state } = service.updateStatus ?? {};
   const named = tx.get('task', failedTaskIdOf(service.updateStatus) ?? '');
   if (named) return named;

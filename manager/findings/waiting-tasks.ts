@@ -104,6 +104,7 @@ export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
     text: `not running yet: ${text}`,
     details: hasProgress ? [message] : [],
     advice: isSlow ? advice : '',
+    culprit: stateOf(task) === TaskState.STARTING ? 'application' : 'platform',
   };
 }
 

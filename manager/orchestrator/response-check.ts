@@ -18,11 +18,12 @@ interface View {
   readonly read: <T>(read: (tx: ReadTx) => T) => T;
 }
 
-/** By view: whether an old routed task runs, which one plan would otherwise search for each new slot. */
-const hasOldVersion = new WeakMap<View, boolean>();
+/** By view, since one plan would otherwise search the tasks for each new slot. */
+const isChecked = new WeakMap<View, boolean>();
 
 /**
- * A task is checked while another version serves. A rollback is not: it restores what was accepted.
+ * A task is checked while another version serves, or if its update wakes the service. A rollback is
+ * not: it restores what was accepted.
  * A task is held only while clients have another, and a canary's share bounds what its tasks get.
  */
 export function responseCheckFor(
@@ -38,9 +39,15 @@ export function responseCheckFor(
   const serves = (task: Task) => isRunnable(task) && isRunning(task);
   const isOld = (task: Task) =>
     serves(task) && isRouted(task.endpoint?.spec) && isDirty(service, task, undefined);
-  if (!hasOldVersion.has(view))
-    hasOldVersion.set(view, tasks.some(isOld) && view.read(judgesResponses));
-  if (!hasOldVersion.get(view)) return undefined;
-  const isAlone = isStandby && tasks.find(serves) === tasks.findLast(serves);
+  const wakes = () =>
+    state === UpdateState.UPDATING &&
+    !view.mark &&
+    isRouted(service.previousSpec?.endpoint) &&
+    !tasks.some((task) => serves(task) || (isRunnable(task) && isDirty(service, task, undefined)));
+  if (!isChecked.has(view))
+    isChecked.set(view, (tasks.some(isOld) || wakes()) && view.read(judgesResponses));
+  if (!isChecked.get(view)) return undefined;
+  const first = tasks.find(serves);
+  const isAlone = !first || (isStandby && first === tasks.findLast(serves));
   return { ...check, holdsTraffic: !view.mark && !isAlone };
 }

@@ -45,7 +45,7 @@ const PROTOCOL_TIMEOUT_MS = 2_000;
 const TRAFFIC_TTL_MS = 6_000;
 const PASSED = { phase: Phase.PASSED, failure: '' };
 
-type Change = Pick<ResponseCheck, 'phase' | 'failure'>;
+type Change = Pick<ResponseCheck, 'phase' | 'failure' | 'isUnreachable'>;
 
 /** What the leader has seen of one check. A new leader starts anew. Times are monotonic. */
 interface Memory {
@@ -194,6 +194,8 @@ export class ResponseChecker implements Controller {
       { elapsedMs: this.#elapsedMs(memory), timeoutMs: check.timeoutMs },
     );
     if (verdict.kind === 'pending') return undefined;
+    if (verdict.kind === 'unreachable')
+      return { phase: Phase.FAILED, failure: verdict.failure, isUnreachable: true };
     const seenAt = this.#traffic.get(service.id)?.seenAt ?? Number.NEGATIVE_INFINITY;
     const hasTraffic = this.#components.clock.monotonic() - seenAt < TRAFFIC_TTL_MS;
     if ('failure' in verdict) {

@@ -15,20 +15,21 @@ export interface Comparison {
 
 export type ProbeVerdict =
   | { readonly kind: 'pending' | 'passed' }
-  /** `doubted`: only the route's own path is missing, so clients' requests may overrule that. */
-  | { readonly kind: 'failed' | 'doubted'; readonly failure: string };
+  /** `doubted`: only the route's own path is missing, or nothing compares, so clients' requests may overrule that. */
+  | { readonly kind: 'failed' | 'doubted' | 'unreachable'; readonly failure: string };
 
 interface Regression {
   readonly name: string;
   readonly answer: Answer;
-  readonly before: Answer;
+  /** Undefined if the old version could not be asked. */
+  readonly before: Answer | undefined;
   /** Whether `before` is of a task that still runs. */
   readonly hasControl: boolean;
 }
 
 /** Asks a new version until it answers each route no worse than the old one, or its time is up. */
 export class ProbeCheck {
-  /** By route name: what the old version answered before it was stopped. */
+  /** By route name: what the old version answered last. */
   readonly #baselines = new Map<string, Answer>();
   readonly #passed = new Set<string>();
 
@@ -47,17 +48,26 @@ export class ProbeCheck {
   ): Promise<ProbeVerdict> {
     const results = await Promise.all(comparisons.map((one) => this.#compare(ask, one)));
     const regressions = results.filter((result) => typeof result === 'object');
+    const seconds = Math.round(elapsedMs / 1_000);
     if (regressions.length === 0) {
-      // A network that fails is not the release's fault.
-      const mayConnect = results.includes('unreachable') && elapsedMs < UNREACHABLE_MS;
-      return { kind: mayConnect ? 'pending' : 'passed' };
+      const cutOff = comparisons[results.indexOf('unreachable')];
+      if (!cutOff) return { kind: 'passed' };
+      if (elapsedMs < UNREACHABLE_MS) return { kind: 'pending' };
+      // If the leader reaches no other task either, it knows nothing about this one.
+      const [control] = cutOff.controls;
+      if (!control || (await ask(control)) === 'unreachable') return { kind: 'passed' };
+      const failure = `the new task was unreachable on the ingress network for ${seconds}s, unlike the old one`;
+      return elapsedMs < timeoutMs ? { kind: 'pending' } : { kind: 'unreachable', failure };
     }
     const [worst] = regressions.sort((a, b) => b.answer.grade - a.answer.grade) as [Regression];
     const { name, answer, before, hasControl } = worst;
     if (elapsedMs < timeoutMs * (answer.isUnavailable || !hasControl ? UNAVAILABLE_FACTOR : 1))
       return { kind: 'pending' };
-    const failure = `a request to ${name} got ${answer.text} from the new version for ${Math.round(elapsedMs / 1_000)}s, and ${before.text} from the old one`;
-    return { kind: answer.grade === GRADES.missing ? 'doubted' : 'failed', failure };
+    const comparison = before
+      ? `${before.text} from the old one`
+      : 'no old task could be compared with it';
+    const failure = `a request to ${name} got ${answer.text} from the new version for ${seconds}s, and ${comparison}`;
+    return { kind: !before || answer.grade === GRADES.missing ? 'doubted' : 'failed', failure };
   }
 
   async #compare(
@@ -71,8 +81,10 @@ export class ProbeCheck {
     // Whether a task must listen is the listen timeout's matter.
     if (answer !== 'refused' && answer.grade !== GRADES.fine) {
       const control = await worstOf(ask, controls, answer);
-      const before = control ?? this.#baselines.get(name);
-      if (before && before.grade < answer.grade)
+      if (control) this.#baselines.set(name, control);
+      const before = this.#baselines.get(name);
+      // Many applications have no page at their root, but few answer it with an error.
+      if ((before?.grade ?? GRADES.missing) < answer.grade)
         return { name, answer, before, hasControl: !!control };
     }
     this.#passed.add(name);

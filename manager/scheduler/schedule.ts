@@ -151,11 +151,12 @@ function place(task: Task, info: NodeInfo): Assignment {
 
 type Order = (a: NodeInfo, b: NodeInfo) => number;
 
-/** The better node first: few failures, few tasks of this service, few tasks at all. */
+/** The better node first: a writable disk, few failures, few tasks of this service, few tasks at all. */
 function orderFor(task: Task, now: number): Order {
   const key = faultKey(task);
   const { serviceId } = task;
   return (a, b) =>
+    Number(Boolean(a.node.diskFault)) - Number(Boolean(b.node.diskFault)) ||
     a.faultsOf(key, now) - b.faultsOf(key, now) ||
     a.spreadCountOf(serviceId) - b.spreadCountOf(serviceId) ||
     a.taskCount - b.taskCount;

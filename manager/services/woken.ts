@@ -3,11 +3,12 @@ import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/t
 import { isSleeping } from '../model/autoscale.ts';
 import { isDirty } from '../model/dirty.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
+import { newResponseCheck } from '../model/routes/response-check.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /**
  * A sleeping service has no task to replace, so the orchestrator would start no update, and a bad
- * release would escape its failure action.
+ * release would escape its failure action. Nor has a stopped one, whose routes a deploy must check.
  */
 export function withWakingUpdate(
   tx: ReadTx,
@@ -15,7 +16,8 @@ export function withWakingUpdate(
   service: Service,
   now: number,
 ): Service {
-  if (!isSleeping(stored) || service.updateStatus) return service;
+  const starts = stored.stopped && !service.stopped && newResponseCheck(service);
+  if (!(isSleeping(stored) || starts) || service.updateStatus) return service;
   const old = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
   if (!isDirty(service, old, undefined)) return service;
   const updateStatus = {

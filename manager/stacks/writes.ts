@@ -20,6 +20,7 @@ import { insertNetwork } from '../networks/operations.ts';
 import { putFile } from '../secrets/operations.ts';
 import { putService } from '../services/operations.ts';
 import { withStopped } from '../services/stopped.ts';
+import { withWakingUpdate } from '../services/woken.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
@@ -128,12 +129,9 @@ function writeStopped(
   const changes = isOnDemand ? !current : current?.stopped && !context.isRollback;
   const before = changes && findByName(tx, 'service', nameOf(spec));
   if (!before) return;
-  const after = withStopped(
-    tx,
-    before,
-    isOnDemand ? { isOnDemand } : undefined,
-    context.clock.now(),
-  );
+  const now = context.clock.now();
+  const changed = withStopped(tx, before, isOnDemand ? { isOnDemand } : undefined, now);
+  const after = current ? withWakingUpdate(tx, current, changed, now) : changed;
   admitFeatures(tx, 'service', { before, after });
   tx.update('service', after);
 }

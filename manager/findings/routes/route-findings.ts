@@ -45,7 +45,10 @@ export function routeFindings({ tx, now }: Context, service: Service, serving: S
     ...certificates.flatMap((certificate) => hostCertificateFinding(tx, certificate, object) ?? []),
     ...routes.flatMap((route) => refusalFinding(tx, entry, route, object) ?? []),
     ...unready,
-    ...routes.flatMap((route) => errorsFinding(tx, entry, { route, service }, object) ?? []),
+    // Tasks that do not answer explain the errors better.
+    ...(serving.serves ? routes : []).flatMap(
+      (route) => errorsFinding(tx, entry, { route, service }, object) ?? [],
+    ),
   ];
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Stack, Stack_State as StackState } from '../../../proto/gen/swarm/stacks.ts';
 import {
+  DiskFault,
   NodeState,
   NodeStatus,
   TaskReason,
@@ -148,4 +149,29 @@ test('an update is watched for as long as the orchestrator monitors it', async (
 test('a short update monitor does not let a crashing task pass', async () => {
   const spec = { update: { monitor: { seconds: 0, nanos: 1e8 } } };
   assert.equal(await stableAfterMs([{}], { spec }), 5_000);
+});
+
+test("a full disk under a service is in its verdict, its stack's and the swarm's parts", async () => {
+  const world = await webWorld(IN_STACK);
+  await world.task('web');
+  await world.store.update((tx) =>
+    tx.update('node', { ...tx.get('node', 'a')!, diskFault: DiskFault.FULL }),
+  );
+  const { parts = [], findings } = await world.why();
+  assert.deepEqual(
+    parts.map(({ object, verdict }) => `${object.name} ${verdict}`),
+    ['a failing', 'web degraded', 'shop degraded'],
+  );
+  assert.equal(findings.length, 1);
+  assert.deepEqual(await judged(world, 'shop'), ['degraded', 'warning disk-unwritable platform']);
+});
+
+test('a restart that the platform has paused is to be repeated, not rolled back', async () => {
+  const updateStatus = { state: UpdateState.PAUSED, failedTaskId: 'task1' };
+  const world = await webWorld({ updateStatus, isRestart: true, previousSpec: {} });
+  const status = { state: TaskState.REJECTED, err: 'full', reason: TaskReason.DISK_FULL };
+  await world.task('web', { desiredState: TaskState.SHUTDOWN, status });
+  const paused = (await world.why('web')).findings.find(({ kind }) => kind === 'update-paused');
+  assert.equal(paused?.culprit, 'platform');
+  assert.doesNotMatch(`${paused?.advice}`, /rollback/);
 });

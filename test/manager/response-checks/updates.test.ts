@@ -2,10 +2,16 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { RESPONSE_TIMEOUT_LABEL } from '../../../common/routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
-import { imageOf } from '../../../manager/model/specs.ts';
+import { withReplicas } from '../../../manager/model/autoscale.ts';
+import { imageOf, withContainer } from '../../../manager/model/specs.ts';
+import { AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { UpdateConfig_FailureAction as Action } from '../../../proto/gen/swarm/types.ts';
-import type { WebInit } from '../canary/bench.ts';
+import {
+  UpdateConfig_FailureAction as Action,
+  TaskReason,
+} from '../../../proto/gen/swarm/types.ts';
+import { type WebInit, web } from '../canary/bench.ts';
+import { deployOf } from '../stacks/models.ts';
 import { failedGoodReleases } from './good-releases.ts';
 import { type Request, Site } from './site.ts';
 
@@ -67,7 +73,7 @@ const ACCEPTED: readonly [string, App, App][] = [
     ({ cookie }) => (cookie ? 200 : { ...redirect('/'), cookies: ['a=1; Path=/'] }),
   ],
   ['redirects to another site', ok, () => redirect('https://login.test/')],
-  ['cannot be reached from the leader', ok, () => 'unreachable'],
+  ['cannot be reached from the leader', () => 'unreachable', () => 'unreachable'],
 ];
 for (const [title, v1, v2] of ACCEPTED) {
   test(`an application that ${title} deploys`, async (t) => {
@@ -165,6 +171,60 @@ test('a new leader finishes a check', async (t) => {
   await site.plane.run(10_000);
   await site.plane.newLeader();
   assert.deepEqual([await site.settle(), site.running], ['PAUSED', 'v1']);
+});
+
+test('a bad release fails although its predecessor ends, or the leader forgets that one', async (t) => {
+  const lost = await siteWith(t, ok, () => 500);
+  const [old] = lost.tasks;
+  await lost.submit();
+  await lost.plane.run(6_000);
+  lost.app = ({ image }) => (image === 'v1' ? 'unreachable' : 500);
+  assert.deepEqual([await lost.settle(), lost.tasks[0]?.id], ['PAUSED', old?.id]);
+
+  const alone = await siteWith(t, ok, () => 500, STOP_FIRST);
+  await alone.submit();
+  await alone.plane.run(10_000);
+  await alone.plane.newLeader();
+  assert.equal(await alone.settle(), 'PAUSED');
+});
+
+test('a release that wakes or starts a service is checked', async (t) => {
+  for (const [v2, state] of [
+    [() => 500, 'PAUSED'],
+    [() => 404, 'COMPLETED'],
+  ] as const) {
+    const stopped = await siteWith(t, ok, v2);
+    const { control } = stopped.plane;
+    await stopped.plane.during(control.stopService({ serviceId: stopped.service.id }));
+    await stopped.plane.run(5_000);
+    await control.deployStack(deployOf([web({ policy: '', replicas: 1, image: 'v2' })]));
+    assert.equal(await stopped.settle(), state);
+
+    const asleep = await siteWith(t, ok, v2);
+    const { service } = asleep;
+    const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 3_600_000 });
+    const spec = { ...withReplicas(service.spec!, 0), autoscale };
+    await asleep.plane.store.update((tx) => tx.update('service', { ...service, spec }));
+    await asleep.plane.run(5_000);
+    assert.equal(await asleep.update(), state);
+  }
+});
+
+test('a task that the network cuts off replaces none that answers, and is not blamed', async (t) => {
+  const site = await siteWith(t, ok, () => 'unreachable');
+  const [old] = site.tasks;
+  assert.deepEqual([await site.update(), site.tasks[0]?.id], ['PAUSED', old?.id]);
+  const failed = site.plane.store.view((tx) =>
+    tx.get('task', site.service.updateStatus?.failedTaskId ?? ''),
+  );
+  assert.equal(failed?.status?.reason, TaskReason.NETWORK_FAILED);
+});
+
+test('a rollback after two failed updates keeps the version that serves', async (t) => {
+  const site = await siteWith(t, ok, () => 500);
+  assert.equal(await site.update(), 'PAUSED');
+  assert.equal(await site.update((spec) => withContainer(spec, { image: 'v3' })), 'PAUSED');
+  assert.equal(imageOf(site.service.previousSpec?.task), 'v1');
 });
 
 test('a canary without traffic that answers 500 is not promoted', async (t) => {

@@ -5,6 +5,7 @@ import { confirm, explainTask, schedule } from '../../../manager/scheduler/sched
 import { Volume } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import {
+  DiskFault,
   NodeRole,
   NodeState,
   PortConfig_PublishMode as Publish,
@@ -281,4 +282,10 @@ test('a task with a given node is confirmed there or not at all', () => {
     spec: { runtime: { $case: 'attachment', attachment: { containerId: 'c' } } },
   });
   assert.ok('info' in confirm(drained, attachment, noContext), 'its container runs already');
+});
+
+test('a node whose disk is full comes last', () => {
+  const nodes = infos({ ...node('a'), diskFault: DiskFault.FULL }, node('b'));
+  run(nodes, waitingMany(3));
+  assert.equal(counts(nodes)['b'], 3);
 });

@@ -57,12 +57,14 @@ export class ResponseGate {
 
   async #until(isDone: () => boolean, signal: AbortSignal): Promise<void> {
     while (!isDone()) {
-      if (this.#check?.phase === Phase.FAILED)
-        throw withReason(
-          new Error(`bad responses: ${this.#check.failure}`),
-          TaskReason.BAD_RESPONSES,
-        );
+      if (this.#check?.phase === Phase.FAILED) throw errorOf(this.#check);
       await this.#changed.wait(signal);
     }
   }
+}
+
+function errorOf({ failure, isUnreachable }: ResponseCheck): Error {
+  return isUnreachable
+    ? withReason(new Error(failure), TaskReason.NETWORK_FAILED)
+    : withReason(new Error(`bad responses: ${failure}`), TaskReason.BAD_RESPONSES);
 }
