@@ -106,7 +106,7 @@ test('the pause names the cause, and a second typo and a rollback stop nothing',
     spec: current,
     rollback: Rollback.PREVIOUS,
   });
-  await swarm.watch('web', reaches(swarm, State.ROLLBACK_PAUSED));
+  await swarm.watch('web', reaches(swarm, State.ROLLBACK_COMPLETED));
   await survivesFailoverAndCrash(swarm, before);
 });
 

@@ -14,11 +14,14 @@ test("a volume keeps its group's policy while a promotion splits the group", asy
   assert.ok(bench.store.view((tx) => tx.get('protection', 'wal')?.declared?.standby));
 });
 
-test('a task that waits for a lost volume offers the promotion before the release', async (t) => {
+test('a task that waits for a lost volume offers the start of its node, then the promotion', async (t) => {
   const bench = await standbyBench(t);
   await bench.protect();
   await bench.down('a');
   await bench.run(10_000);
   const errors = bench.store.view((tx) => [...tx.all('task')].map(({ status }) => status?.err));
-  assert.match(errors.join(), /"swarmctl volume promote data", or give up/);
+  assert.match(
+    errors.join(),
+    /start the node, or if it is lost, .*"swarmctl volume promote data"$/,
+  );
 });
