@@ -81,3 +81,7 @@ function comparerOf(part: (spec: TaskSpec) => TaskSpec): (a: TaskSpec, b: TaskSp
   };
   return (a, b) => a === b || Buffer.compare(encode(a), encode(b)) === 0;
 }
+
+export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
+  return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
+}

@@ -1,19 +1,25 @@
 // Which version of a service a rollback is to restore.
 
-import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import {
+  TaskReason,
+  UpdateStatus_UpdateState as UpdateState,
+} from '../../proto/gen/swarm/types.ts';
 import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx } from '../store/types.ts';
 import { withReplicas } from './autoscale.ts';
 import { isDirty } from './dirty.ts';
+import { lifetime } from './health/failures.ts';
+import { reasonOf } from './health/reason.ts';
+import { RECOVERING_MS } from './health/thresholds.ts';
 import { isDown } from './nodes.ts';
 import { removedReferences } from './references.ts';
 import { isUnproven } from './routes/response-check.ts';
-import { isRunnable, isRunning } from './tasks.ts';
+import { isRunnable, isRunning, stateSince } from './tasks.ts';
 
 /** The stored spec, unless its update has paused or has no proven task yet, and the one before serves. */
 export function servingVersion(tx: ReadTx, stored: Service): Service {
-  const { previousSpec: spec, previousSpecVersion: specVersion, updateStatus } = stored;
+  const { updateStatus } = stored;
   const runs = (version: Service) =>
     tx.find('task', { serviceId: stored.id }).some((task) => {
       const node = tx.get('node', task.nodeId);
@@ -23,13 +29,37 @@ export function servingVersion(tx: ReadTx, stored: Service): Service {
   const isInDoubt =
     updateStatus?.state === UpdateState.PAUSED ||
     (updateStatus?.state === UpdateState.UPDATING && !runs(stored));
-  if (!spec || !isInDoubt || stored.isRestart) return stored;
-  const previous = { ...stored, spec, specVersion };
+  const previous = isInDoubt && intactPrevious(tx, stored);
+  return previous && runs(previous) ? previous : stored;
+}
+
+/** Like `servingVersion`, but a failed release is passed over also if it has replaced all old tasks. */
+export function lastGoodVersion(tx: ReadTx, stored: Service, now: number): Service {
+  if (stored.updateStatus?.state !== UpdateState.PAUSED) return servingVersion(tx, stored);
+  const ranMs = (task: Task) => (isRunning(task) ? now - stateSince(task) : lifetime(task));
+  // A pause may be weeks old, with a release that has worked since.
+  const hasWorked = tx
+    .find('task', { serviceId: stored.id })
+    .some((task) => !isDirty(stored, task, undefined) && ranMs(task) >= RECOVERING_MS);
+  const isBad = failedByResponses(tx, stored) || !hasWorked;
+  return (isBad && intactPrevious(tx, stored)) || servingVersion(tx, stored);
+}
+
+/** The restart of such a task runs unchecked, so that the service is not left without one. */
+export function failedByResponses(tx: ReadTx, { updateStatus }: Service): boolean {
+  const task = tx.get('task', updateStatus?.failedTaskId ?? '');
+  const isPaused = updateStatus?.state === UpdateState.PAUSED;
+  return isPaused && task !== undefined && reasonOf(task) === TaskReason.BAD_RESPONSES;
+}
+
+function intactPrevious(tx: ReadTx, stored: Service): Service | undefined {
+  const { previousSpec: spec, previousSpecVersion: specVersion } = stored;
+  if (!spec || stored.isRestart) return undefined;
   // Its ports were released, so another service may have them by now.
   const isIntact =
     isSameEndpointSpec(spec.endpoint, stored.spec?.endpoint) &&
     removedReferences(tx, spec).length === 0;
-  return isIntact && runs(previous) ? previous : stored;
+  return isIntact ? { ...stored, spec, specVersion } : undefined;
 }
 
 export function withPrevious(

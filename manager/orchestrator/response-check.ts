@@ -22,9 +22,9 @@ interface View {
 const isChecked = new WeakMap<View, boolean>();
 
 /**
- * A task is checked while another version serves, or if its update wakes the service. A rollback is
- * not: it restores what was accepted.
- * A task is held only while clients have another, and a canary's share bounds what its tasks get.
+ * A task is checked while another version serves, if its update wakes the service, or if stored answers
+ * compare. A rollback is not: it restores what was accepted. A task is held only while clients have
+ * another, and a canary's share bounds what its tasks get.
  */
 export function responseCheckFor(
   service: Service,
@@ -39,13 +39,15 @@ export function responseCheckFor(
   const serves = (task: Task) => isRunnable(task) && isRunning(task);
   const isOld = (task: Task) =>
     serves(task) && isRouted(task.endpoint?.spec) && isDirty(service, task, undefined);
-  const wakes = () =>
+  const standsAlone = () =>
     state === UpdateState.UPDATING &&
     !view.mark &&
     isRouted(service.previousSpec?.endpoint) &&
-    !tasks.some((task) => serves(task) || (isRunnable(task) && isDirty(service, task, undefined)));
+    !tasks.some(serves) &&
+    (service.acceptedAnswers !== undefined ||
+      !tasks.some((task) => isRunnable(task) && isDirty(service, task, undefined)));
   if (!isChecked.has(view))
-    isChecked.set(view, (tasks.some(isOld) || wakes()) && view.read(judgesResponses));
+    isChecked.set(view, (tasks.some(isOld) || standsAlone()) && view.read(judgesResponses));
   if (!isChecked.get(view)) return undefined;
   const first = tasks.find(serves);
   const isAlone = !first || (isStandby && first === tasks.findLast(serves));

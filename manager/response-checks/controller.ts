@@ -1,6 +1,7 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { levelOf } from '../../common/feature-level.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
+import { routeName } from '../../common/routes/route.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { CheckedService } from '../../proto/gen/swarm/samples.ts';
 import {
@@ -18,6 +19,7 @@ import {
 } from '../controller/controller.ts';
 import { promotedCanary } from '../model/canary.ts';
 import { reasonOf } from '../model/health/reason.ts';
+import { RESPONSE_TIMEOUT_MS } from '../model/health/thresholds.ts';
 import {
   isUndecided,
   RESPONSES_FEATURE_LEVEL,
@@ -27,7 +29,8 @@ import {
 import { hasEnded, isOfThisUpdate, isRunnable, isRunning, stateOf } from '../model/tasks.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { type Ask, probe, type SendProbe } from './probe.ts';
+import { canTellAnswers, lacksAnswers, withAnswers } from './accepted-answers.ts';
+import { type Answer, type Ask, probe, type SendProbe } from './probe.ts';
 import { ProbeCheck } from './probe-check.ts';
 import { isOld, protocolComparisons, provenTask, taskComparisons } from './targets.ts';
 import { Baseline, sumOf, Trial } from './trial.ts';
@@ -81,17 +84,24 @@ export class ResponseChecker implements Controller {
     this.#memories.clear();
     this.#traffic.clear();
     const services = tx.find('service', { hasRoutes: true });
-    const tasks = [...tx.all('task')].filter(awaitsVerdict);
+    const tasks = [...tx.all('task')].filter(
+      (task) => awaitsVerdict(task) || canTellAnswers(tx, task),
+    );
     return [...keysFor('service', services.filter(checksProtocol)), ...keysFor('task', tasks)];
   }
 
-  keysOf(change: StoreChange): Key[] {
+  keysOf(change: StoreChange, tx: ReadTx): Key[] {
     const { id } = change.object;
-    if (change.kind === 'task')
-      return awaitsVerdict(change.object) || this.#memories.has(id) ? [{ kind: 'task', id }] : [];
+    if (change.kind === 'task') {
+      const task = change.object;
+      const isDue = awaitsVerdict(task) || this.#memories.has(id) || canTellAnswers(tx, task);
+      return isDue ? [{ kind: 'task', id }] : [];
+    }
     if (change.kind !== 'service') return [];
+    const tasks = lacksAnswers(tx, change.object) ? tx.find('task', { serviceId: id }) : [];
     const isKnown = this.#memories.delete(id) || this.#traffic.has(id);
-    return isKnown || checksProtocol(change.object) ? [{ kind: 'service', id }] : [];
+    const own = isKnown || checksProtocol(change.object) ? [change.object] : [];
+    return [...keysFor('service', own), ...keysFor('task', tasks)];
   }
 
   watch(): () => void {
@@ -154,9 +164,15 @@ export class ResponseChecker implements Controller {
     const { store, logger } = this.#components;
     const task = store.view((tx) => tx.get('task', id));
     const service = task && store.view((tx) => tx.get('service', task.serviceId));
+    if (task && service && store.view((tx) => canTellAnswers(tx, task)))
+      return this.#learnAnswers(service, task, attempt);
     if (!task?.responseCheck || !service || !awaitsVerdict(task)) return this.#forget(id, attempt);
     const check = task.responseCheck;
+    const { probes } = this.#memoryOf(id, service);
     const change = await this.#decide(service, task, check, attempt);
+    // A canary's task is not accepted yet.
+    const hasPassed = change?.phase === Phase.PASSED && !task.canary;
+    await this.#storeAnswers(service.id, probes.acceptedAnswers(hasPassed));
     if (!change) return;
     await store.update((tx) => {
       const stored = tx.get('task', id);
@@ -165,6 +181,34 @@ export class ResponseChecker implements Controller {
     });
     if (change.phase === Phase.FAILED)
       logger.info({ taskId: id, failure: change.failure }, 'a new task failed its response check');
+  }
+
+  async #learnAnswers(service: Service, task: Task, attempt: Attempt): Promise<void> {
+    if (this.#elapsedMs(this.#memoryOf(task.id)) > RESPONSE_TIMEOUT_MS) return;
+    const ask = this.#asker(attempt);
+    const answers = new Map<string, Answer>();
+    const comparisons = this.#components.store.view((tx) => taskComparisons(tx, service, task));
+    for (const { route, subject } of comparisons) {
+      const answer = subject && (await ask(subject));
+      // It may still be starting.
+      if (typeof answer !== 'object' || answer.isUnavailable) return attempt.wakeIn(TICK_MS);
+      answers.set(routeName(route), answer);
+    }
+    await this.#storeAnswers(service.id, answers);
+  }
+
+  async #storeAnswers(id: string, answers: ReadonlyMap<string, Answer>): Promise<void> {
+    const { store } = this.#components;
+    const changed = (tx: ReadTx) => {
+      const stored = tx.get('service', id);
+      const service = stored && withAnswers(stored, answers);
+      return service === stored ? undefined : service;
+    };
+    if (!store.view(changed)) return;
+    await store.update((tx) => {
+      const service = changed(tx);
+      if (service) tx.update('service', service);
+    });
   }
 
   async #decide(
@@ -257,8 +301,8 @@ export class ResponseChecker implements Controller {
     return now - memory.startedAt;
   }
 
-  #memoryOf(id: string): Memory {
-    const memory = this.#memories.get(id) ?? { probes: new ProbeCheck() };
+  #memoryOf(id: string, service?: Service): Memory {
+    const memory = this.#memories.get(id) ?? { probes: new ProbeCheck(service?.acceptedAnswers) };
     this.#memories.set(id, memory);
     return memory;
   }

@@ -1,4 +1,5 @@
 import { type Route, routeName } from '../../common/routes/route.ts';
+import type { AcceptedAnswers } from '../../proto/gen/swarm/objects.ts';
 import { UNAVAILABLE_FACTOR } from '../model/health/thresholds.ts';
 import { type Answer, type Ask, GRADES, type Target } from './probe.ts';
 
@@ -31,7 +32,19 @@ interface Regression {
 export class ProbeCheck {
   /** By route name: what the old version answered last. */
   readonly #baselines = new Map<string, Answer>();
+  /** Likewise for the new version. */
+  readonly #answers = new Map<string, Answer>();
   readonly #passed = new Set<string>();
+
+  constructor(accepted?: AcceptedAnswers) {
+    for (const { route, grade, text } of accepted?.answers ?? [])
+      this.#baselines.set(route, { grade: grade as Answer['grade'], text });
+  }
+
+  /** What the next check is to compare with, if no task can be asked. */
+  acceptedAnswers(hasPassed: boolean): Map<string, Answer> {
+    return new Map([...this.#baselines, ...(hasPassed ? this.#answers : [])]);
+  }
 
   async rememberControls(ask: Ask, comparisons: readonly Comparison[]): Promise<void> {
     for (const { route, controls } of comparisons) {
@@ -78,6 +91,7 @@ export class ProbeCheck {
     if (!subject || this.#passed.has(name)) return 'passed';
     const answer = await ask(subject);
     if (answer === 'unreachable') return answer;
+    if (answer !== 'refused') this.#answers.set(name, answer);
     // Whether a task must listen is the listen timeout's matter.
     if (answer !== 'refused' && answer.grade !== GRADES.fine) {
       const control = await worstOf(ask, controls, answer);

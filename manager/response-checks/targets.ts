@@ -26,9 +26,14 @@ export function provenTask(tx: ReadTx, service: Service): Task | undefined {
   );
 }
 
-/** With an old task, and with a proven new one, whose answers are accepted. */
+/** With a task of the previous version, and with a proven new one, whose answers are accepted. */
 export function taskComparisons(tx: ReadTx, service: Service, task: Task): Comparison[] {
-  const olds = runningTasks(tx, service).filter((one) => isOld(tx, service, one));
+  const { previousSpec: spec, previousSpecVersion: specVersion } = service;
+  // The tasks of a failed release run too, and prove nothing.
+  const isAccepted = (one: Task) => !spec || !isOld(tx, { ...service, spec, specVersion }, one);
+  const olds = runningTasks(tx, service).filter(
+    (one) => isOld(tx, service, one) && isAccepted(one),
+  );
   const old = olds.find(({ slot }) => slot === task.slot) ?? olds[0];
   const proven = provenTask(tx, service);
   const routes = routesOf(service.spec).filter(({ port }) => port > 0);

@@ -33,14 +33,14 @@ import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { hasStableVersion } from '../model/canary.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
-import { isJob, replicasOf } from '../model/modes.ts';
+import { isJob } from '../model/modes.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
-import { servingVersion, withPrevious } from '../model/serving-version.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
 import { withProtocolCheck } from '../response-checks/spec-write.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
+import { afterFailedUpdate } from './failed-update.ts';
 import { withWakingUpdate } from './woken.ts';
 
 /**
@@ -130,7 +130,7 @@ export function putService(
   let service: Service;
   if (!stored) service = created(admitted, now);
   else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
-  else service = withServingPrevious(tx, stored, updated(admitted, now));
+  else service = afterFailedUpdate(tx, stored, updated(admitted, now), now);
   if (service.isRestart) service = { ...service, isRestart: undefined };
   if (stored) service = withCanary({ tx, stored, write, now, random: context.random }, service);
   if (stored) service = withWakingUpdate(tx, stored, service, now);
@@ -175,13 +175,6 @@ function updated(service: Service, now: number): Service {
     updateStatus: undefined,
     jobStatus: isJob(service) ? nextIteration(service, now) : undefined,
   };
-}
-
-/** A rollback must not restore a release that has just failed. A canary keeps its stable version itself. */
-function withServingPrevious(tx: ReadTx, stored: Service, service: Service): Service {
-  const serving = hasStableVersion(stored) ? stored : servingVersion(tx, stored);
-  if (serving === stored) return service;
-  return withPrevious(service, serving, replicasOf(stored.spec) ?? 0);
 }
 
 function rolledBack(tx: ReadTx, service: Service, now: number): Service {

@@ -4,11 +4,12 @@ import { isSleeping } from '../model/autoscale.ts';
 import { isDirty } from '../model/dirty.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { newResponseCheck } from '../model/routes/response-check.ts';
+import { byAge } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /**
  * A sleeping service has no task to replace, so the orchestrator would start no update, and a bad
- * release would escape its failure action. Nor has a stopped one, whose routes a deploy must check.
+ * release would escape its failure action. Nor has a stopped one, whose routes its start must check.
  */
 export function withWakingUpdate(
   tx: ReadTx,
@@ -18,8 +19,14 @@ export function withWakingUpdate(
 ): Service {
   const starts = stored.stopped && !service.stopped && newResponseCheck(service);
   if (!(isSleeping(stored) || starts) || service.updateStatus) return service;
-  const old = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
-  if (!isDirty(service, old, undefined)) return service;
+  const last = tx
+    .find('task', { serviceId: stored.id })
+    .filter(({ wasStopped }) => wasStopped)
+    .sort(byAge)
+    .at(-1);
+  const asleep = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
+  const old = starts ? last : asleep;
+  if (!old || !isDirty(service, old, undefined)) return service;
   const updateStatus = {
     state: UpdateState.UPDATING,
     message: 'update in progress',

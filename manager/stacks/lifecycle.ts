@@ -6,15 +6,16 @@ import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { refuseInCanary } from '../admission/service/canary.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
+import { withForcedUpdate } from '../model/dirty.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
 import { nameOf } from '../model/specs.ts';
 import { isUpdating } from '../model/update-config.ts';
 import { withStopped } from '../services/stopped.ts';
+import { withWakingUpdate } from '../services/woken.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { withForcedUpdate } from './plan/plan-service.ts';
 import { preStartOf } from './pre-start.ts';
 import { findStack, isUnderWay } from './revisions.ts';
 
@@ -31,7 +32,7 @@ export const startService = operation((tx, service, now) => {
   requireOperable(tx, service);
   const started = withStopped(tx, service, undefined, now);
   if (healthOf(tx, started, { now, sinceIndex: 0 }).isExhausted) return restarted(started, now);
-  return started;
+  return service.stopped ? withWakingUpdate(tx, service, started, now) : started;
 });
 
 export const restartService = operation((tx, service, now) => {

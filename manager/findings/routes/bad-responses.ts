@@ -8,7 +8,7 @@ export const AWAITING_RESPONSE = {
 export function badResponsesCause(error: string, service: string) {
   return {
     kind: 'bad-responses',
-    text: 'answered its route worse than the old version',
+    text: 'failed the check of its responses',
     details: [error],
     advice: `Look for the cause in "swarmctl service logs ${service}". If the new version is slow to start, raise --update-response-timeout; 0 turns the check off.`,
   } as const;

@@ -164,7 +164,8 @@ function serviceHealth(
   const message = state === UpdateState.ROLLBACK_COMPLETED ? 'update rolled back' : status;
   const updateFailure = () => {
     const task = tasks.findLast(endedByItself);
-    const cause = task ? `${message}: ${exitOf(task)}` : message;
+    const cause =
+      task && !message?.includes(exitOf(task)) ? `${message}: ${exitOf(task)}` : message;
     return { ...counts, state: 'failed' as const, message: cause, failedTask: task?.id };
   };
   if (options.wasWritten && state !== undefined && state >= UpdateState.ROLLBACK_STARTED)

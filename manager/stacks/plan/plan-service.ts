@@ -10,7 +10,7 @@ import {
   type StackEntry,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { activeCanary } from '../../model/canary.ts';
-import { isDirty } from '../../model/dirty.ts';
+import { isDirty, withForcedUpdate } from '../../model/dirty.ts';
 import { healthOf } from '../../model/health/convergence.ts';
 import { isJob } from '../../model/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
@@ -94,10 +94,6 @@ export function portHolders(tx: ReadTx, spec: ServiceSpec | undefined): Service[
 
 export function changeOf(kind: string, name: string, action: string): StackChange {
   return StackChange.fromPartial({ kind, name, action });
-}
-
-export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
-  return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
 }
 
 /** A stored plan omits the spec of a new service, for its size, except for routes and policies. */

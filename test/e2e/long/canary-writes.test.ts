@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
 import { withReplicas } from '../../../manager/model/autoscale.ts';
 import { trafficSplitOf } from '../../../manager/model/canary.ts';
+import { withForcedUpdate } from '../../../manager/model/dirty.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
-import { withForcedUpdate } from '../../../manager/stacks/plan/plan-service.ts';
 import {
   CanaryStatus_Phase as Phase,
   CanaryComparison_Verdict as Verdict,

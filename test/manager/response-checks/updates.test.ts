@@ -181,32 +181,53 @@ test('a bad release fails although its predecessor ends, or the leader forgets t
   lost.app = ({ image }) => (image === 'v1' ? 'unreachable' : 500);
   assert.deepEqual([await lost.settle(), lost.tasks[0]?.id], ['PAUSED', old?.id]);
 
-  const alone = await siteWith(t, ok, () => 500, STOP_FIRST);
+  const alone = await siteWith(t, ok, () => 404, STOP_FIRST);
   await alone.submit();
   await alone.plane.run(10_000);
   await alone.plane.newLeader();
   assert.equal(await alone.settle(), 'PAUSED');
 });
 
-test('a release that wakes or starts a service is checked', async (t) => {
-  for (const [v2, state] of [
-    [() => 500, 'PAUSED'],
-    [() => 404, 'COMPLETED'],
-  ] as const) {
-    const stopped = await siteWith(t, ok, v2);
-    const { control } = stopped.plane;
-    await stopped.plane.during(control.stopService({ serviceId: stopped.service.id }));
-    await stopped.plane.run(5_000);
-    await control.deployStack(deployOf([web({ policy: '', replicas: 1, image: 'v2' })]));
-    assert.equal(await stopped.settle(), state);
+test('a release to a stopped service is checked, by the deploy or the start', async (t) => {
+  for (const isDeploy of [true, false]) {
+    const site = await siteWith(t, ok, () => 500);
+    const { control } = site.plane;
+    const request = { serviceId: site.service.id };
+    await site.plane.during(control.stopService(request));
+    await site.plane.run(5_000);
+    if (isDeploy)
+      await control.deployStack(deployOf([web({ policy: '', replicas: 1, image: 'v2' })]));
+    else await site.submit().then(() => control.startService(request));
+    assert.equal(await site.settle(), 'PAUSED');
+  }
+});
 
-    const asleep = await siteWith(t, ok, v2);
-    const { service } = asleep;
+test('a release to a sleeping service is compared with what it answered while awake', async (t) => {
+  for (const [v1, v2, state] of [
+    [200, 404, 'PAUSED'],
+    [500, 500, 'COMPLETED'],
+  ] as const) {
+    const site = await siteWith(
+      t,
+      () => v1,
+      () => v2,
+    );
     const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 3_600_000 });
-    const spec = { ...withReplicas(service.spec!, 0), autoscale };
-    await asleep.plane.store.update((tx) => tx.update('service', { ...service, spec }));
-    await asleep.plane.run(5_000);
-    assert.equal(await asleep.update(), state);
+    for (const replicas of [1, 0]) {
+      const spec = { ...withReplicas(site.service.spec!, replicas), autoscale };
+      await site.plane.store.update((tx) => tx.update('service', { ...site.service, spec }));
+      await site.plane.run(5_000);
+    }
+    assert.equal(await site.update(), state);
+  }
+});
+
+test('after a bad stop-first release, a retry and the next bad one fail too, and a rollback mends it', async (t) => {
+  const site = await siteWith(t, ok, () => 500, STOP_FIRST);
+  for (const image of ['v2', 'v2', 'v3']) {
+    assert.equal(await site.update((spec) => withContainer(spec, { image })), 'PAUSED');
+    await site.plane.run(60_000);
+    assert.equal(imageOf(site.service.previousSpec?.task), 'v1');
   }
 });
 
@@ -225,6 +246,13 @@ test('a rollback after two failed updates keeps the version that serves', async 
   assert.equal(await site.update(), 'PAUSED');
   assert.equal(await site.update((spec) => withContainer(spec, { image: 'v3' })), 'PAUSED');
   assert.equal(imageOf(site.service.previousSpec?.task), 'v1');
+  const [serving] = site.tasks;
+  await site.submit((spec) => withContainer(spec, { image: 'v1' }));
+  await site.plane.run(30_000);
+  assert.deepEqual(
+    site.tasks.map(({ id }) => id),
+    [serving?.id],
+  );
 });
 
 test('a canary without traffic that answers 500 is not promoted', async (t) => {

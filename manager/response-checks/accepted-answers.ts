@@ -1,0 +1,39 @@
+// The answers of a service's accepted version are stored, since it may be stopped or asleep when the next is checked.
+
+import { isDeepStrictEqual } from 'node:util';
+import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
+import { routeName } from '../../common/routes/route.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import { scalesToZero } from '../model/autoscale.ts';
+import { routesOf } from '../model/routes/hosts.ts';
+import { judgesResponses, newResponseCheck } from '../model/routes/response-check.ts';
+import { isRunnable, isRunning } from '../model/tasks.ts';
+import type { ReadTx } from '../store/types.ts';
+import type { Answer } from './probe.ts';
+import { isOld } from './targets.ts';
+
+/** `service` itself if nothing changes. */
+export function withAnswers(service: Service, byRoute: ReadonlyMap<string, Answer>): Service {
+  const answers = routesOf(service.spec)
+    .map(routeName)
+    .flatMap((route) => {
+      const answer = byRoute.get(route);
+      return answer ? { route, grade: answer.grade, text: answer.text } : [];
+    })
+    .slice(0, ROUTE_LIMITS.probedRoutes.max);
+  const isSame =
+    answers.length === 0 || isDeepStrictEqual(answers, service.acceptedAnswers?.answers);
+  return isSame ? service : { ...service, acceptedAnswers: { answers } };
+}
+
+/** A first version has no check, and one that sleeps cannot be asked when its successor comes. */
+export function lacksAnswers(tx: ReadTx, service: Service): boolean {
+  if (!scalesToZero(service.spec) || service.acceptedAnswers) return false;
+  return newResponseCheck(service) !== undefined && judgesResponses(tx);
+}
+
+export function canTellAnswers(tx: ReadTx, task: Task): boolean {
+  if (!isRunning(task) || !isRunnable(task) || task.responseCheck) return false;
+  const service = tx.get('service', task.serviceId);
+  return service !== undefined && lacksAnswers(tx, service) && !isOld(tx, service, task);
+}
