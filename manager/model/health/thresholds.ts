@@ -12,6 +12,9 @@ export const RECOVERING_MS = 30_000;
 /** Once a task has run this long, the failures before it are forgotten. */
 export const FAILURES_SHOWN_MS = 10 * 60_000;
 
+/** A task that has failed this recently makes a route that awaits its successor failing, not pending. */
+export const RECENT_EXIT_MS = 60_000;
+
 export const SLOW_START_MS = 30_000;
 export const SLOW_LISTEN_MS = 10_000;
 /** How long a server may take to open its port. */

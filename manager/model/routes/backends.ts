@@ -4,7 +4,8 @@ import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isSleeping } from '../autoscale.ts';
 import { isDirty } from '../dirty.ts';
-import { NOT_LISTENING_MS } from '../health/thresholds.ts';
+import { isOwnFailure } from '../health/reason.ts';
+import { NOT_LISTENING_MS, RECENT_EXIT_MS } from '../health/thresholds.ts';
 import { listenStatusOf } from '../listen-wait.ts';
 import { replicasOf } from '../modes.ts';
 import { acceptsTasks } from '../nodes.ts';
@@ -15,9 +16,6 @@ import { isUpdatePaused } from '../update-config.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
 import { claimOf, type ServiceRoute } from './hosts.ts';
 import { routedPortRemedy } from './port-remedy.ts';
-
-/** A task that has ended this recently makes the start of its successor doubtful. */
-const RECENT_EXIT_MS = 60_000;
 
 export interface Backends {
   /** The tasks that answer the route's requests. */
@@ -81,7 +79,8 @@ function isStarting(tx: ReadTx, service: Service, now: number): boolean {
     .find('task', { serviceId: service.id })
     .filter((task) => !isDirty(service, task, tx.get('node', task.nodeId)));
   const exits = tasks.filter(endedByItself);
-  if (exits.some((task) => now - stateSince(task) < RECENT_EXIT_MS)) return false;
+  if (exits.filter(isOwnFailure).some((task) => now - stateSince(task) < RECENT_EXIT_MS))
+    return false;
   const wanted = tasks.filter(isRunnable);
   if (wanted.length > 0) return !wanted.every(isUnplaced);
   return exits.length === 0 && [...tx.all('node')].some((node) => acceptsTasks(service, node));
