@@ -78,7 +78,8 @@ function isMuted({ tx, now }: Context, service: Service): boolean {
     return true;
   const name = stackOf('service', service);
   const [stack] = name ? tx.find('stack', { name }) : [];
-  return stack !== undefined && stack.state !== StackState.DEPLOYED;
+  if (!stack || stack.state === StackState.DEPLOYED) return false;
+  return stack.state !== StackState.ROLLED_BACK || stack.failures.length > 0;
 }
 
 function blame(

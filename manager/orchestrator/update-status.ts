@@ -49,7 +49,7 @@ function leftNoLogs(task: Task): boolean {
 }
 
 /** Pauses the update, or turns it into a rollback. */
-export function halt(plan: Plan, { text, ...cause }: Cause): void {
+export function halt(plan: Plan, { text, ...cause }: Cause, mustRollBack = false): void {
   const { updateStatus, previousSpec, previousSpecVersion } = plan.service;
   const pause = (state: UpdateState, message: string, rollbackObstacle?: string) =>
     plan.changeService({
@@ -59,7 +59,7 @@ export function halt(plan: Plan, { text, ...cause }: Cause): void {
     pause(UpdateState.ROLLBACK_PAUSED, `rollback paused ${text}`);
     return;
   }
-  const rollsBack = configOf(plan.service).failureAction === FailureAction.ROLLBACK;
+  const rollsBack = mustRollBack || configOf(plan.service).failureAction === FailureAction.ROLLBACK;
   const obstacle = rollsBack ? rollbackObstacle(plan) : undefined;
   if (!rollsBack || obstacle) {
     pause(UpdateState.PAUSED, `update paused ${text}${obstacle ? `; ${obstacle}` : ''}`, obstacle);

@@ -255,8 +255,23 @@ function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMem
   }
   const total = slots.filter(({ dirty, created }) => created || dirty.length > 0).length;
   if (memory.failed.size === 0 || memory.failed.size / total <= maxFailureRatio) return false;
-  halt(plan, taskCause(slots, [...memory.failed].at(-1)));
+  const failedId = [...memory.failed].at(-1);
+  halt(plan, taskCause(slots, failedId), wouldGoLive(plan, slots, failedId));
   return true;
+}
+
+/** A start-first pause keeps the old tasks. If the update woke the service there are none, and clients would get the rejected release. */
+function wouldGoLive(
+  plan: Plan,
+  slots: readonly Progress[],
+  failedId: string | undefined,
+): boolean {
+  const { service, view } = plan;
+  if (configOf(service).order !== Order.START_FIRST || mustStopFirst(service)) return false;
+  const failed = slots.find(({ created }) => created?.id === failedId)?.created;
+  if (!failed || reasonOf(failed) !== TaskReason.BAD_RESPONSES) return false;
+  const isAccepted = (task: Task) => isRunnable(task) && isRunning(task) && !isUnproven(task);
+  return slots.every(({ dirty }) => dirty.length === 0) && !view.tasks.some(isAccepted);
 }
 
 /** A slot holds its place until the new task has run, or failed, for the delay between updates. */

@@ -2,12 +2,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
+import { isRouted } from '../../common/net/routed-ports.ts';
 import { routeName } from '../../common/routes/route.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { scalesToZero } from '../model/autoscale.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { judgesResponses, newResponseCheck } from '../model/routes/response-check.ts';
 import { isRunnable, isRunning } from '../model/tasks.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { Answer } from './probe.ts';
 import { isOld } from './targets.ts';
@@ -26,14 +28,15 @@ export function withAnswers(service: Service, byRoute: ReadonlyMap<string, Answe
   return isSame ? service : { ...service, acceptedAnswers: { answers } };
 }
 
-/** A first version has no check, and one that sleeps cannot be asked when its successor comes. */
+/** A first version has no check, and one that sleeps or is stopped cannot be asked when its successor comes. */
 export function lacksAnswers(tx: ReadTx, service: Service): boolean {
-  if (!scalesToZero(service.spec) || service.acceptedAnswers) return false;
-  return newResponseCheck(service) !== undefined && judgesResponses(tx);
+  if (service.acceptedAnswers || !isRouted(service.spec?.endpoint)) return false;
+  const mayRest = scalesToZero(service.spec) || Boolean(stackOf('service', service));
+  return mayRest && newResponseCheck(service) !== undefined && judgesResponses(tx);
 }
 
 export function canTellAnswers(tx: ReadTx, task: Task): boolean {
-  if (!isRunning(task) || !isRunnable(task) || task.responseCheck) return false;
+  if (!isRunning(task) || !isRunnable(task) || task.responseCheck || task.canary) return false;
   const service = tx.get('service', task.serviceId);
   return service !== undefined && lacksAnswers(tx, service) && !isOld(tx, service, task);
 }

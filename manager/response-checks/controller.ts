@@ -184,6 +184,7 @@ export class ResponseChecker implements Controller {
   }
 
   async #learnAnswers(service: Service, task: Task, attempt: Attempt): Promise<void> {
+    if (!this.#components.sendProbe) return;
     if (this.#elapsedMs(this.#memoryOf(task.id)) > RESPONSE_TIMEOUT_MS) return;
     const ask = this.#asker(attempt);
     const answers = new Map<string, Answer>();

@@ -37,6 +37,7 @@ import { serviceToApi } from '../convert/service.ts';
 import { servicePlanToApi } from '../convert/service-plan.ts';
 import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
+import { withoutShownOrder, withShownOrder } from '../docker-update-order.ts';
 import { generatedName } from '../generated-name.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
@@ -85,7 +86,8 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const insertDefaults = new Query(request).flag('insertDefaults');
     const service = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-    return serviceToApi(service, { insertDefaults, warnings: warningsOf(manager, service) });
+    const shown = { ...service, spec: service.spec && withShownOrder(request, service.spec) };
+    return serviceToApi(shown, { insertDefaults, warnings: warningsOf(manager, service) });
   });
 
   app.post('/services/create', async (request, reply) => {
@@ -184,7 +186,8 @@ async function readUpdate(
   const json = await readJson(request);
   const current = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
   checkPortCount(json, current.spec);
-  const spec = await resolve(node, manager, serviceSpecFromApi(json));
+  const given = withoutShownOrder(request, serviceSpecFromApi(json), current.spec);
+  const spec = await resolve(node, manager, given);
   const registryAuth = registryAuthHeader(request);
   const credentialsFrom = registryAuth
     ? undefined

@@ -222,4 +222,20 @@ describe('operating routes', { skip: noLab }, () => {
     }
     for (const line of ['route ls -q', 'cert ls -q', 'route logs']) await shows(line, /^$/);
   });
+
+  test("the docker CLI's update flags keep a routed service start-first", async () => {
+    await swarmctl(
+      `service create -d --init --name order --route order.test:8000,tls=off ${HTTPD}`,
+    );
+    const after = async (flags: string) => {
+      await converges(async () => {
+        const args = `service update -d ${flags} order`.split(' ');
+        assert.equal((await lab.docker(MANAGER, args)).code, 0);
+      });
+      const [{ Spec }] = JSON.parse(await swarmctl('service inspect order'));
+      return Spec.UpdateConfig.Order;
+    };
+    assert.equal(await after('--update-delay 1s'), 'start-first');
+    assert.equal(await after('--update-order stop-first'), 'stop-first');
+  });
 });

@@ -207,3 +207,16 @@ test('disk usage has hysteresis, and is stored without a webhook too', async (t)
   assert.deepEqual(await report(86), ['firing disk-nearly-full a']);
   assert.equal((await report(84)).at(-1), 'resolved disk-nearly-full a');
 });
+
+test("a stack's manual rollback hides no later failed update", async (t) => {
+  const world = await AlertWorld.start(t);
+  const spec = { annotations: { name: 'shop' } };
+  const stack = Stack.fromPartial({ id: 's', spec, state: StackState.ROLLED_BACK });
+  await world.store.update((tx) => tx.create('stack', stack));
+  const annotations = { name: 'web', labels: { 'com.docker.stack.namespace': 'shop' } };
+  await world.service('web', {
+    spec: { ...replicas(0).spec, annotations },
+    updateStatus: { state: UpdateState.PAUSED },
+  });
+  assert.deepEqual(await world.after(10), ['firing update-failed web']);
+});

@@ -73,9 +73,10 @@ export class Site {
   }
 
   /** The caller stops `plane`. */
-  static async start(init: WebInit = {}, seed = 1): Promise<Site> {
+  static async start(init: WebInit = {}, seed = 1, app?: Site['app']): Promise<Site> {
     const site = new Site(await ControlPlane.start(2, seed));
     const { plane } = site;
+    if (app) site.app = app;
     await plane.during(
       plane.control.deployStack(deployOf([web({ policy: '', replicas: 1, ...init })])),
     );

@@ -28,11 +28,11 @@ async function siteWith(
   v2: App,
   { rps = 0, ...init }: WebInit & { rps?: number } = {},
 ): Promise<Site> {
-  const site = await Site.start(init);
+  const site = await Site.start(init, 1, (request) => (request.image === 'v1' ? v1 : v2)(request));
   t.after(() => site.plane.stop());
-  site.app = (request) => (request.image === 'v1' ? v1 : v2)(request);
   site.rps = rps;
   await site.plane.run(3_000);
+  site.probes = 0;
   return site;
 }
 
@@ -190,7 +190,7 @@ test('a bad release fails although its predecessor ends, or the leader forgets t
 
 test('a release to a stopped service is checked, by the deploy or the start', async (t) => {
   for (const isDeploy of [true, false]) {
-    const site = await siteWith(t, ok, () => 500);
+    const site = await siteWith(t, ok, () => 404);
     const { control } = site.plane;
     const request = { serviceId: site.service.id };
     await site.plane.during(control.stopService(request));
@@ -198,13 +198,13 @@ test('a release to a stopped service is checked, by the deploy or the start', as
     if (isDeploy)
       await control.deployStack(deployOf([web({ policy: '', replicas: 1, image: 'v2' })]));
     else await site.submit().then(() => control.startService(request));
-    assert.equal(await site.settle(), 'PAUSED');
+    assert.deepEqual([await site.settle(), site.running], ['ROLLBACK_COMPLETED', 'v1']);
   }
 });
 
 test('a release to a sleeping service is compared with what it answered while awake', async (t) => {
   for (const [v1, v2, state] of [
-    [200, 404, 'PAUSED'],
+    [200, 404, 'ROLLBACK_COMPLETED'],
     [500, 500, 'COMPLETED'],
   ] as const) {
     const site = await siteWith(
