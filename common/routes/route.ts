@@ -5,6 +5,8 @@ export type { Route };
 /** A service's routes, separated by white space or semicolons. */
 export const ROUTES_LABEL = 'swarm.routes';
 export const ROUTES_FEATURE_LEVEL = 3;
+/** From this level on, a route's target belongs to a version, and a certificate to its host. */
+export const ROUTE_LIFETIMES_FEATURE_LEVEL = 4;
 
 export const TLS_MODES = ['acme', 'internal', 'secret', 'off'] as const;
 export type TlsMode = (typeof TLS_MODES)[number];
