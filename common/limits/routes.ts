@@ -94,6 +94,11 @@ export const ROUTE_LIMITS = {
   acmeOrders: { subject: 'ACME orders in progress', max: 100 },
   acmeResponse: { subject: 'response of an ACME server', max: 64 * 1024, unit: 'bytes' },
   acmeTimeout: { subject: 'duration of an ACME request', max: 30, unit: 'seconds' },
+  acmeChallengeTimeout: {
+    subject: 'duration of the request that starts an ACME validation',
+    max: 75,
+    unit: 'seconds',
+  },
   connections: { subject: 'client connections of an entry node', max: 20_000 },
   heldPerService: { subject: 'requests that an entry node holds for one service', max: 1_000 },
   heldPerNode: { subject: 'requests that an entry node holds for all services', max: 5_000 },

@@ -7,6 +7,7 @@ import { type FakeLeaf, fakePki, LIFETIME_MS } from './fake-pki.ts';
 
 export const DIRECTORY = 'https://ca.invalid/directory';
 const LATENCY_MS = 50;
+const STEP_CA_WRITE_TIMEOUT_MS = 15_000;
 
 interface Payload {
   contact?: string[];
@@ -15,6 +16,7 @@ interface Payload {
   replaces?: string;
   profile?: string;
   csr?: string;
+  status?: string;
 }
 
 export interface FakeRequest {
@@ -30,6 +32,7 @@ interface Order extends Payload {
   readonly host: string;
   readonly time: number;
   status: 'pending' | 'ready' | 'processing' | 'valid' | 'invalid';
+  validation?: { readonly endsAt: number; readonly fails: boolean };
 }
 
 export function reply(
@@ -61,6 +64,15 @@ export class FakeAcme {
   readonly accounts = new Map<string, Payload & { isDeactivated?: boolean }>();
   readonly wrongDns = new Set<string>();
   readonly silentAddresses = new Set<string>();
+  /**
+   * - `zerossl` suggests a day's wait for a pending authorization, keeps a failed one pending, and
+   *   reuses it until it is deactivated.
+   * - `boulder` reports a challenge as pending while it validates, and answers a repeated one with 409.
+   * - `step-ca` validates inside the challenge request, drops a late response, and keeps a failed
+   *   challenge pending.
+   */
+  dialect: 'rfc' | 'zerossl' | 'boulder' | 'step-ca' = 'rfc';
+  validationMs = 0;
   meta: object = {};
   lifetimeMs = LIFETIME_MS;
   /** The ARI window of a serial. Without it, the directory offers no ARI. */
@@ -81,7 +93,10 @@ export class FakeAcme {
           if (response === 'hang') return new Promise(() => {});
           const nonce = `nonce${this.requests.length}`;
           this.#nonces.add(nonce);
-          await sleep(clock, LATENCY_MS, signal);
+          const blocks = this.dialect === 'step-ca' && request.url.includes('/challenge/');
+          const delayMs = LATENCY_MS + (blocks ? this.validationMs : 0);
+          await sleep(clock, delayMs, signal);
+          if (delayMs > STEP_CA_WRITE_TIMEOUT_MS) throw new Error('socket hang up');
           return { ...response, headers: { ...response.headers, 'replay-nonce': nonce } };
         },
         probe: async ({ address }) =>
@@ -140,6 +155,8 @@ export class FakeAcme {
   }
 
   #newOrder({ host = '', time, payload }: FakeRequest): Order {
+    const stuck = this.orders.find((order) => order.host === host && order.status === 'pending');
+    if (stuck && this.dialect === 'zerossl') return stuck;
     const isAuthorized =
       !this.wrongDns.has(host) &&
       this.orders.some((order) => order.host === host && order.status === 'valid');
@@ -156,8 +173,17 @@ export class FakeAcme {
 
   #advance(origin: string, order: Order, { step, payload, time }: FakeRequest): AcmeResponse {
     const url = (name: string): string => `${origin}/${name}/${order.id}`;
-    if (step === 'challenge' && order.status === 'pending')
-      order.status = this.wrongDns.has(order.host) ? 'invalid' : 'ready';
+    if (step === 'challenge' && order.status === 'pending') {
+      if (order.validation && this.dialect === 'boulder')
+        return problem(409, 'conflict', 'Authorization is already being validated');
+      if (!order.validation || this.dialect === 'step-ca')
+        order.validation = {
+          endsAt: time + this.validationMs,
+          fails: this.wrongDns.has(order.host),
+        };
+    }
+    if (payload.status === 'deactivated') order.status = 'invalid';
+    this.#endValidation(order, time);
     if (step === 'order' && order.status === 'processing') order.status = 'valid';
     if (step === 'finalize') {
       if (order.status !== 'ready') return problem(403, 'orderNotReady');
@@ -173,14 +199,21 @@ export class FakeAcme {
       } satisfies FakeLeaf);
     if (step === 'authorization') {
       const status = ['pending', 'invalid'].includes(order.status) ? order.status : 'valid';
-      const error = status === 'invalid' ? { detail: 'connection refused' } : undefined;
-      return reply({
-        status,
-        challenges: [
-          { type: 'dns-01' },
-          { type: 'http-01', status, token: 'token', url: url('challenge'), error },
-        ],
-      });
+      const { validation } = order;
+      const hasFailed = validation?.fails && time >= validation.endsAt;
+      const isProcessing =
+        status === 'pending' && validation && ['rfc', 'zerossl'].includes(this.dialect);
+      const challenge = {
+        type: 'http-01',
+        status: isProcessing ? 'processing' : status,
+        token: 'token',
+        url: url('challenge'),
+        error: hasFailed ? { detail: 'connection refused' } : undefined,
+      };
+      return reply(
+        { status, challenges: [{ type: 'dns-01' }, challenge] },
+        isProcessing && this.dialect === 'zerossl' ? { 'retry-after': '86400' } : {},
+      );
     }
     const links = {
       authorizations: [url('authorization')],
@@ -188,5 +221,12 @@ export class FakeAcme {
       certificate: url('certificate'),
     };
     return reply({ ...order, ...links }, { location: url('order') });
+  }
+
+  #endValidation(order: Order, time: number): void {
+    const { status, validation } = order;
+    if (status !== 'pending' || !validation || time < validation.endsAt) return;
+    if (!validation.fails) order.status = 'ready';
+    else if (['rfc', 'boulder'].includes(this.dialect)) order.status = 'invalid';
   }
 }

@@ -66,6 +66,7 @@ export class AcmeClient {
     target: unknown,
     payload: object | undefined,
     signal: AbortSignal,
+    timeoutSeconds?: number,
   ): Promise<Reply> {
     const url = this.checkUrl(target);
     for (let attempt = 1; ; attempt++) {
@@ -73,7 +74,7 @@ export class AcmeClient {
       const header = { alg: 'ES256', nonce, url, ...(kid ? { kid } : { jwk: key.jwk }) };
       const body = JSON.stringify(signJws(header, payload, key.sign));
       try {
-        return await this.#send({ method: 'POST', url, body }, signal);
+        return await this.#send({ method: 'POST', url, body }, signal, timeoutSeconds);
       } catch (error) {
         if (factsOf(error).type !== 'badNonce' || attempt === NONCE_ATTEMPTS) throw error;
       }
@@ -115,9 +116,9 @@ export class AcmeClient {
   async #send(
     request: Omit<AcmeRequest, 'caPem'>,
     signal: AbortSignal | undefined,
+    seconds: number = ROUTE_LIMITS.acmeTimeout.max,
   ): Promise<Reply> {
     const { clock, acmeNetwork } = this.#components;
-    const seconds = ROUTE_LIMITS.acmeTimeout.max;
     const limit = {
       ms: seconds * 1_000,
       signal,

@@ -78,3 +78,7 @@ export function describeProblem(problem: unknown): string {
   const details = [detail, ...listOf(subproblems).map((each) => objectOf(each).detail)];
   return textOf([problemType(problem), ...details.map(textOf)].filter(Boolean).join(': '));
 }
+
+export function rejection(message: string): AcmeError {
+  return new AcmeError(message, { isRejection: true });
+}
