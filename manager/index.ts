@@ -129,7 +129,7 @@ export { Manager } from './manager.ts';
 export { isOwnOrInherited } from './model/ancestors.ts';
 export { isSleeping, scalesToZero } from './model/autoscale.ts';
 export { activeCanary, stableVersionOf } from './model/canary.ts';
-export { clusterLevel, requiredLevel } from './model/cluster-level.ts';
+export { clusterLevel, requiredLevel, supportsLevel } from './model/cluster-level.ts';
 export { splitConstraint } from './model/constraint.ts';
 export { scheduleWarnings } from './model/cron-day-rule.ts';
 export { isDirty } from './model/dirty.ts';

@@ -402,6 +402,7 @@ export class Manager implements ManagerApi {
     return leaderControl({
       request,
       samples: this.#leadership.role?.samples,
+      loadBarrier: this.#leadership.role?.dispatcher.loadBarrier,
       ...this.#controlContext(),
     });
   }

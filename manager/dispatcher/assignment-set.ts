@@ -13,6 +13,8 @@ import type { ReadTx } from '../store/types.ts';
 
 type DependencyKind = 'secret' | 'config';
 
+type OrderOf = (tx: ReadTx, task: Task) => Task;
+
 interface Dependency {
   readonly kind: DependencyKind;
   readonly id: string;
@@ -24,12 +26,15 @@ interface Dependency {
  */
 export class AssignmentSet {
   readonly #nodeId: string;
+  readonly #orderOf: OrderOf;
   readonly #sent = new Map<string, Task>();
   /** `kind/id` of a dependency to the tasks that hold it. */
   readonly #holders = new Map<string, Set<string>>();
 
-  constructor(nodeId: string) {
+  /** `orderOf` may withhold a desired state that the node does not have yet. */
+  constructor(nodeId: string, orderOf: OrderOf = (_, task) => task) {
     this.#nodeId = nodeId;
+    this.#orderOf = orderOf;
   }
 
   /** The changes that bring the node to what `tx` says of the tasks `taskIds`. */
@@ -47,8 +52,9 @@ export class AssignmentSet {
     return this.#sent.values();
   }
 
-  #assign(tx: ReadTx, task: Task, changes: AssignmentChange[]): void {
-    const sent = this.#sent.get(task.id);
+  #assign(tx: ReadTx, stored: Task, changes: AssignmentChange[]): void {
+    const sent = this.#sent.get(stored.id);
+    const task = sent?.desiredState === stored.desiredState ? stored : this.#orderOf(tx, stored);
     if (!hasEnded(task)) this.#hold(tx, task, changes);
     else this.#release(task.id, changes);
     this.#sent.set(task.id, task);

@@ -4,10 +4,12 @@ import {
   AssignmentsMessage_Type,
   type AssignmentsRequest,
 } from '../../proto/gen/swarm/dispatcher.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
 import type { Store } from '../store/types.ts';
 import { AssignmentSet, stampChanges } from './assignment-set.ts';
 import { ASSIGNMENT_BATCH_MAX, ASSIGNMENT_BATCH_MS } from './constants.ts';
 import type { Grants } from './grants.ts';
+import type { LoadBarrier } from './routes/load-barrier.ts';
 import type { RouteTable } from './routes/route-table.ts';
 import { SentRoutes } from './routes/sent-routes.ts';
 import { SentSampling } from './samples/sent-sampling.ts';
@@ -22,17 +24,23 @@ export interface AssignmentStreamComponents {
   readonly pacer: SendPacer;
   readonly stackNames: StackNamesCache;
   readonly routeTable: RouteTable;
+  readonly loadBarrier: LoadBarrier;
 }
 
 /** All assignments of the session's node, then their changes. Ends the session's previous stream. */
 export async function* assignmentStream(
-  { clock, grants, pacer, routeTable, stackNames, store }: AssignmentStreamComponents,
+  { clock, grants, loadBarrier, pacer, routeTable, stackNames, store }: AssignmentStreamComponents,
   { session, grantKey, routesDigest }: { readonly session: Session } & AssignmentsRequest,
   signal: AbortSignal,
 ): AsyncGenerator<AssignmentsMessage> {
   const { nodeId, dirtyTasks: dirty } = session;
   const ended = AbortSignal.any([signal, session.openAssignments()]);
-  const set = new AssignmentSet(nodeId);
+  const set = new AssignmentSet(nodeId, (tx, task) => {
+    if (!loadBarrier.holds(tx, task)) return task;
+    session.heldTasks.add(task.id);
+    // A node that has the order to stop already ignores this one.
+    return { ...task, desiredState: TaskState.RUNNING };
+  });
   const stacks = new SentStackNames(stackNames);
   const sampling = new SentSampling();
   ended.throwIfAborted();

@@ -44,6 +44,7 @@ import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
 import { NEXT_ATTEMPT_MS, RegistrationQueue } from './registration-queue.ts';
 import { refuseForeign, reportedStatus } from './reported-status.ts';
+import { LoadBarrier } from './routes/load-barrier.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { nodesToResample } from './samples/sent-sampling.ts';
 import { validReport } from './samples/validate.ts';
@@ -99,6 +100,7 @@ interface Shared {
  * begins to lead, `stop` when it ends.
  */
 export class Dispatcher implements Startable {
+  readonly loadBarrier: LoadBarrier;
   readonly #components: DispatcherComponents;
   readonly #liveness: Liveness;
   readonly #nodeId: string;
@@ -125,6 +127,7 @@ export class Dispatcher implements Startable {
     this.#orphans = new OrphanTimers(components);
     this.#grants = new Grants(components);
     this.#routeTable = new RouteTable(components);
+    this.loadBarrier = new LoadBarrier({ ...components, routeTable: this.#routeTable });
     this.#broadcasts = new BroadcastTimer(components.clock, () => this.#broadcast());
     this.#queue = new RegistrationQueue(components.clock);
     this.#pacer = new SendPacer(components);
@@ -145,6 +148,10 @@ export class Dispatcher implements Startable {
     this.#unsubscribe = [
       store.subscribe((commit) => this.#onCommit(commit)),
       membership.onMembers(() => this.#refreshLater()),
+      this.#routeTable.onRefresh((owners) => this.loadBarrier.noteRefresh(owners)),
+      this.loadBarrier.onProgress(() => {
+        for (const session of this.#sessions.values()) session.reviewHeldTasks();
+      }),
       this.#routeTable.onChange(() => {
         for (const session of this.#sessions.values()) session.assignmentsChanged.fire();
       }),
@@ -170,6 +177,7 @@ export class Dispatcher implements Startable {
     this.#running = false;
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     this.#broadcasts.cancel();
+    this.loadBarrier.stop();
     this.#liveness.stop();
     this.#statuses.stop();
     this.#down.stop();
@@ -215,6 +223,7 @@ export class Dispatcher implements Startable {
     const session = this.#require(caller, sessionId);
     session.heardAt = this.#components.clock.monotonic();
     session.heartbeats++;
+    this.loadBarrier.noteLoaded(session.nodeId, news.loadedRoutes);
     noteCondition(this.#components, session, news);
     return { period: msToDuration(this.#liveness.beat(session.nodeId)) };
   }
@@ -251,6 +260,7 @@ export class Dispatcher implements Startable {
     const session = this.#require(caller, request.sessionId);
     const shared = {
       routeTable: this.#routeTable,
+      loadBarrier: this.loadBarrier,
       grants: this.#grants,
       pacer: this.#pacer,
       stackNames: this.#stackNames,
@@ -427,7 +437,9 @@ export class Dispatcher implements Startable {
     if (change.kind === 'task') this.#onTask(change);
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));
+    if (change.kind === 'routeConfig') this.loadBarrier.noteNodes();
     if (change.kind !== 'node') return;
+    this.loadBarrier.noteNodes([change.object.id]);
     const session = this.#sessions.get(change.object.id);
     session?.contentChanged.fire();
     // Its labels and role decide whether it is an entry node.

@@ -11,7 +11,9 @@ export class Session {
   readonly assignmentsSent = new Trigger();
   /** Tasks of the node that changed since the assignments were last computed. */
   readonly dirtyTasks = new Set<string>();
-  /** The same for its volume records with a desired stamp. */
+  /** Tasks of the node whose order to stop waits for the entry nodes. */
+  readonly heldTasks = new Set<string>();
+  /** As `dirtyTasks`, for its volume records with a desired stamp. */
   readonly dirtyClaims = new Set<string>();
   /** During a full report: the recorded volumes that no page has listed yet. */
   unlistedVolumes: Set<string> | undefined;
@@ -40,6 +42,7 @@ export class Session {
     this.#assignments?.abort(new Error('the node opened a new assignments stream'));
     this.#assignments = new AbortController();
     this.dirtyTasks.clear();
+    this.heldTasks.clear();
     this.dirtyClaims.clear();
     return AbortSignal.any([this.#end.signal, this.#assignments.signal]);
   }
@@ -48,6 +51,11 @@ export class Session {
     if (!this.#assignments) return;
     this.dirtyTasks.add(taskId);
     this.assignmentsChanged.fire();
+  }
+
+  reviewHeldTasks(): void {
+    for (const taskId of this.heldTasks) this.noteTask(taskId);
+    this.heldTasks.clear();
   }
 
   noteClaim({ id, desiredStamp }: VolumeClaim): void {

@@ -28,6 +28,7 @@ import * as networks from '../networks/operations.ts';
 import * as nodes from '../nodes/operations.ts';
 import { createOneOff, renewOneOff } from '../one-off/operations.ts';
 import * as owners from '../owners/operations.ts';
+import { awaitRoutes, type LoadBarrierContext } from '../routes/await-loaded.ts';
 import * as routes from '../routes/operations.ts';
 import { type SamplesContext, serviceMetrics } from '../samples/history/operations.ts';
 import * as secrets from '../secrets/operations.ts';
@@ -43,7 +44,11 @@ import * as guards from './control/guards.ts';
 import type { OperationName, Request } from './policies.ts';
 
 /** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
-export type OperationContext = ControlContext & NextRootComponents & BackupContext & SamplesContext;
+export type OperationContext = ControlContext &
+  NextRootComponents &
+  BackupContext &
+  SamplesContext &
+  LoadBarrierContext;
 
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
@@ -94,6 +99,7 @@ const OPERATIONS = {
   startVerify: { handler: backups.startVerify, guard: guards.since(3) },
   cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
+  awaitRoutes: { handler: awaitRoutes, guard: guards.since(4) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },
   serviceMetrics: { handler: serviceMetrics, guard: guards.since(3) },

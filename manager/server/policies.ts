@@ -84,6 +84,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   // The root certificate is public.
   internalRoot: { check: () => {} },
   // Every role reads every service.
+  awaitRoutes: { check: () => {} },
   serviceMetrics: { check: () => {} },
   deployStack: { ...inStack('deploy', 'deploy'), scan: authorizeDeploy },
   rollbackStack: { ...inStack('operate', 'roll back'), scan: authorizeRollback, pin: pinRevision },

@@ -26,6 +26,7 @@ export class OnDemandProxy implements EntryProxy {
   #loop: TriggerLoop | undefined;
   /** `saved` is the table of the previous run, if it left one. */
   #table: RouteTable | 'saved' | undefined = 'saved';
+  #onLoaded: (() => void) | undefined;
   #supervisor: Supervisor | undefined;
   #error: string | undefined;
 
@@ -61,8 +62,9 @@ export class OnDemandProxy implements EntryProxy {
     await this.#reconcile().finally(() => this.start());
   }
 
-  setRoutes(table: RouteTable | undefined): void {
+  setRoutes(table: RouteTable | undefined, onLoaded?: () => void): void {
     this.#table = table;
+    this.#onLoaded = onLoaded;
     this.#loop?.fire();
   }
 
@@ -116,14 +118,15 @@ export class OnDemandProxy implements EntryProxy {
   }
 
   async #reconcile(): Promise<void> {
-    const table = this.#table;
+    const [table, onLoaded] = [this.#table, this.#onLoaded];
     if (!table) {
       await this.#supervisor?.drain();
       await this.#detach();
       await this.#directory.remove();
+      onLoaded?.();
     } else if (table !== 'saved' || this.#directory.exists()) {
       this.#supervisor ??= await this.#attach();
-      if (table !== 'saved') this.#supervisor.setRoutes(table);
+      if (table !== 'saved') this.#supervisor.setRoutes(table, onLoaded);
       this.#started.emit();
     }
     this.#error = undefined;

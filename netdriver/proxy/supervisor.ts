@@ -67,6 +67,7 @@ export class Supervisor {
   /** Separate, so that a hung worker does not delay a restart. */
   readonly #collecting: TriggerLoop;
   #table: RouteTable | undefined;
+  #onLoaded: (() => void) | undefined;
   #applied: RouteTable | undefined;
   #ingressSeenAt: number;
   #unsubscribe = (): void => {};
@@ -144,8 +145,9 @@ export class Supervisor {
     this.#held.stop();
   }
 
-  setRoutes(table: RouteTable): void {
+  setRoutes(table: RouteTable, onLoaded?: () => void): void {
     this.#table = table;
+    this.#onLoaded = onLoaded;
     this.#responses.assign(table);
     this.#reconciling.fire();
   }
@@ -217,13 +219,14 @@ export class Supervisor {
     this.#reconciling.fireIn(untilNextTick(this.#components.clock, POLL_MS));
     const namespace = this.#namespace();
     await this.#removeUnusable(namespace);
-    const [table, worker] = [this.#table, this.#pool.current];
+    const [table, onLoaded, worker] = [this.#table, this.#onLoaded, this.#pool.current];
     if (!table || !namespace || this.#loader.isPausing) return;
     if (table !== this.#applied || !worker || worker.needsReload) {
       this.#applied = undefined;
       await this.#loader.load(table, namespace);
       this.#applied = table;
     }
+    onLoaded?.();
     this.error = undefined;
   }
 

@@ -79,8 +79,8 @@ export interface AccessLogQuery {
 
 /** The node's HTTP proxy. Until the first `setRoutes`, one from a previous run keeps its routes. */
 export interface EntryProxy {
-  /** Undefined stops the proxy. */
-  setRoutes(table: RouteTable | undefined): void;
+  /** Undefined stops the proxy. Calls `onLoaded` once `table` applies, unless a later table overtakes it. */
+  setRoutes(table: RouteTable | undefined, onLoaded?: () => void): void;
   /** Why the node does not serve its routes, with the remedy. */
   error(): string | undefined;
   refusedRoutes(): readonly RefusedRoute[];

@@ -31,10 +31,16 @@ interface RouteWait extends Scope {
 /** Prints the URLs, and throws if a required route does not serve. */
 export async function waitForRoutes(context: Context, wait: RouteWait): Promise<void> {
   const routes = await settledRoutes(context, wait);
+  await untilLoaded(context, wait.filters);
   if (!wait.quiet && routes.length > 0) {
     print(context, ['Routes:', ...routes.map((route) => routeLine(route, wait))].join('\n'));
   }
   reportProblems(context, routes, wait);
+}
+
+/** Waits until the entry nodes have loaded the last change to the routes of one service or stack, even a removal. */
+export async function untilLoaded({ api }: Context, filters: readonly string[]): Promise<void> {
+  await api.get('/routes', { ...filtersQuery(filters), loaded: 1 }).catch(ignoreNotFound);
 }
 
 /** Runs `change`, and waits until the entry nodes have loaded it. Throws if a route stops serving. */

@@ -34,14 +34,21 @@ export function requireRouteSupport(context: Context): Promise<void> {
   return requireSupport(context, ROUTES_FEATURE_LEVEL, 'routes');
 }
 
+interface RouteChange {
+  readonly spec: ServiceSpec | undefined;
+  readonly before?: ServiceSpec;
+  /** The spec until now, whose routes may all be gone. */
+  readonly replaced?: ServiceSpec;
+}
+
 /** Throws if a route does not serve, except one that is the same in `before`. */
 export async function waitForServiceRoutes(
   context: Context,
   serviceId: string,
-  { spec, before }: { readonly spec: ServiceSpec | undefined; readonly before?: ServiceSpec },
+  { spec, before, replaced }: RouteChange,
   { quiet }: { readonly quiet?: boolean },
 ): Promise<void> {
-  if (!hasRoutes(spec)) return;
+  if (!hasRoutes(spec) && !hasRoutes(replaced)) return;
   const { waitForRoutes } = await import('./route-wait.ts');
   const [old, wanted] = await Promise.all([routesOf(before), routesOf(spec)]);
   const service = await context.api

@@ -7,7 +7,7 @@ import { parseDuration } from '../options/parse.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { warnOfCutRequests } from '../service/cut-requests.ts';
-import { waitForRoutes } from '../service/route-wait.ts';
+import { untilLoaded, waitForRoutes } from '../service/route-wait.ts';
 import { checkServing } from '../service/serving.ts';
 import { revisionsOf, stackFilter } from './api.ts';
 import { StackCanaries } from './canaries.ts';
@@ -75,8 +75,10 @@ export async function followRevision(
 ): Promise<void> {
   const say = (text: string) => (flags.quiet ? undefined : print(context, text));
   const stack = await waitUntilDeployed(context, name, revision, flags);
-  if (stack && isUnderWay(stack))
+  if (stack && isUnderWay(stack)) {
+    await untilLoaded(context, [`stack=${name}`]);
     return say(`Revision ${revision} of stack ${name} continues after the promotion.`);
+  }
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
   await waitForRoutes(context, {

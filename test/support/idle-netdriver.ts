@@ -12,7 +12,7 @@ export const idleNetdriver: AgentComponents['netdriver'] = {
   setStackNames: () => undefined,
   readGrantsFrom: () => undefined,
   proxy: {
-    setRoutes: () => undefined,
+    setRoutes: (_table, onLoaded) => onLoaded?.(),
     error: () => undefined,
     refusedRoutes: () => [],
     failingRoutes: () => [],

@@ -137,8 +137,8 @@ export class Agent implements AgentApi {
   #waiters: ((connection: ManagerConnection) => void)[] = [];
   #shutdown = HostShutdown.NONE;
   readonly #stackNames = new AssignedStackNames();
-  readonly #routes = new AssignedRoutes((table) => {
-    this.#components.netdriver.proxy.setRoutes(table);
+  readonly #routes = new AssignedRoutes((table, onLoaded) => {
+    this.#components.netdriver.proxy.setRoutes(table, onLoaded);
     this.#sampler.setRoutes(table);
   });
   readonly #sampler: Sampler;
@@ -348,6 +348,7 @@ export class Agent implements AgentApi {
     this.#redescribe = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, this.#redescribe.signal]);
     const grantKey = grantKeyOfAll(this.#worker.liveTasks());
+    this.#routes.beginSession();
     const handlers: SessionHandlers = {
       onMessage: (message) => {
         if (message.sessionId !== this.#sessionId) this.#established(attempt, message.sessionId);
@@ -366,6 +367,7 @@ export class Agent implements AgentApi {
       },
       reportStatuses: (send, ending) => this.#reporter.run(send, ending),
       condition: () => this.#condition(),
+      urgentNews: this.#routes.loads,
       onHeartbeatPeriod: (ms) => {
         this.#heartbeatPeriodMs = ms;
       },
@@ -457,6 +459,7 @@ export class Agent implements AgentApi {
       ...(ids.length > 0 && { unreachablePeers: { ids } }),
       ...(refusedRoutes && { refusedRoutes }),
       ...(failingRoutes && { failingRoutes }),
+      ...(this.#routes.loaded && { loadedRoutes: this.#routes.loaded }),
       ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),
     };
   }

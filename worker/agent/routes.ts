@@ -1,3 +1,4 @@
+import { Trigger } from '../../common/async/trigger.ts';
 import type { RouteTable } from '../../netdriver/index.ts';
 import {
   type AssignmentsMessage,
@@ -5,14 +6,19 @@ import {
 } from '../../proto/gen/swarm/dispatcher.ts';
 import type { VirtualHost } from '../../proto/gen/swarm/routes.ts';
 
+type Apply = (table: RouteTable | undefined, onLoaded?: () => void) => void;
+
 /** Assembles the pages of route table updates, so that the proxy never sees a partial table. */
 export class AssignedRoutes {
-  readonly #apply: (table: RouteTable | undefined) => void;
-  #hosts: ReadonlyMap<string, VirtualHost> = new Map();
+  /** Fires when `loaded` changes. */
+  readonly loads = new Trigger();
+  readonly #apply: Apply;
+  #table: RouteTable | undefined;
   #staged: VirtualHost[] = [];
   #digest: string | undefined;
+  #session: { loaded?: number } = {};
 
-  constructor(apply: (table: RouteTable | undefined) => void) {
+  constructor(apply: Apply) {
     this.#apply = apply;
   }
 
@@ -21,8 +27,18 @@ export class AssignedRoutes {
     return this.#digest;
   }
 
+  /** The serial of this session's last table that the proxy has loaded. */
+  get loaded(): number | undefined {
+    return this.#session.loaded;
+  }
+
+  /** Each leader has its own serials. */
+  beginSession(): void {
+    this.#session = {};
+  }
+
   clear(): void {
-    this.#hosts = new Map();
+    this.#table = undefined;
     this.#staged = [];
     this.#digest = undefined;
     this.#apply(undefined);
@@ -33,11 +49,18 @@ export class AssignedRoutes {
     if (!routes) return;
     this.#staged.push(...routes.hosts);
     if (routes.more) return;
-    const hosts = new Map(routes.reset ? [] : this.#hosts);
+    const { digest, serial, settings } = routes;
+    const hosts = new Map(routes.reset ? [] : this.#table?.hosts);
     for (const host of routes.removed) hosts.delete(host);
     for (const message of this.#staged.splice(0)) hosts.set(message.host, message);
-    this.#hosts = hosts;
-    this.#digest = routes.digest;
-    this.#apply(routes.settings && { settings: routes.settings, hosts });
+    // An unchanged table keeps its identity, so that the proxy does not render it again.
+    if (digest !== this.#digest) this.#table = settings && { settings, hosts };
+    this.#digest = digest;
+    const session = this.#session;
+    this.#apply(this.#table, () => {
+      if (!serial || serial <= (session.loaded ?? 0)) return;
+      session.loaded = serial;
+      this.loads.fire();
+    });
   }
 }

@@ -1,5 +1,6 @@
-import { type Clock, sleep } from '../../common/async/clock.ts';
+import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import type { Trigger } from '../../common/async/trigger.ts';
 import { durationMs } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type {
@@ -24,6 +25,8 @@ export interface SessionHandlers {
   ) => Promise<never>;
   /** Called for each heartbeat. */
   readonly condition: () => Omit<HeartbeatRequest, 'sessionId'>;
+  /** Fires when the condition must not wait for the next regular heartbeat. */
+  readonly urgentNews: Trigger;
   readonly onHeartbeatPeriod: (ms: number) => void;
   /** Whatever else goes on for as long as the session lasts. */
   readonly beside: readonly ((
@@ -113,7 +116,8 @@ async function heartbeats(
     );
     const periodMs = durationMs(period, DEFAULT_PERIOD_MS);
     handlers.onHeartbeatPeriod(periodMs);
-    await sleep(clock, periodMs, signal);
+    const due = clock.setTimer(periodMs, () => handlers.urgentNews.fire());
+    await handlers.urgentNews.wait(signal).finally(() => due.cancel());
   }
 }
 

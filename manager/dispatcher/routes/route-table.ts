@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { Listeners } from '../../../common/async/listeners.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import { EntrySettings, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import { owningStack } from '../../model/owners.ts';
 import { entryListenersOf, routeConfigOf } from '../../model/routes/config.ts';
 import { changedHosts, routedHosts } from '../../model/routes/hosts.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
@@ -11,6 +13,8 @@ export interface HashedHost {
   readonly message: VirtualHost;
   readonly hash: bigint;
   readonly bytes: number;
+  /** Of each of `message.routes`, since a removed service no longer tells. */
+  readonly stacks: readonly (string | undefined)[];
 }
 
 /** Immutable. Every leader computes the same digest for the same routes. */
@@ -18,6 +22,8 @@ export interface RouteSnapshot {
   readonly settings: EntrySettings;
   readonly hosts: ReadonlyMap<string, HashedHost>;
   readonly digest: string;
+  /** Counts this leader's tables, from 1. */
+  readonly serial: number;
 }
 
 type Components = Pacing & { readonly store: Store };
@@ -26,6 +32,7 @@ type Components = Pacing & { readonly store: Store };
 export class RouteTable {
   readonly #components: Components;
   readonly #listeners = new Listeners<[]>();
+  readonly #refreshes = new Listeners<[owners: ReadonlySet<string>]>();
   readonly #dirty = new Set<string>();
   #snapshot: RouteSnapshot | undefined;
   #isRefreshing = false;
@@ -37,6 +44,16 @@ export class RouteTable {
   /** Undefined while a new leader computes its first table. */
   get snapshot(): RouteSnapshot | undefined {
     return this.#snapshot;
+  }
+
+  /** Whether `snapshot` may lack a committed change. */
+  get isStale(): boolean {
+    return this.#isRefreshing || !this.#snapshot;
+  }
+
+  /** Called when `isStale` ends, with the owners of the changed routes: service IDs and `stackOwner`s. */
+  onRefresh(listener: (owners: ReadonlySet<string>) => void): () => void {
+    return this.#refreshes.add(listener);
   }
 
   /** Also called when the constraints of entry nodes may have changed. */
@@ -64,32 +81,64 @@ export class RouteTable {
     if (!startsNow) await slices.next();
     const before = this.#snapshot;
     const hosts = new Map(before?.hosts);
+    const owners = new Set<string>();
     for (const host of this.#dirty) {
       this.#dirty.delete(host);
       const message = store.view((tx) => virtualHostOf(tx, host));
-      if (message) hosts.set(host, hashed(message));
+      const next = message && store.view((tx) => hashed(tx, message));
+      for (const owner of changedOwners(hosts.get(host), next)) owners.add(owner);
+      if (next) hosts.set(host, next);
       else hosts.delete(host);
       if (slices.isUsedUp) await slices.next();
     }
-    this.#snapshot = store.view((tx) => snapshotOf(tx, hosts));
+    this.#snapshot = store.view((tx) => snapshotOf(tx, hosts, before));
     this.#isRefreshing = false;
+    this.#refreshes.emit(owners);
     if (this.#snapshot.digest !== before?.digest) this.#listeners.emit();
   }
 }
 
-function snapshotOf(tx: ReadTx, hosts: ReadonlyMap<string, HashedHost>): RouteSnapshot {
+export function stackOwner(stack: string): string {
+  return `stack ${stack}`;
+}
+
+function changedOwners(a: HashedHost | undefined, b: HashedHost | undefined): string[] {
+  return a?.hash === b?.hash ? [] : [...ownersLacking(a, b), ...ownersLacking(b, a)];
+}
+
+/** The owners of the routes of `host` that `other` lacks, or has in another form. */
+function ownersLacking(host: HashedHost | undefined, other: HashedHost | undefined): string[] {
+  const others = new Map(other?.message.routes.map((one) => [one.route?.path, one]));
+  return (host?.message.routes ?? []).flatMap((one, index) => {
+    if (isDeepStrictEqual(one, others.get(one.route?.path))) return [];
+    const stack = host?.stacks[index];
+    return stack ? [one.serviceId, stackOwner(stack)] : [one.serviceId];
+  });
+}
+
+function snapshotOf(
+  tx: ReadTx,
+  hosts: ReadonlyMap<string, HashedHost>,
+  before: RouteSnapshot | undefined,
+): RouteSnapshot {
   const settings = {
     listeners: entryListenersOf(tx),
     acmeThumbprint: routeConfigOf(tx).account?.thumbprint ?? '',
   };
   let sum = hashOf(EntrySettings.encode(settings).finish());
   for (const { hash } of hosts.values()) sum += hash;
-  return { settings, hosts, digest: sum.toString(16) };
+  const digest = sum.toString(16);
+  const serial = (before?.serial ?? 0) + (digest === before?.digest ? 0 : 1);
+  return { settings, hosts, digest, serial };
 }
 
-function hashed(message: VirtualHost): HashedHost {
+function hashed(tx: ReadTx, message: VirtualHost): HashedHost {
   const encoded = VirtualHost.encode(message).finish();
-  return { message, hash: hashOf(encoded), bytes: encoded.length };
+  const stacks = message.routes.map(({ serviceId }) => {
+    const service = tx.get('service', serviceId);
+    return service && owningStack('service', service);
+  });
+  return { message, hash: hashOf(encoded), bytes: encoded.length, stacks };
 }
 
 function hashOf(bytes: Uint8Array): bigint {

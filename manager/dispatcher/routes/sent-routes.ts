@@ -1,5 +1,8 @@
 import { levelOf } from '../../../common/feature-level.ts';
-import { ROUTES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  ROUTES_FEATURE_LEVEL,
+} from '../../../common/routes/route.ts';
 import { RouteTableUpdate, type VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { isEntryNode } from '../../model/routes/config.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -16,6 +19,7 @@ export class SentRoutes {
   /** Empty for no table. Undefined after a daemon restart, whose proxy may have any. */
   #digest: string | undefined;
   #sent: RouteSnapshot | undefined;
+  #serial: number | undefined;
   #pages: RouteTableUpdate[] = [];
 
   constructor(table: RouteTable, nodeId: string, digest: string | undefined) {
@@ -33,13 +37,22 @@ export class SentRoutes {
   #plan(tx: ReadTx): RouteTableUpdate[] {
     const { snapshot } = this.#table;
     const node = tx.get('node', this.#nodeId);
-    if (!snapshot || !node || (levelOf(node.description) ?? 0) < ROUTES_FEATURE_LEVEL) return [];
-    const wanted = snapshot.hosts.size > 0 && isEntryNode(tx, node) ? snapshot : undefined;
+    const level = levelOf(node?.description) ?? 0;
+    if (!snapshot || !node || level < ROUTES_FEATURE_LEVEL) return [];
+    const isEntry = isEntryNode(tx, node);
+    const wanted = snapshot.hosts.size > 0 && isEntry ? snapshot : undefined;
     const [sent, digest] = [this.#sent, this.#digest];
     this.#sent = wanted;
     this.#digest = wanted?.digest ?? '';
-    if (digest === this.#digest) return [];
-    return wanted ? pagesOf(wanted, sent) : [{ ...EMPTY, reset: true }];
+    // A leader that never had a route waits for no report.
+    const reports =
+      isEntry && level >= ROUTE_LIFETIMES_FEATURE_LEVEL && (wanted || snapshot.serial > 1);
+    const serial = reports ? snapshot.serial : undefined;
+    const isSame = digest === this.#digest;
+    if (isSame && serial === this.#serial) return [];
+    this.#serial = serial;
+    const pages = wanted ? pagesOf(wanted, isSame ? wanted : sent) : [{ ...EMPTY, reset: true }];
+    return pages.map((page) => (page.more || !serial ? page : { ...page, serial }));
   }
 }
 

@@ -198,7 +198,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags, service);
-  await waitForServiceRoutes(context, service.ID, { spec: changed }, flags);
+  await waitForServiceRoutes(context, service.ID, { spec: changed, replaced: service.Spec }, flags);
 }
 
 async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
@@ -212,7 +212,12 @@ async function rollback(context: Context, name: string, flags: CommonFlags): Pro
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags);
-  await waitForServiceRoutes(context, service.ID, { spec: service.PreviousSpec }, flags);
+  await waitForServiceRoutes(
+    context,
+    service.ID,
+    { spec: service.PreviousSpec, replaced: service.Spec },
+    flags,
+  );
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };

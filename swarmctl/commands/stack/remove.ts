@@ -4,6 +4,7 @@ import { isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { Reconnect } from '../../reconnect.ts';
+import { untilLoaded } from '../../service/route-wait.ts';
 import { findStack, stackPath } from '../../stack/api.ts';
 
 export interface RemoveFlags {
@@ -48,6 +49,7 @@ export async function removeStack(
       await reconnect.after(error);
     }
   }
+  if (!detach) await untilLoaded(context, [`stack=${name}`]);
   print(context, name);
 }
 

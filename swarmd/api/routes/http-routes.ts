@@ -17,6 +17,7 @@ import {
   routeConfigFromApi,
   routeConfigToApi,
 } from '../convert/route-config.ts';
+import { awaitLoaded } from '../entry/await-loaded.ts';
 import { withNodes } from '../entry/node-stats.ts';
 import { localProxies } from '../entry/proxies.ts';
 import { listCertificates, listRoutes } from '../entry/route-list.ts';
@@ -43,6 +44,8 @@ export const httpRoutes: RouteGroup = (app, components) => {
 
   app.get('/routes', async (request, reply) => {
     const filters = new Filters(request, ['host', 'service', 'stack', 'state', 'tls'], ROUTE_WORDS);
+    if (new Query(request).flag('loaded'))
+      await awaitLoaded(requireManager(node), request, filters);
     const tx = await view();
     const steps = listRoutes(tx, new Date(clock.now()), routeFilter(filters));
     let routes = await new TimeSlices(components, 'api: routes').run(steps);

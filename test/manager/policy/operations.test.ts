@@ -29,6 +29,7 @@ const LEVEL_3_OPERATIONS = [
   'renewCertificate',
   'internalRoot',
   'serviceMetrics',
+  'awaitRoutes',
   'startBackup',
   'startRestore',
   'startRemoval',

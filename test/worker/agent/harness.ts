@@ -42,6 +42,8 @@ export class AgentWorld {
   isBackup = false;
   enableError: Error | undefined;
   #cut = new AbortController();
+  /** Reports `routes` as loaded. */
+  loadRoutes: (() => void) | undefined;
 
   private constructor(manager: Harness) {
     this.manager = manager;
@@ -116,7 +118,8 @@ export class AgentWorld {
         engine: this.engine.api(),
         netdriver: {
           proxy: {
-            setRoutes: (table) => {
+            setRoutes: (table, onLoaded) => {
+              this.loadRoutes = onLoaded;
               this.routes = table;
             },
             error: () => undefined,
