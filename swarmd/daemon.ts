@@ -156,6 +156,7 @@ export class Daemon implements Startable {
     const { options, parts } = this.#context;
     const { engine } = parts;
     if (!engine) return;
+    parts.node?.netdriver.proxy.failHealthChecks();
     // An agent stops its tasks itself, to report each to the managers.
     await parts.node?.agent?.shutDown(engine.shutDown(({ taskId }) => taskId === ''));
     // Everything on a node without an agent; otherwise the tasks that it was removing.

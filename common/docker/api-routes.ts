@@ -53,7 +53,28 @@ export interface ApiAccessLogEntry {
   readonly DurationMs: number;
   /** Empty if the proxy answered. */
   readonly TaskID: string;
+  /** Why the proxy refused the request. Absent otherwise, and from nodes before 0.4.0. */
+  readonly Reason?: RefusalReason;
 }
+
+export const REFUSAL_REASONS = [
+  'allow',
+  'ambiguous-path',
+  'basic-auth',
+  'headers-too-large',
+  'malformed',
+  'malformed-or-too-large',
+  'max-body',
+  'no-route',
+  'proxy-protocol',
+  'request-timeout',
+  'tls-handshake',
+  'too-many-logins',
+  'unavailable',
+  'url-too-long',
+] as const;
+
+export type RefusalReason = (typeof REFUSAL_REASONS)[number];
 
 /** `GET /routes/config`. `POST` takes any subset, and keeps the other fields. */
 export interface ApiRouteConfig {
@@ -64,6 +85,10 @@ export interface ApiRouteConfig {
   readonly HTTPSPort: number;
   readonly TrustedProxies: readonly string[];
   readonly ProxyProtocol: boolean;
+  /** Of a request's URL and headers. 0 is the default. */
+  readonly MaxHeaderBytes: number;
+  /** 0 is the default. */
+  readonly KeepAliveSeconds: number;
   readonly ACMEDirectory: string;
   readonly ACMETermsAgreed: boolean;
   readonly ACMEEmail: string;

@@ -42,6 +42,9 @@ export const ROUTE_LIMITS = {
   },
   constraints: { subject: 'constraints of entry nodes', max: 64 },
   trustedProxies: { subject: 'trusted proxies', max: 256 },
+  headerBytes: { subject: '`route config --max-header-size`', max: 128 * 1024, unit: 'bytes' },
+  headers: { subject: 'headers of a request', max: 200 },
+  keepAlive: { subject: '`route config --keep-alive-timeout`', max: 7_200, unit: 'seconds' },
   acmeSetting: {
     subject: 'ACME directory, email, profile or EAB credential',
     max: 1_024,

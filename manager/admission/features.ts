@@ -15,7 +15,7 @@ import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
-import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import {
   SERVICE_POLICIES_FEATURE_LEVEL,
   type ServicePolicyName,
@@ -146,6 +146,13 @@ export const FEATURES: readonly Feature[] = [
   ROUTES,
   ...Object.values(POLICY_FEATURES),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
+  feature(
+    ROUTE_LIFETIMES_FEATURE_LEVEL,
+    'nodes',
+    'routeConfig',
+    'a header size or keep-alive timeout of entry nodes',
+    ({ spec }) => Boolean(spec?.listeners?.maxHeaderBytes || spec?.listeners?.keepAliveSeconds),
+  ),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),

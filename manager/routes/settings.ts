@@ -4,6 +4,7 @@ import { invalid } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
+import { MIN_HEADER_BYTES } from '../../common/routes/entry-settings.ts';
 import { expected, portOf, sourceRangeOf } from '../../common/routes/values.ts';
 import {
   AcmeSpec,
@@ -26,13 +27,26 @@ export type RouteSettings = EntryListeners & AcmeSpec & Pick<RouteConfigSpec, 'c
 
 /** Each validates a field, and returns its normal form. */
 const NORMALIZERS: {
-  readonly [K in keyof RouteSettings]: (value: RouteSettings[K]) => RouteSettings[K];
+  readonly [K in keyof Required<RouteSettings>]: (value: RouteSettings[K]) => RouteSettings[K];
 } = {
   constraints: constraintsOf,
   httpPort: (port) => portOf(`${port}`),
   httpsPort: (port) => portOf(`${port}`),
   trustedProxies: trustedProxiesOf,
   proxyProtocol: Boolean,
+  maxHeaderBytes: (bytes = 0) => {
+    checkLimit(ROUTE_LIMITS.headerBytes, 'MaxHeaderBytes', bytes);
+    if (bytes === 0 || bytes >= MIN_HEADER_BYTES) return bytes || undefined;
+    throw expected(
+      'the header size',
+      `${bytes}`,
+      `at least ${MIN_HEADER_BYTES} bytes, such as 64k`,
+    );
+  },
+  keepAliveSeconds: (seconds = 0) => {
+    checkLimit(ROUTE_LIMITS.keepAlive, 'KeepAliveSeconds', seconds);
+    return seconds || undefined;
+  },
   directory: directoryOf,
   termsAgreed: Boolean,
   email: matching(

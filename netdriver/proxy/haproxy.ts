@@ -18,6 +18,7 @@ import {
 import { CURRENT_RELAY, fallbackSocket, type ProxyDirectory } from './directory.ts';
 import { fallbackCertificate } from './fallback-certificate.ts';
 import type { RoutedTasks, RouteTable } from './types.ts';
+import { fileIdentity } from './upgrade-watch.ts';
 
 /** The descriptors that a worker inherits. */
 export const DESCRIPTORS = { http: 3, https: 4, log: 5 } as const;
@@ -36,6 +37,7 @@ export class Haproxy {
   readonly environment: ProxyEnvironment;
   readonly #components: Components;
   readonly #program: string;
+  readonly #identity: string;
   #written: ReadonlyMap<string, string> = new Map();
 
   /** Throws the remedy if none is usable. */
@@ -60,6 +62,7 @@ export class Haproxy {
     const { directory } = components;
     this.#components = components;
     this.#program = program;
+    this.#identity = fileIdentity(program);
     this.environment = {
       version,
       directory: directory.config,
@@ -83,6 +86,11 @@ export class Haproxy {
       maxConnections: Math.min(ROUTE_LIMITS.connections.max, Math.floor(openFileLimit() * 0.4)),
       fallbackCertificate: fallbackCertificate(),
     };
+  }
+
+  /** Its version may then be another. */
+  get isReplaced(): boolean {
+    return fileIdentity(this.#program) !== this.#identity;
   }
 
   async render(

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { endsWithin } from '../../common/async/deadline.ts';
+import { errorMessage } from '../../common/errors.ts';
 import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
 import {
   type Backend,
@@ -86,8 +87,36 @@ export class Loader {
     }
   }
 
+  /** Reloads with the installed program. If that fails, the running one is kept, and no host is quarantined. */
+  async upgrade(namespace: string): Promise<void> {
+    const { clock, logger, pool, tasks } = this.#components;
+    const table = this.loaded?.table;
+    if (!table) return;
+    try {
+      const haproxy = await Haproxy.find(this.#components, this.#components.searchPath);
+      const config = await haproxy.render(this.quarantine.apply(table), tasks);
+      this.#haproxy = haproxy;
+      await this.#reload(haproxy, config, this.#listen(table), namespace);
+      await endsWithin(clock, RETIRE_TIMEOUT_MS, pool.retireOld());
+      this.#follow(table, config.hosts, haproxy.environment.version);
+    } catch (error) {
+      logger.warn(
+        { error: errorMessage(error) },
+        'HAProxy or one of its libraries was replaced, but does not start; the old process keeps serving',
+      );
+    }
+  }
+
   async #find(): Promise<Haproxy> {
-    this.#haproxy ??= await Haproxy.find(this.#components, this.#components.searchPath);
+    const known = this.#haproxy;
+    if (known && !known.isReplaced) return known;
+    // Without a usable program, the running worker still takes certificates.
+    this.#haproxy = await Haproxy.find(this.#components, this.#components.searchPath).catch(
+      (error): Haproxy => {
+        if (known) return known;
+        throw error;
+      },
+    );
     return this.#haproxy;
   }
 

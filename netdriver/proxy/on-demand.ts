@@ -68,6 +68,10 @@ export class OnDemandProxy implements EntryProxy {
     this.#loop?.fire();
   }
 
+  failHealthChecks(): void {
+    this.#supervisor?.failHealthChecks();
+  }
+
   error(): string | undefined {
     return this.#error ?? this.#supervisor?.error;
   }

@@ -6,6 +6,7 @@ import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { formatRoute } from '../../common/routes/format.ts';
+import { wildcardOf } from '../../common/routes/route.ts';
 import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { Coalescer } from '../base/coalescer.ts';
@@ -29,6 +30,7 @@ import type {
   RouteStats,
   RouteTable,
 } from './types.ts';
+import { UpgradeWatch } from './upgrade-watch.ts';
 import { WorkerPool } from './worker-pool.ts';
 
 /** Workers are not children of the daemon, so it polls for their exit. */
@@ -59,6 +61,7 @@ export class Supervisor {
   readonly #sampler: TrafficSampler;
   readonly #held: HeldSignal;
   readonly #responses: ResponseWatch;
+  readonly #upgrades: UpgradeWatch;
   readonly #judging = new Coalescer(() => {
     this.#responses.follow(this.#loader.loaded?.backends ?? []);
     return judgeNewLines(this.#components, this.#log, this.#responses);
@@ -69,6 +72,7 @@ export class Supervisor {
   #table: RouteTable | undefined;
   #onLoaded: (() => void) | undefined;
   #applied: RouteTable | undefined;
+  #isShuttingDown = false;
   #ingressSeenAt: number;
   #unsubscribe = (): void => {};
 
@@ -83,6 +87,7 @@ export class Supervisor {
     this.#components = components;
     this.#directory = directory;
     this.#ingressSeenAt = clock.monotonic();
+    this.#upgrades = new UpgradeWatch(clock);
     this.#pool = new WorkerPool(shared);
     this.#listeners = new HostListeners(clock);
     this.#log = new LogFile(clock, directory.path('log/access'));
@@ -146,10 +151,15 @@ export class Supervisor {
   }
 
   setRoutes(table: RouteTable, onLoaded?: () => void): void {
-    this.#table = table;
     this.#onLoaded = onLoaded;
+    this.#table = this.#isShuttingDown ? { ...table, unhealthy: 'shutting-down' } : table;
     this.#responses.assign(table);
     this.#reconciling.fire();
+  }
+
+  failHealthChecks(): void {
+    this.#isShuttingDown = true;
+    if (this.#table) this.setRoutes(this.#table, this.#onLoaded);
   }
 
   refusedRoutes(): RefusedRoute[] {
@@ -204,9 +214,14 @@ export class Supervisor {
 
   logs(query: AccessLogQuery, signal: AbortSignal): AsyncIterable<AccessLogEntry> {
     const routes = query.routes && new Set(query.routes);
+    const hosts = new Set(query.hosts);
+    const isWanted = ({ Route, Host }: AccessLogEntry): boolean => {
+      if (!routes || routes.has(Route)) return true;
+      return Route === '' && hosts.has(this.#table?.hosts.has(Host) ? Host : wildcardOf(Host));
+    };
     const parse = (line: string): AccessLogEntry | undefined => {
       const entry = parseAccessLog(line, (name) => this.#loader.loaded?.routeNames.get(name));
-      return entry && (routes?.has(entry.Route) ?? true) ? entry : undefined;
+      return entry && isWanted(entry) ? entry : undefined;
     };
     return this.#log.read({ ...query, parse }, signal);
   }
@@ -225,6 +240,8 @@ export class Supervisor {
       this.#applied = undefined;
       await this.#loader.load(table, namespace);
       this.#applied = table;
+    } else if (this.#upgrades.isReloadDue(worker)) {
+      await this.#loader.upgrade(namespace);
     }
     onLoaded?.();
     this.error = undefined;

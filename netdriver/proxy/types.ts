@@ -12,6 +12,8 @@ import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/sample
 export interface RouteTable {
   readonly settings: EntrySettings;
   readonly hosts: ReadonlyMap<string, VirtualHost>;
+  /** Why load balancers should avoid this node. The node itself sets it. */
+  readonly unhealthy?: 'shutting-down' | undefined;
 }
 
 /** A routed task, as seen from `ingress_sbox`. */
@@ -73,6 +75,8 @@ export type AccessLogEntry = Omit<ApiAccessLogEntry, 'Node'>;
 export interface AccessLogQuery {
   /** Route names; undefined for all requests, also those that matched no route. */
   readonly routes?: readonly string[] | undefined;
+  /** With `routes`: also the requests to these hosts that were refused before they matched a route. */
+  readonly hosts?: readonly string[] | undefined;
   readonly tail: number;
   readonly follow: boolean;
 }
@@ -81,6 +85,8 @@ export interface AccessLogQuery {
 export interface EntryProxy {
   /** Undefined stops the proxy. Calls `onLoaded` once `table` applies, unless a later table overtakes it. */
   setRoutes(table: RouteTable | undefined, onLoaded?: () => void): void;
+  /** For a host shutdown: the health path answers 503 from now on, and routes keep serving. */
+  failHealthChecks(): void;
   /** Why the node does not serve its routes, with the remedy. */
   error(): string | undefined;
   refusedRoutes(): readonly RefusedRoute[];

@@ -1,4 +1,5 @@
 import { readJsonLines } from '../../common/async/json-lines.ts';
+import { REFUSAL_REASONS } from '../../common/docker/api-routes.ts';
 import { JsonReader } from '../../common/docker/json-reader.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
@@ -68,6 +69,7 @@ function statsOf(json: JsonReader): RouteStats {
 }
 
 function entryOf(json: JsonReader): AccessLogEntry {
+  const reason = REFUSAL_REASONS.find((known) => known === json.string('Reason'));
   return {
     Time: json.string('Time'),
     Route: json.string('Route'),
@@ -79,5 +81,6 @@ function entryOf(json: JsonReader): AccessLogEntry {
     Bytes: json.number('Bytes'),
     DurationMs: json.number('DurationMs'),
     TaskID: json.string('TaskID'),
+    ...(reason && { Reason: reason }),
   };
 }

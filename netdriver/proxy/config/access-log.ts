@@ -1,18 +1,32 @@
 import { GRPC_UNIMPLEMENTED } from '../../../common/routes/grpc-status.ts';
 import type { AccessLogEntry } from '../types.ts';
 import { SELF_REDIRECT } from './disguised-errors.ts';
+import { earlyRefusalOf, refusalOf } from './refusals.ts';
 import { parseServerName } from './servers.ts';
+import type { HaproxyVersion } from './types.ts';
+import { isHost } from './validate.ts';
+import { supports } from './version.ts';
 
 /** The client's text is in hexadecimal, and truncated so that a line fits HAProxy's 1,024 bytes. */
-export const LOG_FORMAT =
+const LOG_FORMAT =
   'access %Ts%ms %b %s %ST %B %Ta %[var(txn.client)] %[var(txn.request),bytes(0,380),hex] %ts %[var(txn.error)] %[var(txn.grpc)]';
+
+/** A request that HAProxy cannot parse has no variables, so its line adds what the connection tells. */
+const EARLY_FORMAT = `${LOG_FORMAT} %ci %[ssl_fc_sni,bytes(0,253),hex]`;
+
+export function logFormats(version: HaproxyVersion): string[] {
+  if (!supports(version, 'errorLogFormat')) return [`log-format '${EARLY_FORMAT}'`];
+  return [`log-format '${LOG_FORMAT}'`, `error-log-format '${EARLY_FORMAT} %[fc_err_str]'`];
+}
 
 /** Saves the request before any rule rewrites it. */
 export const LOG_RULE = `http-request set-var(txn.request) 'method,concat(" ",txn.host),concat(" ",txn.path)'`;
 
 /** Workers that a release before 0.4.0 started omit the last three fields. */
 const LINE =
-  /(?:^|[ >])access (\d{1,15}) (\S+) (\S+) (-?\d+) (\d+) (-?\d+) (\S+) ([0-9A-F]+)(?: (\S+) (\S+) (\S+))?\s*$/;
+  /(?:^|[ >])access (\d{1,15}) (\S+) (\S+) (-?\d+) (\d+) (-?\d+) (\S+) ([0-9A-F]+)(?: (\S+) (\S+) (\S+)(?: \S+ \S+)?)?\s*$/;
+const EARLY_LINE =
+  /(?:^|[ >])access (\d{1,15}) \S+ \S+ (-?\d+) (\d+) (-?\d+) - - (\S+) - - (?:::ffff:)?(\S+) (\S+)(.*)/;
 
 /** A client that gives up later than this, without a response, has met a task that hangs. */
 const HANG_MS = 3_000;
@@ -54,16 +68,17 @@ function kindOf(status: number, grpcStatus: number): Outcome['kind'] {
   return status >= 100 && status < 400 ? 'served' : 'refused';
 }
 
-/** Undefined for HAProxy's other messages, and for connections without a valid request. */
+/** Undefined for HAProxy's other messages, and for clients that left before their request was complete. */
 export function parseAccessLog(
   line: string,
   routeOf: (backendName: string) => string | undefined,
 ): AccessLogEntry | undefined {
   const match = LINE.exec(line);
-  if (!match) return undefined;
+  if (!match) return parseEarlyRefusal(line);
   const [, time, backend = '', server = '', status, bytes, duration, client = '', request = ''] =
     match;
   const [method = '', host = '', path = ''] = Buffer.from(request, 'hex').toString().split(' ');
+  const reason = refusalOf({ status: Number(status), server, termination: match[9] ?? '', path });
   return {
     Time: new Date(Number(time)).toISOString(),
     Route: routeOf(backend) ?? '',
@@ -75,5 +90,31 @@ export function parseAccessLog(
     Bytes: Number(bytes),
     DurationMs: Math.max(0, Number(duration)),
     TaskID: parseServerName(server)?.taskId ?? '',
+    ...(reason && { Reason: reason }),
   };
+}
+
+/** Its host is the server name of the TLS handshake. */
+function parseEarlyRefusal(line: string): AccessLogEntry | undefined {
+  const match = EARLY_LINE.exec(line);
+  if (!match) return undefined;
+  const [, time, status, bytes, duration, termination = '', client = '', sni = '', error = ''] =
+    match;
+  const reason = earlyRefusalOf(Number(status), termination, error);
+  const host = Buffer.from(sni, 'hex').toString().toLowerCase().replace(/\.$/, '');
+  return (
+    reason && {
+      Time: new Date(Number(time)).toISOString(),
+      Route: '',
+      Client: client,
+      Method: '',
+      Host: isHost(host) ? host : '',
+      Path: '',
+      Status: Math.max(0, Number(status)),
+      Bytes: Number(bytes),
+      DurationMs: Math.max(0, Number(duration)),
+      TaskID: '',
+      Reason: reason,
+    }
+  );
 }

@@ -1,14 +1,17 @@
+import { keepAliveSecondsOf } from '../../../common/routes/entry-settings.ts';
 import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
 import {
   EntryListeners,
   type EntrySettings,
   type HostRoute,
 } from '../../../proto/gen/swarm/routes.ts';
-import { LOG_FORMAT, LOG_RULE } from './access-log.ts';
+import { LOG_RULE, logFormats } from './access-log.ts';
 import { hasFallback } from './companions.ts';
 import { TARGET_RULE } from './disguised-errors.ts';
 import { FALLBACK_ADDRESS_RULES, FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
 import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
+import { headerSizeRules, MEASURING_RULES } from './header-size.ts';
+import { HEALTH_RULE } from './health.ts';
 import { matchingRules } from './matching.ts';
 import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
 import { splitRules } from './split.ts';
@@ -27,19 +30,25 @@ export function frontendSections(
   const { directory, version, httpBind, httpsBind, relayBind } = environment;
   const listeners = settings.listeners ?? EntryListeners.create();
   const usesFallback = routes.some(hasFallback);
+  const keepAliveMs =
+    1_000 * keepAliveSecondsOf(listeners.keepAliveSeconds, listeners.trustedProxies);
   const shared = [
     'log global',
-    `log-format '${LOG_FORMAT}'`,
+    ...logFormats(version),
     'option dontlognull',
     'option http-ignore-probes',
     // After a reload, closing an idle connection would race with the client's next request.
     'option idle-close-on-response',
-    `timeout client ${clientTimeoutMs}`,
+    // Some versions apply the client timeout to an idle HTTP/2 connection.
+    `timeout client ${Math.max(clientTimeoutMs, keepAliveMs)}`,
+    `timeout http-keep-alive ${keepAliveMs}`,
     ...when(supports(version, 'handshakeTimeout'), 'timeout client-hs 30s'),
+    ...MEASURING_RULES,
     ...forwardingRules(listeners),
     `http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.) if { req.fhdr(host) -m reg '^[A-Za-z0-9_.-]{1,254}(:[0-9]{0,5})?$' }`,
     'http-request set-var(txn.path) path',
     LOG_RULE,
+    ...headerSizeRules(listeners),
     TARGET_RULE,
     `${respond(400)} unless { path -m beg / }`,
     ...challengeRules(settings.acmeThumbprint, directory),
@@ -47,6 +56,7 @@ export function frontendSections(
     ...matchingRules(directory),
     ...when(usesFallback, FALLBACK_ROUTE_RULE),
     ...splitRules(routes, directory),
+    HEALTH_RULE,
     'use_backend %[var(txn.backend)]',
     'default_backend not_found',
   ];

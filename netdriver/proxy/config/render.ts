@@ -1,3 +1,4 @@
+import { EntryListeners } from '../../../proto/gen/swarm/routes.ts';
 import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
 import { AUTH_TABLES } from './basic-auth.ts';
@@ -5,13 +6,25 @@ import { certificateFiles, wildcardExclusions } from './certificates.ts';
 import { hasFallback, withCompanions } from './companions.ts';
 import { fallbackServer, holdGlobals, holdScript } from './fallback.ts';
 import { frontendSections } from './frontend.ts';
+import { headerSizeGlobals } from './header-size.ts';
+import { healthSection } from './health.ts';
 import { compileHost } from './host.ts';
 import { MAX_BODY_SCRIPT } from './max-body.ts';
 import { relaySection } from './relay.ts';
 import { BUCKET_LINES, SAMPLING_TABLES } from './sampling.ts';
 import { serverArguments, serversOf } from './servers.ts';
 import { splitEntry } from './split.ts';
-import { CONFIG_FILE, digest, FILES, fileOf, indented, respond, section, when } from './syntax.ts';
+import {
+  CONFIG_FILE,
+  digest,
+  FILES,
+  fileOf,
+  indented,
+  respond,
+  section,
+  when,
+  withLua,
+} from './syntax.ts';
 import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
 import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
@@ -34,8 +47,6 @@ const DEFAULTS = section('defaults', [
   'timeout check 1s',
   'timeout server 1m',
   'timeout http-request 30s',
-  // Longer than cloud load balancers and most clients keep an idle connection.
-  'timeout http-keep-alive 2m',
   // The timeouts of routes are long, so TCP keepalive finds the peers that have vanished.
   'option tcpka',
   'clitcpka-idle 60s',
@@ -105,10 +116,11 @@ export function renderConfig(
 }
 
 function sharedSections(
-  { settings }: RouteTable,
+  table: RouteTable,
   backends: readonly Backend[],
   environment: ProxyEnvironment,
 ): string {
+  const { settings } = table;
   const sources = backends.flatMap(({ error, source }) => (error ? [] : source));
   const routes = sources.flatMap(({ route }) => route ?? []);
   const usesTables = sources.some((source) => source.isSampled || hasFallback(source));
@@ -131,14 +143,14 @@ function sharedSections(
       // The built-in HTTP client is unused, but would load the system's CAs at each reload.
       ...when(supports(environment.version, 'httpClient'), 'httpclient.ssl.verify none'),
       'tune.ssl.default-dh-param 2048',
-      // The headers must fit, and single sign-on cookies exceed the default 16 KiB.
-      'tune.bufsize 32768',
-      'tune.http.maxhdr 200',
+      ...headerSizeGlobals(settings.listeners ?? EntryListeners.create()),
       // An HTTP/2 upload sends one window per round trip.
       'tune.h2.initial-window-size 262144',
       'tune.ssl.cachesize 2000',
       // The cache of pattern matches costs more memory and CPU than the patterns here do.
       'tune.pattern.cache-size 0',
+      // Must precede the scripts. 3.1.0 lacks it, so the major and minor version do not decide.
+      ...withLua('.if version_atleast(3.1.1)', 'tune.lua.bool-sample-conversion normal', '.endif'),
       ...when(usesLua, `lua-load-per-thread ${environment.directory}/${FILES.maxBody}`),
       ...unansweredGlobals(environment.directory),
       ...when(
@@ -151,6 +163,7 @@ function sharedSections(
     frontendSections(settings, sources, clientTimeoutMs, environment),
     relaySection(environment),
     section('backend not_found', [respond(404)]),
+    healthSection(table),
     ...AUTH_TABLES,
     ...when(usesTables, ...SAMPLING_TABLES),
     ...new Set(backends.map((backend) => backend.userlist)),

@@ -63,7 +63,9 @@ const REASONS = {
   404: 'Not Found',
   411: 'Length Required',
   413: 'Content Too Large',
+  414: 'URI Too Long',
   429: 'Too Many Requests',
+  431: 'Request Header Fields Too Large',
   503: 'Service Unavailable',
 } as const;
 

@@ -3,6 +3,7 @@ import type { HaproxyVersion } from './types.ts';
 const SINCE = {
   stableDynamicServers: [2, 6],
   httpClient: [2, 6],
+  errorLogFormat: [2, 6],
   luaFilters: [2, 6],
   handshakeTimeout: [2, 9],
   requestDraining: [3, 0],

@@ -2,10 +2,12 @@ import type { Command } from 'commander';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
 import { splitPemBundle } from '../../../common/crypto/pem.ts';
 import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
+import { binarySize, parseSize } from '../../../common/docker/units.ts';
 import { errorMessage } from '../../../common/errors.ts';
-import type { Limit } from '../../../common/limits/limit.ts';
+import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { portOf, sourceRangeOf } from '../../../common/routes/values.ts';
+import { headerBytesOf, keepAliveSecondsOf } from '../../../common/routes/entry-settings.ts';
+import { expected, millisecondsOf, portOf, sourceRangeOf } from '../../../common/routes/values.ts';
 import { plural } from '../../../common/text.ts';
 import { decodeText, PEM, readTextFile } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
@@ -28,6 +30,8 @@ interface ConfigFlags {
   readonly trustedProxyAdd: string[];
   readonly trustedProxyRm: string[];
   readonly proxyProtocol?: boolean;
+  readonly maxHeaderSize?: number;
+  readonly keepAliveTimeout?: number;
   readonly acmeAgreeTerms?: boolean;
   readonly acmeEmail?: string;
   readonly acmeDirectory?: string;
@@ -62,6 +66,16 @@ export function register(parent: Command, context: Context): void {
     )
     .option('--trusted-proxy-rm <cidr>', 'remove a trusted proxy', collectCsv, [])
     .option('--proxy-protocol [bool]', 'require a PROXY header from trusted proxies', parseBoolean)
+    .option(
+      '--max-header-size <size>',
+      "largest size of a request's URL and headers; 0 is the default, 32k",
+      parseHeaderSize,
+    )
+    .option(
+      '--keep-alive-timeout <duration>',
+      'how long an idle client connection stays open; 0 is the default: 2m, or 620s with trusted proxies',
+      parseKeepAlive,
+    )
     .option('--acme-agree-terms [bool]', "agree to the ACME CA's terms of service", parseBoolean)
     .option('--acme-email <address>', 'contact address of the ACME account')
     .option(
@@ -94,6 +108,18 @@ export function register(parent: Command, context: Context): void {
       };
       await (flags.detach ? save() : applyToRoutes(context, scope, save));
     });
+}
+
+function parseHeaderSize(text: string): number {
+  const bytes = parseSize(text || '0');
+  if (bytes === undefined) throw expected('the header size', text, 'a size such as 64k');
+  checkLimit(ROUTE_LIMITS.headerBytes, '--max-header-size', bytes);
+  return bytes;
+}
+
+function parseKeepAlive(text: string): number {
+  if (/^(0[smh]?)?$/.test(text)) return 0;
+  return Math.ceil(millisecondsOf('--keep-alive-timeout', text, ROUTE_LIMITS.keepAlive) / 1_000);
 }
 
 function isChange({ detach: _detach, format: _format, ...settings }: ConfigFlags): boolean {
@@ -133,6 +159,8 @@ async function valuesOf(context: Context, flags: ConfigFlags): Promise<Patch> {
     HTTPPort: flags.httpPort,
     HTTPSPort: flags.httpsPort,
     ProxyProtocol: flags.proxyProtocol,
+    MaxHeaderBytes: flags.maxHeaderSize,
+    KeepAliveSeconds: flags.keepAliveTimeout,
     ACMEDirectory: flags.acmeDirectory,
     ACMETermsAgreed: flags.acmeAgreeTerms,
     ACMEEmail: flags.acmeEmail,
@@ -182,6 +210,8 @@ function describe(config: ApiRouteConfig): string {
     'HTTPS port': config.HTTPSPort,
     'Trusted proxies': config.TrustedProxies.join(', '),
     'PROXY protocol': config.ProxyProtocol ? 'on' : 'off',
+    'Max header size': binarySize(headerBytesOf(config.MaxHeaderBytes)),
+    'Keep-alive': `${keepAliveSecondsOf(config.KeepAliveSeconds, config.TrustedProxies)}s`,
     'ACME directory': config.ACMEDirectory,
     'ACME terms': config.ACMETermsAgreed ? 'agreed' : 'not agreed',
     'ACME email': config.ACMEEmail,

@@ -17,7 +17,7 @@ export function register(parent: Command, context: Context): void {
   parent
     .command('logs')
     .description(
-      'Show the access log of all entry nodes: time, node, client, request, status, size, duration and task',
+      'Show the access log of all entry nodes: time, node, client, request, status, size, duration, task, and why the proxy refused the request',
     )
     .argument(
       '[route]',
@@ -48,6 +48,7 @@ function describeEntry(entry: ApiAccessLogEntry): string {
     `${Bytes}B`,
     `${DurationMs}ms`,
     shortId(TaskID),
+    ...(entry.Reason ? [entry.Reason] : []),
   ];
   return fields.map((field) => field || '-').join(' ');
 }

@@ -1,6 +1,8 @@
 import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
+import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
+import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { quoted } from '../../../common/routes/address.ts';
 import {
   type ReadTx,
@@ -20,6 +22,13 @@ const port: Read = (body, key) => {
   const value = body.integer(key);
   return value >= 1 && value <= 65_535 ? value : body.fail(key, 'a port from 1 to 65535');
 };
+/** Checked here too, because the field has 32 bits on its way to the leader. */
+const upTo =
+  (limit: Limit): Read =>
+  (body, key) => {
+    checkLimit(limit, key, body.count(key));
+    return body.count(key);
+  };
 /** The reader's own error would quote the value, which may be a key. */
 const text: Read = (body, key) => {
   if (typeof body.value(key) === 'string') return body.value(key);
@@ -32,6 +41,8 @@ const FIELDS: Readonly<Record<Key, readonly [keyof RouteSettings, Read]>> = {
   HTTPSPort: ['httpsPort', port],
   TrustedProxies: ['trustedProxies', list],
   ProxyProtocol: ['proxyProtocol', flag],
+  MaxHeaderBytes: ['maxHeaderBytes', upTo(ROUTE_LIMITS.headerBytes)],
+  KeepAliveSeconds: ['keepAliveSeconds', upTo(ROUTE_LIMITS.keepAlive)],
   ACMEDirectory: ['directory', text],
   ACMETermsAgreed: ['termsAgreed', flag],
   ACMEEmail: ['email', text],
@@ -47,7 +58,7 @@ export function routeConfigToApi(tx: ReadTx): ApiRouteConfig {
   const returned = KEYS.filter((key) => key !== 'ACMEEABHMACKey');
   return {
     Version: routeConfigOf(tx).meta?.specVersion?.index ?? 0,
-    ...Object.fromEntries(returned.map((key) => [key, settings[FIELDS[key][0]]])),
+    ...Object.fromEntries(returned.map((key) => [key, settings[FIELDS[key][0]] ?? 0])),
   } as ApiRouteConfig;
 }
 

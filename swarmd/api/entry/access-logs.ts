@@ -70,9 +70,9 @@ export class AccessLogs {
     query: AccessLogQuery,
     signal: AbortSignal,
   ): Promise<void> {
-    const { routes, includes } = this.#scope;
+    const { routes, hosts, includes } = this.#scope;
     const slices = new TimeSlices(this.#components, 'api: access logs');
-    for await (const entry of proxies.logs(node.id, { ...query, routes }, signal)) {
+    for await (const entry of proxies.logs(node.id, { ...query, routes, hosts }, signal)) {
       if (includes(entry)) this.#add({ ...entry, Node: node.name });
       if (slices.isUsedUp) await slices.next();
     }

@@ -1,5 +1,6 @@
 import { type Caller, isAllowed } from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { groupBy } from '../../../common/group-by.ts';
 import { parseRouteName } from '../../../common/routes/address.ts';
 import { routeName, wildcardOf } from '../../../common/routes/route.ts';
 import { selectRoutes } from '../../../common/routes/select.ts';
@@ -18,6 +19,8 @@ import type { AccessLogEntry } from '../../../netdriver/index.ts';
 export interface LogScope {
   /** Undefined for all requests, also those that matched no route. */
   readonly routes: readonly string[] | undefined;
+  /** The hosts whose requests without a route are included too. */
+  readonly hosts: readonly string[] | undefined;
   readonly includes: (entry: AccessLogEntry) => boolean;
 }
 
@@ -28,11 +31,27 @@ export interface LogScope {
 export function logScope(tx: ReadTx, name: string, caller: Caller | undefined): LogScope {
   const named = name === '' ? undefined : namedRoutes(tx, name);
   const nameOf = ({ route }: ServiceRoute) => routeName(route);
-  if (!caller?.Stacks) return { routes: named?.map(nameOf), includes: () => true };
+  if (!caller?.Stacks)
+    return {
+      routes: named?.map(nameOf),
+      hosts: named && wholeHosts(tx, named),
+      includes: () => true,
+    };
   const readable = (named ?? allRoutes(tx)).filter((route) => mayRead(caller, route));
   if (named && readable.length === 0)
     throw lacksRight(caller, 'logs', `read the access log of ${name}`);
-  return { routes: readable.map(nameOf), includes: (entry) => isOwnEntry(tx, caller, entry) };
+  return {
+    routes: readable.map(nameOf),
+    hosts: wholeHosts(tx, readable),
+    includes: (entry) => isOwnEntry(tx, caller, entry),
+  };
+}
+
+/** The hosts that have no route besides `routes`: a request without a route may have been meant for any. */
+function wholeHosts(tx: ReadTx, routes: readonly ServiceRoute[]): string[] {
+  return [...groupBy(routes, ({ route }) => route.host)]
+    .filter(([host, own]) => own.length >= routesOfHost(tx, host).length)
+    .map(([host]) => host);
 }
 
 function allRoutes(tx: ReadTx): ServiceRoute[] {
@@ -54,13 +73,22 @@ function namedRoutes(tx: ReadTx, name: string): ServiceRoute[] {
 }
 
 /** A route may pass between stacks, before or while its log is read. */
-function isOwnEntry(tx: ReadTx, caller: Caller, { Route, TaskID, Time }: AccessLogEntry): boolean {
+function isOwnEntry(tx: ReadTx, caller: Caller, entry: AccessLogEntry): boolean {
+  const { Route, Host, TaskID, Time } = entry;
   const task = tx.get('task', TaskID);
   if (task) return isAllowed(caller, 'logs', owningStackOfTask(tx, task));
   const [host = ''] = Route.split('/', 1);
-  const holder = routesOfHost(tx, host).find(({ route }) => routeName(route) === Route);
-  if (!holder || !mayRead(caller, holder)) return false;
-  return Date.parse(Time) >= (claimOf(holder).since?.getTime() ?? Infinity);
+  const holders = Route
+    ? routesOfHost(tx, host).filter(({ route }) => routeName(route) === Route)
+    : routesServing(tx, Host);
+  const isOwn = (holder: ServiceRoute) =>
+    mayRead(caller, holder) && Date.parse(Time) >= (claimOf(holder).since?.getTime() ?? Infinity);
+  return holders.length > 0 && holders.every(isOwn);
+}
+
+function routesServing(tx: ReadTx, host: string): readonly ServiceRoute[] {
+  const own = routesOfHost(tx, host);
+  return own.length > 0 ? own : routesOfHost(tx, wildcardOf(host));
 }
 
 function mayRead(caller: Caller, { service }: ServiceRoute): boolean {

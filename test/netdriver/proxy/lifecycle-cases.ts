@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { connect } from 'node:http2';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
 import { promisify } from 'node:util';
 import { fallbackCertificate } from '../../../netdriver/proxy/fallback-certificate.ts';
-import { onEnd } from '../../support/cleanup.ts';
+import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
 import { route, tableOf } from './config/tables.ts';
 import { EntryNode } from './entry-node.ts';
@@ -44,6 +45,52 @@ export function lifecycleCases(program: string): void {
       if (logged.push(entry.TaskID) === 3) break;
     }
     assert.deepEqual(logged, ['one', 'two', 'two']);
+  });
+
+  it('reloads when a library is replaced, also while no daemon runs, but not into a broken program', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const maps = readFileSync('/proc/self/maps', 'utf8');
+    const library = join(await tempDir(t), 'libcanary.so.1');
+    const replaceLibrary = () => {
+      rmSync(library, { force: true });
+      copyFileSync(/\/\S+\/libgcc_s\S+/.exec(maps)?.[0] ?? assert.fail(maps), library);
+    };
+    replaceLibrary();
+    node.install(`export LD_PRELOAD=${library}`);
+    await node.serve(tableOf([X]));
+    const first = node.currentPid();
+    const stream = await node.request('x.test', { path: '/stream' });
+    node.install(`touch ${library}.tried; exit 127`);
+    replaceLibrary();
+    await eventually(() => assert.ok(existsSync(`${library}.tried`)));
+    assert.deepEqual([await node.get('x.test'), node.proxy.error()], ['one', undefined]);
+    await node.proxy.stop();
+    node.install(`export LD_PRELOAD=${library}`);
+    await node.restartDaemon();
+    await eventually(() => assert.notEqual(node.currentPid(), first));
+    assert.equal(await node.get('x.test'), 'one');
+    assert.equal(stream.destroyed, false);
+  });
+
+  it('fails health checks during a shutdown, and keeps serving', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const health = () => node.get('10.0.0.1', { path: '/.well-known/swarm-health' });
+    await node.serve(tableOf([X]));
+    assert.equal(await health(), 'ok\n');
+    node.proxy.failHealthChecks();
+    await eventually(async () => assert.equal(await health(), 503));
+    await node.serve(tableOf([X, Y]));
+    assert.deepEqual([await health(), await node.get('y.test')], [503, 'one']);
+  });
+
+  it("lists a host's requests that matched no route with that host only", async (t) => {
+    const node = await EntryNode.start(t, program);
+    await node.serve(tableOf([route('*.test/a:80'), route('y.test/a:80')]));
+    for (const host of ['y.test', 'other', 'x.test']) assert.equal(await node.get(host), 404);
+    const query = { routes: ['*.test/a'], hosts: ['*.test'], tail: 9, follow: true };
+    for await (const { Host, Reason } of node.proxy.logs(query, t.signal))
+      return assert.deepEqual([Host, Reason], ['x.test', 'no-route']);
+    assert.fail('the log ended');
   });
 
   it('answers on an HTTP/2 connection after a reload, and then closes it', async (t) => {

@@ -156,7 +156,7 @@ test('a query of 1,000 silent nodes is bounded in concurrency and time', async (
 
 test("access logs are merged by time, and limited to the caller's stacks", async (t) => {
   const { manager, worker, sockets, objects, actAs, cut } = await world(t);
-  await addRoutes(manager, 'a', 'shop.test:80');
+  await addRoutes(manager, 'a', 'shop.test:80 own.test:80');
   await addRoutes(manager, 'b', 'shop.test/b:80');
   const [first, second] = [manager.node.drivers.proxy, worker.node.drivers.proxy];
   second.log('shop.test', '/previous-owner', 0, objects.b['task']);
@@ -170,7 +170,7 @@ test("access logs are merged by time, and limited to the caller's stacks", async
   };
   actAs(user('admin'));
   assert.equal(await paths('-n 3'), '/a /b /unmatched');
-  assert.equal(await paths('-n all shop.test'), '/previous-owner /a /b');
+  assert.equal(await paths('-n all shop.test'), '/previous-owner /a /b /unmatched');
   assert.equal(await paths('-n 0'), '');
   assert.match(
     (await swarmctl('route logs -n 1')).stdout,
@@ -181,6 +181,11 @@ test("access logs are merged by time, and limited to the caller's stacks", async
   actAs(user('operator'));
   assert.deepEqual([await paths(''), await paths('shop.test')], ['/a', '/a']);
   assert.match(await paths('shop.test/b'), /permission denied/);
+  second.log('', '/large', 4, '', { Host: 'own.test', Status: 431, Reason: 'headers-too-large' });
+  assert.match(
+    (await swarmctl('route logs own.test')).stdout,
+    / 431 5B 0ms - headers-too-large\n$/,
+  );
   cut();
   assert.match(await paths(''), /access log of node host2 is missing.*\n\/a$/);
 });

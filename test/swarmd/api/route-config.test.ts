@@ -114,6 +114,8 @@ test('invalid and extreme values, and older managers, are refused and store noth
     Constraints: [...lists('node.id!=a'), ['node.lables.a==b']],
     TrustedProxies: [...lists('10.0.0.1'), ['10.0.0.0/33']],
     ProxyProtocol: [true, 'false'],
+    MaxHeaderBytes: [-1, 64, 131_073, 2 ** 32 + 65_536, 1.5, '64k'],
+    KeepAliveSeconds: [-1, 7_201, 2 ** 32 + 60, 1.5, '60'],
     ACMEDirectory: [...texts, 'http://127.0.0.1/', 'https://a:b@127.0.0.1/'],
     ACMEEmail: [...texts, 'a@a.test,b@a.test'],
     ACMECA: [...texts, '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----'],

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { describe } from 'node:test';
+import { edgeCases } from './edge-cases.ts';
 import { matchingCases } from './matching-cases.ts';
 import { optionCases } from './option-cases.ts';
 import { Site } from './site.ts';
@@ -13,7 +14,7 @@ export function describeBehaviour(program: string, { isRelayed = false } = {}): 
     skip: noHaproxy,
     timeout: 180_000,
   }, () => {
-    for (const cases of [matchingCases, optionCases, trafficCases])
+    for (const cases of [matchingCases, optionCases, trafficCases, edgeCases])
       cases((t) => Site.open(t, program, { isRelayed }));
   });
 }
