@@ -8,6 +8,7 @@ export { judge, judgeRollback, type Subject } from './admission/policy/judge.ts'
 export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
 export type { KnownVolume, Scope } from './admission/policy/scope.ts';
 export { scopeOf } from './admission/policy/scope.ts';
+export { keptRuleWarnings } from './admission/routes/rollback.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
 export { activeAlerts } from './alerts/active-alerts.ts';
 export { deliver } from './alerts/deliver.ts';

@@ -105,6 +105,8 @@ export interface StackDeployRequest extends StackApplyOptions {
 export interface StackRollbackRequest extends StackApplyOptions {
   /** Default: the last successful revision before the current one. */
   readonly Revision?: number;
+  /** Also restores the access rules and secret versions of routes. */
+  readonly RestoreAccess?: boolean;
 }
 
 export interface StackApplyOptions {

@@ -5,10 +5,11 @@ import { closestWord } from '../spelling.ts';
 import { splitPair } from '../text.ts';
 import { normalizeHost, normalizePath, quoted } from './address.ts';
 import { type Route, routeName, splitRoutes, TLS_MODES } from './route.ts';
+import { PROTOCOLS, protocolFields } from './target.ts';
 import {
   bodyBytesOf,
   cookieNameOf,
-  expected,
+  flagOf,
   millisecondsOf,
   oneOf,
   portOf,
@@ -48,12 +49,11 @@ const OPTIONS: Readonly<Record<string, (value: string, route: Route) => Partial<
   port: (value) => ({ port: portOf(value) }),
   tls: (value) => ({ tls: oneOf('tls', value, TLS_MODES) }),
   cert: (value) => ({ cert: { name: secretNameOf('cert', value), id: '' } }),
-  protocol: (value) => ({ h2c: oneOf('protocol', value, ['http', 'h2c', 'grpc']) !== 'http' }),
-  'strip-prefix': (value) => {
-    const stripPrefix = switchOf(value);
-    if (stripPrefix === undefined) throw expected('strip-prefix', value, 'true or false');
-    return { stripPrefix };
-  },
+  protocol: (value) =>
+    protocolFields(oneOf('protocol', value, [...PROTOCOLS, 'grpc']).replace('grpc', 'h2c')),
+  'strip-prefix': (value) => ({ stripPrefix: flagOf('strip-prefix', value) }),
+  'rewrite-redirects': (value) =>
+    flagOf('rewrite-redirects', value) ? { rewritesRedirects: true } : {},
   redirect: (value) => ({ redirect: normalizeHost(value) }),
   timeout: (value) => ({ timeoutMs: millisecondsOf('timeout', value, ROUTE_LIMITS.timeout) }),
   'idle-timeout': (value) => ({
@@ -115,7 +115,7 @@ export function routeFromFields(fields: readonly Field[]): Route {
   }
   if (!route.host) throw invalid('a route needs a host', FORMS);
   if (route.cert && !route.tls) route = { ...route, tls: 'secret' };
-  const [problem, hint] = tlsProblem(route) ?? targetProblem(route) ?? [];
+  const [problem, hint] = tlsProblem(route) ?? targetProblem(route) ?? prefixProblem(route) ?? [];
   if (problem) throw invalid(`route ${routeName(route)} ${problem}`, hint);
   return route;
 }
@@ -168,11 +168,20 @@ function targetProblem(route: Route): Problem {
   if (redirect.startsWith('*')) return ['redirects to a wildcard', 'Name one host.'];
   const unused = Object.entries({
     port,
-    protocol: route.h2c,
+    protocol: route.h2c || route.https,
+    'rewrite-redirects': route.rewritesRedirects,
     timeout: route.timeoutMs,
     'idle-timeout': route.idleTimeoutMs,
     'max-body': route.maxBodyBytes,
     sticky: route.stickyCookie,
   }).find(([, value]) => value)?.[0];
   return unused ? ['is a redirect, and reaches no task', `Remove its ${unused}.`] : undefined;
+}
+
+function prefixProblem({ path, stripPrefix, rewritesRedirects }: Route): Problem {
+  if (!rewritesRedirects) return undefined;
+  if (path === '/') return ['has rewrite-redirects, but no prefix', 'Remove the option.'];
+  return stripPrefix
+    ? undefined
+    : ['has rewrite-redirects without strip-prefix', 'Add strip-prefix.'];
 }

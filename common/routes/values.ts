@@ -9,6 +9,8 @@ import { formatSubnet, parseIp, parseSubnet, subnetAt } from '../net/cidr.ts';
 import { quoted } from './address.ts';
 
 const DAY_MS = 86_400_000;
+/** `sticky` would take these for the name of its cookie. */
+const NEGATIONS = /^(none|null|never|disabled?)$/i;
 
 export function expected(key: string, value: string, form: string): SwarmError {
   return invalid(`${key} must be ${form}, not ${quoted(value)}`);
@@ -28,7 +30,13 @@ export function oneOf(key: string, value: string, words: readonly string[]): str
 
 /** An option without a value is on. Undefined if the value is not a boolean. */
 export function switchOf(value: string): boolean | undefined {
-  return value === '' || booleanOf(value);
+  return value === '' || (!NEGATIONS.test(value) && booleanOf(value));
+}
+
+export function flagOf(key: string, value: string): boolean {
+  const isOn = switchOf(value);
+  if (isOn === undefined) throw expected(key, value, 'true or false');
+  return isOn;
 }
 
 export function millisecondsOf(key: string, value: string, limit: Limit): number {

@@ -15,7 +15,11 @@ import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL, ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  ROUTES_FEATURE_LEVEL,
+  type Route,
+} from '../../common/routes/route.ts';
 import {
   SERVICE_POLICIES_FEATURE_LEVEL,
   type ServicePolicyName,
@@ -144,6 +148,8 @@ export const FEATURES: readonly Feature[] = [
     Boolean(spec?.task?.sidecars),
   ),
   ROUTES,
+  routeOption('protocol=https', ({ https }) => https),
+  routeOption('rewrite-redirects', ({ rewritesRedirects }) => rewritesRedirects),
   ...Object.values(POLICY_FEATURES),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(
@@ -194,6 +200,16 @@ function feature<K extends Kind>(
   isUsedBy: (object: ObjectTypes[K]) => boolean,
 ): Feature {
   return { level, scope, kind, name, isUsedBy: isUsedBy as Feature['isUsedBy'] };
+}
+
+function routeOption(name: string, isSet: (route: Route) => boolean | undefined): Feature {
+  return feature(
+    ROUTE_LIFETIMES_FEATURE_LEVEL,
+    'nodes',
+    'service',
+    `a route with ${name}`,
+    ({ spec }) => Boolean(spec?.routing?.routes.some(isSet)),
+  );
 }
 
 function logFeatures(name: string, test: (driver: Driver | undefined) => boolean): Feature[] {

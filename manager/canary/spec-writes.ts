@@ -10,6 +10,7 @@ import {
 } from '../../proto/gen/swarm/canary.ts';
 import { Endpoint, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { withRouteChanges } from '../admission/routes/rollback.ts';
 import type { ServiceWrite } from '../admission/service/admit.ts';
 import { isSleeping } from '../model/autoscale.ts';
 import { activeCanary, hasStableVersion, stableVersionOf } from '../model/canary.ts';
@@ -74,7 +75,11 @@ function duringCanary(change: SpecWrite, written: Service): Service {
   const isSameVersion = !changesTasks(stored.spec, written.spec);
   const isScale = isSameVersion && replicasOf(stored.spec) !== replicasOf(written.spec);
   const replicas = (!isScale && replicasOf(stable.spec)) || (replicasOf(written.spec) ?? 0);
-  const service = withPrevious(withSupersededStamp(stored, written), stable, replicas);
+  const spec =
+    isSameVersion && stable.spec
+      ? withRouteChanges(stable.spec, stored.spec, written.spec)
+      : stable.spec;
+  const service = withPrevious(withSupersededStamp(stored, written), { ...stable, spec }, replicas);
   if (isSameVersion && written.spec?.canary)
     return withCurrentPolicy({ ...service, updateStatus: stored.updateStatus }, now);
   if (isExempt(write)) return cancelled(service, 'a rollback of the stack');

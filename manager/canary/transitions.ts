@@ -9,8 +9,9 @@ import {
 } from '../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
+import { automaticRollbackSpec } from '../admission/routes/rollback.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
-import { rollbackSpec, withCurrentScaleStatus } from '../model/autoscale.ts';
+import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { activeCanary, stableVersionOf, stepShare } from '../model/canary.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
@@ -63,7 +64,7 @@ export function failed(
   const message = `canary failed in ${stepName(canary)}: ${result.reason} (${figures})`;
   const canaryStatus = { ...canary, results: [...canary.results, result] };
   const judged = ended({ ...service, canaryStatus }, Phase.FAILED, message, now);
-  const spec = rollbackSpec(service, stable.spec);
+  const spec = automaticRollbackSpec(tx, service, stable.spec);
   const refusal = automaticRollbackRefusal(tx, service, spec);
   if (refusal) {
     const updateStatus = {

@@ -145,6 +145,7 @@ export function serviceGrant(
     : [];
   const plain = ports.filter(({ proxyProtocol }) => !proxyProtocol);
   const runtime = task.spec?.runtime;
+  const routedPorts = network?.spec?.ingress ? dialPortsOf(task.endpoint) : [];
   return {
     id: task.serviceId,
     name: task.serviceAnnotations?.name ?? '',
@@ -153,7 +154,8 @@ export function serviceGrant(
     aliases,
     restrictions: restrictionsOf(task, service, network?.id ?? '', aliases),
     includeUnready: runtime?.$case === 'container' && includesUnready(runtime.container.labels),
-    routedPorts: network?.spec?.ingress ? dialPortsOf(task.endpoint) : [],
+    routedPorts,
+    ...(routedPorts.length > 0 && { specVersion: task.specVersion?.index }),
     ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
     ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
     ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),

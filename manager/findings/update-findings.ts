@@ -87,11 +87,11 @@ function blame(
   service: Service,
   summary: string,
 ): Pick<Finding, 'summary' | 'details' | 'task' | 'culprit'> | undefined {
-  const protocolFailure = service.updateStatus?.protocolCheck?.failure;
-  if (protocolFailure)
+  const targetFailure = service.updateStatus?.targetCheck?.failure;
+  if (targetFailure)
     return {
-      summary: `${summary}: a route has the wrong protocol`,
-      details: [protocolFailure],
+      summary: `${summary}: the tasks do not serve a changed route`,
+      details: [targetFailure],
       culprit: 'spec',
     };
   const failed = failedTaskOf(context, service);

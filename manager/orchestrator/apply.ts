@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import { automaticRollbackSpec } from '../admission/routes/rollback.ts';
 import { automaticRollbackRefusal } from '../admission/service/stack-limits.ts';
-import { rollbackSpec, withCurrentScaleStatus } from '../model/autoscale.ts';
+import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
 import { changedStatus } from '../model/task-status.ts';
 import type { WriteTx } from '../store/types.ts';
@@ -66,7 +67,11 @@ export function applyAction(tx: WriteTx, action: Action): void {
       const changed = { ...service, ...action.change };
       // The autoscaler may have changed the count since the plan.
       const restored =
-        spec && withCurrentScaleStatus({ ...changed, spec: rollbackSpec(service, spec) }, service);
+        spec &&
+        withCurrentScaleStatus(
+          { ...changed, spec: automaticRollbackSpec(tx, service, spec) },
+          service,
+        );
       tx.update(
         'service',
         restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed,

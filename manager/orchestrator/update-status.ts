@@ -18,7 +18,7 @@ import type { Plan } from './plan.ts';
 import type { Progress } from './update-placement.ts';
 
 /** Why an update halts. */
-interface Cause extends Pick<UpdateStatus, 'failedTaskId' | 'protocolCheck'> {
+interface Cause extends Pick<UpdateStatus, 'failedTaskId' | 'targetCheck'> {
   /** Follows "update paused". */
   readonly text: string;
 }

@@ -108,7 +108,7 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     replace(plan, starts, slot, method);
     yield;
   }
-  if (isUndecided(plan.service.updateStatus?.protocolCheck)) return;
+  if (isUndecided(plan.service.updateStatus?.targetCheck)) return;
   if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, slots);
 }
 
@@ -247,12 +247,14 @@ function isCompletedOneShot(plan: Plan, { key, dirty }: Progress, task: Task): b
 /** True when the update does not go on: it is paused, or has become a rollback. */
 function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): boolean {
   const { failureAction, maxFailureRatio } = configOf(plan.service);
-  if (failureAction === FailureAction.CONTINUE) return false;
-  const { state, protocolCheck } = plan.service.updateStatus ?? {};
-  if (state === UpdateState.UPDATING && protocolCheck?.phase === CheckPhase.FAILED) {
-    halt(plan, { protocolCheck, text: `due to a route's new protocol: ${protocolCheck.failure}` });
+  const { state, targetCheck } = plan.service.updateStatus ?? {};
+  if (state === UpdateState.UPDATING && targetCheck?.phase === CheckPhase.FAILED) {
+    // No task was replaced, so a pause would only leave a spec that is not in effect.
+    const text = `because the tasks do not serve the changed route: ${targetCheck.failure}`;
+    halt(plan, { targetCheck, text }, true);
     return true;
   }
+  if (failureAction === FailureAction.CONTINUE) return false;
   const total = slots.filter(({ dirty, created }) => created || dirty.length > 0).length;
   if (memory.failed.size === 0 || memory.failed.size / total <= maxFailureRatio) return false;
   const failedId = [...memory.failed].at(-1);

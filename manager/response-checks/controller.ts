@@ -20,11 +20,11 @@ import {
 import { promotedCanary } from '../model/canary.ts';
 import { reasonOf } from '../model/health/reason.ts';
 import { RESPONSE_TIMEOUT_MS } from '../model/health/thresholds.ts';
+import { withRouteClaims } from '../model/routes/claims.ts';
 import {
   isUndecided,
   RESPONSES_FEATURE_LEVEL,
   reportsResponses,
-  routesWithNewProtocol,
 } from '../model/routes/response-check.ts';
 import { hasEnded, isOfThisUpdate, isRunnable, isRunning, stateOf } from '../model/tasks.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
@@ -32,7 +32,7 @@ import type { ReadTx, StoreChange } from '../store/types.ts';
 import { canTellAnswers, lacksAnswers, withAnswers } from './accepted-answers.ts';
 import { type Answer, type Ask, probe, type SendProbe } from './probe.ts';
 import { ProbeCheck } from './probe-check.ts';
-import { isOld, protocolComparisons, provenTask, taskComparisons } from './targets.ts';
+import { isOld, provenTask, targetComparisons, taskComparisons } from './targets.ts';
 import { Baseline, sumOf, Trial } from './trial.ts';
 
 export interface ResponseCheckerComponents extends ControllerComponents {
@@ -42,8 +42,8 @@ export interface ResponseCheckerComponents extends ControllerComponents {
 }
 
 const TICK_MS = 1_000;
-/** The tasks already run, and clients already get the new protocol. */
-const PROTOCOL_TIMEOUT_MS = 2_000;
+/** The tasks already run, so they need no time to start. */
+const TARGET_TIMEOUT_MS = 2_000;
 /** An entry node's word that a service has traffic holds for a few of its reports. */
 const TRAFFIC_TTL_MS = 6_000;
 const PASSED = { phase: Phase.PASSED, failure: '' };
@@ -66,7 +66,7 @@ class Traffic {
   readonly trials = new Map<string, { readonly trial: Trial; readonly startedAt: number }>();
 }
 
-/** Decides the response checks of new tasks, and of updates that change a protocol. */
+/** Decides the response checks of new tasks, and of updates that give running tasks another target. */
 export class ResponseChecker implements Controller {
   readonly name = 'response-checks';
   readonly #components: ResponseCheckerComponents;
@@ -87,7 +87,7 @@ export class ResponseChecker implements Controller {
     const tasks = [...tx.all('task')].filter(
       (task) => awaitsVerdict(task) || canTellAnswers(tx, task),
     );
-    return [...keysFor('service', services.filter(checksProtocol)), ...keysFor('task', tasks)];
+    return [...keysFor('service', services.filter(checksTargets)), ...keysFor('task', tasks)];
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {
@@ -100,7 +100,7 @@ export class ResponseChecker implements Controller {
     if (change.kind !== 'service') return [];
     const tasks = lacksAnswers(tx, change.object) ? tx.find('task', { serviceId: id }) : [];
     const isKnown = this.#memories.delete(id) || this.#traffic.has(id);
-    const own = isKnown || checksProtocol(change.object) ? [change.object] : [];
+    const own = isKnown || checksTargets(change.object) ? [change.object] : [];
     return [...keysFor('service', own), ...keysFor('task', tasks)];
   }
 
@@ -140,12 +140,12 @@ export class ResponseChecker implements Controller {
     const service = store.view((tx) => tx.get('service', id));
     if (!service || (!reportsResponses(service) && !this.#traffic.get(id)?.trials.size))
       this.#traffic.delete(id);
-    if (!service || !checksProtocol(service)) return;
+    if (!service || !checksTargets(service)) return;
     const memory = this.#memoryOf(id);
     const verdict = await memory.probes.attempt(
       this.#asker(attempt),
-      store.view((tx) => protocolComparisons(tx, service)),
-      { elapsedMs: this.#elapsedMs(memory), timeoutMs: PROTOCOL_TIMEOUT_MS },
+      store.view((tx) => targetComparisons(tx, service)),
+      { elapsedMs: this.#elapsedMs(memory), timeoutMs: TARGET_TIMEOUT_MS },
     );
     if (verdict.kind === 'pending') return attempt.wakeIn(TICK_MS);
     const change =
@@ -153,10 +153,10 @@ export class ResponseChecker implements Controller {
     await store.update((tx) => {
       const stored = tx.get('service', id);
       const status = stored?.updateStatus;
-      if (!status?.protocolCheck || stored?.specVersion?.index !== service.specVersion?.index)
-        return;
-      const protocolCheck = { ...status.protocolCheck, ...change };
-      tx.update('service', { ...(stored as Service), updateStatus: { ...status, protocolCheck } });
+      if (!status?.targetCheck || stored?.specVersion?.index !== service.specVersion?.index) return;
+      const targetCheck = { ...status.targetCheck, ...change };
+      const judged = { ...(stored as Service), updateStatus: { ...status, targetCheck } };
+      tx.update('service', withRouteClaims(tx, judged, status.startedAt));
     });
   }
 
@@ -319,14 +319,13 @@ function awaitsVerdict(task: Task): boolean {
   return isUndecided(task.responseCheck) && isRunnable(task) && !hasEnded(task);
 }
 
-function checksProtocol({ updateStatus }: Service): boolean {
-  return isUndecided(updateStatus?.protocolCheck);
+function checksTargets({ updateStatus }: Service): boolean {
+  return isUndecided(updateStatus?.targetCheck);
 }
 
-/** One trial proves a release, and so does a canary. With a new protocol, old tasks are no control group. */
+/** One trial proves a release, and so does a canary. */
 function needsTrial(tx: ReadTx, service: Service, task: Task): boolean {
-  if (task.canary || promotedCanary(service) || routesWithNewProtocol(service).length > 0)
-    return false;
+  if (task.canary || promotedCanary(service)) return false;
   const proven = provenTask(tx, service);
   return !proven || !isOfThisUpdate(service, proven);
 }

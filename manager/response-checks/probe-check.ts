@@ -1,7 +1,7 @@
 import { type Route, routeName } from '../../common/routes/route.ts';
 import type { AcceptedAnswers } from '../../proto/gen/swarm/objects.ts';
 import { UNAVAILABLE_FACTOR } from '../model/health/thresholds.ts';
-import { type Answer, type Ask, GRADES, type Target } from './probe.ts';
+import { type Answer, type Ask, GRADES, type Subject } from './probe.ts';
 
 /** Gossip brings a new task's address to the leader well within this time. */
 const UNREACHABLE_MS = 5_000;
@@ -10,8 +10,8 @@ const UNREACHABLE_MS = 5_000;
 export interface Comparison {
   readonly route: Route;
   /** Undefined while the task has no address. */
-  readonly subject: Target | undefined;
-  readonly controls: readonly Target[];
+  readonly subject: Subject | undefined;
+  readonly controls: readonly Subject[];
 }
 
 export type ProbeVerdict =
@@ -109,7 +109,7 @@ export class ProbeCheck {
 /** A control that fails is asked again, so that one background error does not excuse a release. */
 async function worstOf(
   ask: Ask,
-  controls: readonly Target[],
+  controls: readonly Subject[],
   subject: Answer,
 ): Promise<Answer | undefined> {
   let worst: Answer | undefined;

@@ -3,11 +3,12 @@
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { GRPC_SERVER_ERRORS } from '../../common/routes/grpc-status.ts';
 import { matchesPath, type Route } from '../../common/routes/route.ts';
+import { protocolName, type RouteTarget } from '../../common/routes/target.ts';
 
 export interface ProbeRequest {
   readonly address: string;
   readonly port: number;
-  readonly h2c: boolean;
+  readonly protocol: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -29,11 +30,12 @@ export type SendProbe = (
   signal: AbortSignal,
 ) => Promise<ProbeResponse | ProbeFailure>;
 
-/** A task, and the route as its version has it. */
-export interface Target {
+/** A task, and how its version gets the requests of a route. */
+export interface Subject {
   readonly address: string;
   readonly port: number;
   readonly route: Route;
+  readonly target: RouteTarget;
   readonly isSecure: boolean;
 }
 
@@ -47,7 +49,7 @@ export interface Answer {
   readonly isUnavailable?: boolean;
 }
 
-export type Ask = (target: Target) => Promise<Answer | 'unreachable' | 'refused'>;
+export type Ask = (subject: Subject) => Promise<Answer | 'unreachable' | 'refused'>;
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** An application that refuses a client has decided to. */
@@ -56,18 +58,18 @@ const REFUSALS = [401, 402, 403, 407, 429];
 /** Follows the redirects that stay within the route, with their cookies. */
 export async function probe(
   send: (request: ProbeRequest) => ReturnType<SendProbe>,
-  target: Target,
+  subject: Subject,
 ): ReturnType<Ask> {
-  const { route, isSecure } = target;
+  const { route, target, isSecure } = subject;
   let url = new URL(
     `${isSecure ? 'https' : 'http'}://${route.host.replace('*', 'www')}${route.path}`,
   );
   const cookies = new Map<string, string>();
   for (let hops = 0; hops <= ROUTE_LIMITS.probeRedirects.max; hops++) {
-    const response = await send(requestOf(target, url, [...cookies.values()]));
+    const response = await send(requestOf(subject, url, [...cookies.values()]));
     if (response === 'unreachable' || response === 'refused') return response;
-    if (typeof response === 'string') return failureAnswer(response, route);
-    const next = nextUrl(response, url, route);
+    if (typeof response === 'string') return failureAnswer(response, target);
+    const next = nextUrl(response, url, subject);
     if (!next) return answerOf(response);
     for (const [pair = ''] of response.cookies?.map((cookie) => cookie.split(';')) ?? [])
       cookies.set(pair.split('=')[0] ?? '', pair);
@@ -77,12 +79,12 @@ export async function probe(
 }
 
 function requestOf(
-  { address, port, route, isSecure }: Target,
+  { address, port, target, isSecure }: Subject,
   url: URL,
   cookies: string[],
 ): ProbeRequest {
-  const strips = route.stripPrefix && route.path !== '/';
-  const path = strips ? url.pathname.slice(route.path.length) || '/' : url.pathname;
+  const { strippedPrefix, protocol } = target;
+  const path = url.pathname.slice(strippedPrefix.length) || '/';
   const headers = {
     host: url.hostname,
     accept: '*/*',
@@ -92,17 +94,24 @@ function requestOf(
     'x-forwarded-host': url.hostname,
     'x-forwarded-proto': isSecure ? 'https' : 'http',
     'x-forwarded-port': isSecure ? '443' : '80',
-    ...(strips && { 'x-forwarded-prefix': route.path }),
+    ...(strippedPrefix && { 'x-forwarded-prefix': strippedPrefix }),
     ...(cookies.length > 0 && { cookie: cookies.join('; ') }),
   };
-  return { address, port, h2c: route.h2c, path: path + url.search, headers };
+  return { address, port, protocol, path: path + url.search, headers };
 }
 
 /** The proxy itself would redirect from HTTP to HTTPS, but serves no HTTPS for a route without TLS. */
-function nextUrl({ status, location }: ProbeResponse, url: URL, route: Route): URL | undefined {
+function nextUrl(
+  { status, location }: ProbeResponse,
+  url: URL,
+  { route, target }: Subject,
+): URL | undefined {
   if (!REDIRECTS.includes(status) || !location || !URL.canParse(location, url.href))
     return undefined;
   const next = new URL(location, url);
+  const { rewritesRedirects, strippedPrefix } = target;
+  if (rewritesRedirects && location.startsWith('/') && !matchesPath(strippedPrefix, next.pathname))
+    next.pathname = strippedPrefix + next.pathname;
   const isServed = next.protocol === 'http:' || next.protocol === url.protocol;
   if (!isServed || next.hostname !== url.hostname || !matchesPath(route.path, next.pathname))
     return undefined;
@@ -110,9 +119,9 @@ function nextUrl({ status, location }: ProbeResponse, url: URL, route: Route): U
   return next;
 }
 
-function failureAnswer(failure: 'invalid' | 'timeout', { h2c }: Route): Answer {
+function failureAnswer(failure: 'invalid' | 'timeout', { protocol }: RouteTarget): Answer {
   return failure === 'invalid'
-    ? { grade: GRADES.broken, text: `no ${h2c ? 'HTTP/2' : 'HTTP/1.1'} response` }
+    ? { grade: GRADES.broken, text: `no ${protocolName(protocol)} response` }
     : {
         grade: GRADES.broken,
         text: `no response in ${ROUTE_LIMITS.probeTimeout.max}s`,

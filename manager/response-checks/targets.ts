@@ -3,16 +3,17 @@
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { dialPortsOf } from '../../common/net/routed-ports.ts';
 import type { Route } from '../../common/routes/route.ts';
+import { type RouteTarget, targetKey, targetOf } from '../../common/routes/target.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { ResponseCheck_Phase as Phase } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
 import { isIngress } from '../model/networks.ts';
 import { isDown } from '../model/nodes.ts';
-import { claimOf, routesOf } from '../model/routes/hosts.ts';
-import { counterpartOf, routesWithNewProtocol } from '../model/routes/response-check.ts';
+import { routesOf } from '../model/routes/hosts.ts';
+import { targetOfTask } from '../model/routes/task-targets.ts';
 import { byAge, isRunnable, isRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
-import type { Target } from './probe.ts';
+import type { Subject } from './probe.ts';
 import type { Comparison } from './probe-check.ts';
 
 export function isOld(tx: ReadTx, service: Service, task: Task): boolean {
@@ -36,27 +37,35 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
   );
   const old = olds.find(({ slot }) => slot === task.slot) ?? olds[0];
   const proven = provenTask(tx, service);
-  const routes = routesOf(service.spec).filter(({ port }) => port > 0);
-  return routes.slice(0, ROUTE_LIMITS.probedRoutes.max).map((route) => {
-    const before = counterpartOf(route, service.previousSpec) ?? route;
-    const controls = [
-      old &&
-        (targetOf(old, before) ?? targetOf(old, before, claimOf({ route, service }).previousPort)),
-      proven && targetOf(proven, route),
-    ].filter((control) => control !== undefined);
-    return { route, subject: targetOf(task, route), controls };
-  });
+  return probedRoutes(service)
+    .slice(0, ROUTE_LIMITS.probedRoutes.max)
+    .map((route) => {
+      const asServed = (one: Task | undefined) =>
+        one && subjectOf(one, route, targetOfTask({ route, service }, one));
+      const controls = [old, proven].flatMap((one) => asServed(one) ?? []);
+      return { route, subject: asServed(task), controls };
+    });
 }
 
-/** One task with both protocols. */
-export function protocolComparisons(tx: ReadTx, service: Service): Comparison[] {
-  const [task] = runningTasks(tx, service);
-  const routes = routesWithNewProtocol(service).slice(0, ROUTE_LIMITS.probedRoutes.max);
-  return routes.flatMap((route) => {
-    const subject = task && targetOf(task, route);
-    if (!subject) return [];
-    return { route, subject, controls: [{ ...subject, route: { ...route, h2c: !route.h2c } }] };
+/** One task, with each route's new target and with the one that its clients still get. */
+export function targetComparisons(tx: ReadTx, service: Service): Comparison[] {
+  const task = currentTask(tx, service);
+  const comparisons = probedRoutes(service).flatMap((route) => {
+    const [wanted, held] = [targetOf(route), task && targetOfTask({ route, service }, task)];
+    if (!task || !held || targetKey(held) === targetKey(wanted)) return [];
+    const control = subjectOf(task, route, held);
+    return { route, subject: subjectOf(task, route, wanted), controls: control ? [control] : [] };
   });
+  return comparisons.slice(0, ROUTE_LIMITS.probedRoutes.max);
+}
+
+/** A running task that the service's spec does not replace. */
+export function currentTask(tx: ReadTx, service: Service): Task | undefined {
+  return runningTasks(tx, service).find((task) => !isOld(tx, service, task));
+}
+
+function probedRoutes({ spec }: Service): Route[] {
+  return routesOf(spec).filter(({ port }) => port > 0);
 }
 
 function runningTasks(tx: ReadTx, { id }: Service): Task[] {
@@ -66,9 +75,10 @@ function runningTasks(tx: ReadTx, { id }: Service): Task[] {
     .sort(byAge);
 }
 
-function targetOf(task: Task, route: Route, routedPort = route.port): Target | undefined {
+function subjectOf(task: Task, route: Route, target: RouteTarget | undefined): Subject | undefined {
   const ingress = task.networks.find(({ network }) => network && isIngress(network));
   const address = ingress?.addresses.find((cidr) => !cidr.includes(':'))?.split('/')[0];
-  const port = dialPortsOf(task.endpoint).find((one) => one.targetPort === routedPort)?.dialPort;
-  return address && port ? { address, port, route, isSecure: route.tls !== 'off' } : undefined;
+  const port = dialPortsOf(task.endpoint).find((one) => one.targetPort === target?.port)?.dialPort;
+  if (!address || !port || !target) return undefined;
+  return { address, port, route, target, isSecure: route.tls !== 'off' };
 }

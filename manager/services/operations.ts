@@ -1,6 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import {
   type CreateServiceRequest,
   type Empty,
@@ -14,8 +15,9 @@ import { auditChange } from '../admission/audit.ts';
 import { restrictedCaller } from '../admission/origin.ts';
 import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
+import { refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
+import { withCurrentRules } from '../admission/routes/rollback.ts';
 import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
-import { refuseUnservedRoutes } from '../admission/service/canary.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
 import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
 import {
@@ -31,12 +33,15 @@ import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { hasStableVersion } from '../model/canary.ts';
+import { raiseRequiredLevel } from '../model/cluster-level.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
+import { routesOf } from '../model/routes/hosts.ts';
+import { hasEarlierTargets } from '../model/routes/task-targets.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
-import { withProtocolCheck } from '../response-checks/spec-write.ts';
+import { withTargetCheck } from '../response-checks/spec-write.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
@@ -92,7 +97,9 @@ export function writeUpdate(
   const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
   const stored = requireObject(tx, 'service', request.serviceId);
   refuseStale(stored, version);
-  const write: ServiceWrite = rollback ? rollbackOf(stored) : { source: 'client', spec };
+  const write: ServiceWrite = rollback
+    ? rollbackOf(tx, stored, request)
+    : { source: 'client', spec };
   const updated = putService(context, tx, stored, {
     ...write,
     readVersion: request.isRedeploy ? undefined : version,
@@ -134,7 +141,7 @@ export function putService(
   if (service.isRestart) service = { ...service, isRestart: undefined };
   if (stored) service = withCanary({ tx, stored, write, now, random: context.random }, service);
   if (stored) service = withWakingUpdate(tx, stored, service, now);
-  if (stored && !write.isStackRollback) service = withProtocolCheck(tx, service, now);
+  if (stored && !write.isStackRollback) service = withTargetCheck(tx, stored, service, now);
   service = withCurrentScaleStatus(service, stored);
   service = withOwner(tx, 'service', service, context.origin);
   service = withCronStatus(tx, stored, service, now);
@@ -142,7 +149,8 @@ export function putService(
     service = withDayRule(tx, stored, service);
   service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
   service = withRouteClaims(tx, service, new Date(now));
-  refuseUnservedRoutes(service);
+  if (stored) refuseUnservedRoutes(tx, stored, service);
+  if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;
@@ -153,9 +161,18 @@ export function putService(
   return complete;
 }
 
-function rollbackOf({ id, previousSpec }: Service): ServiceWrite {
-  if (previousSpec) return { source: 'rollback', spec: previousSpec };
-  throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
+function rollbackOf(
+  tx: ReadTx,
+  { id, spec, previousSpec }: Service,
+  { restoresAccess }: UpdateServiceRequest,
+): ServiceWrite {
+  if (!previousSpec)
+    throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
+  const kind = restoresAccess ? 'whole' : 'manual';
+  return {
+    source: 'rollback',
+    spec: withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind),
+  };
 }
 
 function created(service: Service, now: number): Service {

@@ -116,6 +116,7 @@ export class StackReconciler implements Controller {
     try {
       await startRollback(this.#components, stack, {
         options,
+        kind: 'automatic',
         failures: stack.failures,
         caller: stack.spec?.caller,
       });

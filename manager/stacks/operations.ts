@@ -21,6 +21,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { decodeCaller, restrictedCaller } from '../admission/origin.ts';
+import type { RollbackKind } from '../admission/routes/rollback.ts';
 import { writeOnce } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';
@@ -103,13 +104,19 @@ export function deployStack(
 /** Like `deployStack`, with an earlier revision as the model. It supersedes a deploy under way. */
 export function rollbackStack(
   context: StackContext,
-  { name, options, revision }: RollbackStackRequest,
+  { name, options, revision, restoresAccess }: RollbackStackRequest,
 ): Promise<StackPlanResponse> {
   return planOnce(context, name, async (stack) => {
     if (!stack) throw withoutRevisions(context, name);
     refuseConflict(name, stack, options);
     await context.authorizeScan?.();
-    return startRollback(context, stack, { options, revision, caller: policyCaller(context) });
+    const kind = restoresAccess ? 'whole' : 'manual';
+    return startRollback(context, stack, {
+      options,
+      revision,
+      kind,
+      caller: policyCaller(context),
+    });
   });
 }
 
@@ -120,6 +127,7 @@ export async function startRollback(
   init: {
     readonly options: StackOptions | undefined;
     readonly revision?: number | undefined;
+    readonly kind: RollbackKind;
     /** The non-admin who asked for it, or for the deploy that failed. */
     readonly caller: RequestCaller | undefined;
     readonly failures?: readonly StackFailure[];
@@ -132,7 +140,7 @@ export async function startRollback(
   const content = contentOf(planning.tx, target);
   for (const entry of content.entries)
     refuseReplaced(planning.tx, name, target.id, serviceOf(entry));
-  const steps = planRollback(planning, content, orphansOf(planning.tx, stack, target));
+  const steps = planRollback(planning, content, orphansOf(planning.tx, stack, target), init.kind);
   const plan = await new TimeSlices(context, 'stacks: plan').run(steps);
   return submit(
     context,

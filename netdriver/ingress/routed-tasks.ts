@@ -59,6 +59,7 @@ export class IngressRoutedTasks implements RoutedTasks {
         ports: new Map(record.routedPorts?.map((port) => [port.targetPort, port.dialPort])),
         isReady: !record.serviceDisabled,
         ...(record.serviceStarting && { isStarting: true }),
+        ...(record.specVersion !== undefined && { specVersion: record.specVersion }),
         ...(isDisplaced && { isDisplaced }),
         ...(record.canary && { canaryId: record.canary.id }),
       }))

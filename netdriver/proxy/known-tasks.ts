@@ -1,4 +1,10 @@
-import { type Backend, type KnownTask, parseServerName } from './config/index.ts';
+import {
+  type Backend,
+  type KnownTask,
+  parseServerName,
+  targetsOf,
+  versionWith,
+} from './config/index.ts';
 import type { RoutedTasks } from './types.ts';
 
 /** The routed tasks. While gossip is incomplete, a task that it does not mention keeps its last state. */
@@ -29,16 +35,23 @@ export class KnownTasks {
   }
 
   /** Learns of a task from an enabled server of an adopted worker. */
-  adopt({ source: { serviceId, route } }: Backend, serverName: string, canaryId?: string): void {
+  adopt({ source, target }: Backend, serverName: string, canaryId?: string): void {
     const server = parseServerName(serverName);
-    if (!server || !route) return;
+    if (!server || !target) return;
     const { taskId } = server;
     const [address = '', port] = server.address.split(':');
-    const tasks = this.#last.get(serviceId) ?? new Map<string, KnownTask>();
-    const ports = new Map(tasks.get(taskId)?.ports).set(route.port, Number(port));
+    const tasks = this.#last.get(source.serviceId) ?? new Map<string, KnownTask>();
+    const known = tasks.get(taskId);
+    const ports = new Map(known?.ports);
+    for (const [index, one] of targetsOf(source).entries())
+      if (index === 0 || !ports.has(one.port)) ports.set(one.port, Number(port));
+    const specVersion =
+      versionWith(source, target, server.protocol) ??
+      known?.specVersion ??
+      source.versions?.current[0];
     this.#last.set(
-      serviceId,
-      tasks.set(taskId, { taskId, address, ports, isReady: true, canaryId }),
+      source.serviceId,
+      tasks.set(taskId, { taskId, address, ports, specVersion, isReady: true, canaryId }),
     );
   }
 

@@ -5,7 +5,6 @@ import {
   addServer,
   type Backend,
   canaryIdIn,
-  countingNames,
   deleteServer,
   disableServer,
   FILES,
@@ -14,7 +13,7 @@ import {
   type Server,
   serversOf,
   setSplit,
-  splitEntry,
+  splitEntries,
   withCompanions,
 } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
@@ -81,10 +80,13 @@ export class ServerSync {
   /** Learns a route's tasks from the servers of an adopted worker. */
   adoptTasks(route: Backend): void {
     const { tasks } = this.#components;
-    const [stable, canary] = countingNames(route).map((name) => this.#enabled.get(name));
-    for (const server of stable ?? []) tasks.adopt(route, server);
     const canaryId = canaryIdIn(this.#splits.get(route.name));
-    if (canaryId) for (const server of canary ?? []) tasks.adopt(route, server, canaryId);
+    for (const backend of withCompanions(route)) {
+      const isCanary = backend.role === 'canary';
+      if (backend.role === 'fallback' || (isCanary && !canaryId)) continue;
+      for (const server of this.#enabled.get(backend.name) ?? [])
+        tasks.adopt(backend, server, isCanary ? canaryId : undefined);
+    }
   }
 
   get isFollowing(): boolean {
@@ -162,7 +164,7 @@ export class ServerSync {
       // The fallback first: a server in another backend releases the held requests.
       for (const { backend, servers } of [...wanted].reverse())
         await this.#add(backend, servers, version);
-      await this.#setSplit(name, splitEntry(route, tasks));
+      for (const [key, entry] of splitEntries(route, tasks)) await this.#setSplit(key, entry);
     }
     for (const { backend, servers } of wanted) await this.#disableExcept(backend.name, servers);
   }
@@ -182,9 +184,9 @@ export class ServerSync {
     }
   }
 
-  async #setSplit(name: string, entry: string | undefined): Promise<void> {
+  async #setSplit(name: string, entry: string): Promise<void> {
     const { api, directory } = this.#components;
-    if (!entry || !this.#splits.has(name) || this.#splits.get(name) === entry) return;
+    if (!this.#splits.has(name) || this.#splits.get(name) === entry) return;
     await api.run([setSplit(name, entry, directory.config)]);
     this.#splits.set(name, entry);
   }

@@ -23,6 +23,8 @@ export interface RoutedTask {
   readonly address: string;
   /** From a routed port to the port to dial, which differs if the task publishes that number. */
   readonly ports: ReadonlyMap<number, number>;
+  /** Selects its target for each route. */
+  readonly specVersion?: number | undefined;
   /** False while it starts or drains: it gets no new requests. */
   readonly isReady: boolean;
   /** It does not listen yet, and is ready only because no other task is. */

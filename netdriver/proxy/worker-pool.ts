@@ -159,12 +159,12 @@ export class WorkerPool {
         ...this.all.map(({ samples }) => samples.get(name)?.responses),
       ]),
     );
-    const [stable, canary] = names.map((name) => this.#current?.samples.get(name));
+    const samples = names.map((name) => this.#current?.samples.get(name));
     return {
-      backends: (stable?.serversUp ?? 0) + (canary?.serversUp ?? 0),
+      backends: samples.reduce((sum, sample) => sum + (sample?.serversUp ?? 0), 0),
       requests: requestCount(responses),
       responses,
-      latencyMs: stable?.latencyMs ?? 0,
+      latencyMs: samples.find((sample) => sample?.latencyMs)?.latencyMs ?? 0,
     };
   }
 

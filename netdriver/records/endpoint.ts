@@ -31,6 +31,8 @@ export interface Endpoint {
   readonly ingressPorts: readonly GossipPort[];
   /** Absent without routes. */
   readonly routedPorts?: readonly RoutedPort[];
+  /** With `routedPorts`, unless a manager below feature level 4 assigned the task. */
+  readonly specVersion?: number;
 
   readonly containerId: string;
   /** Of a task as the manager named it. */
@@ -109,6 +111,7 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     ...(service?.restrictions && { restrictions: withHostname(service.restrictions, hostname) }),
     ingressPorts,
     ...(routedPorts.length > 0 && { routedPorts }),
+    ...(service?.specVersion !== undefined && { specVersion: service.specVersion }),
     containerId,
     name: service?.taskName ?? name,
     aliases,

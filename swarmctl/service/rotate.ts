@@ -121,11 +121,12 @@ async function updateService(context: Context, id: string, rotation: Rotation): 
 async function waitForRollout(
   context: Context,
   { ID, Spec }: ServiceObject,
-  { kind, older }: Rotation,
+  { kind, latest, older }: Rotation,
   flags: RotateFlags,
 ): Promise<void> {
   if (!flags.quiet) print(context, `updating service ${Spec.Name}`);
-  await waitUntilConverged(context, ID, flags);
+  // A route's secret replaces no task, so an update or canary that is under way is not its concern.
+  if (usesInTasks(Spec, kind, [latest, ...older])) await waitUntilConverged(context, ID, flags);
   const service = await context.api.get<ServiceObject>(`/services/${ID}`);
   if (uses(service.Spec, kind, older))
     throw new CliError(
@@ -193,7 +194,14 @@ function uses(
   kind: FileKind,
   files: readonly StoredFile[],
 ): boolean {
-  if (usesInRoutes(spec, kind, files)) return true;
+  return usesInRoutes(spec, kind, files) || usesInTasks(spec, kind, files);
+}
+
+function usesInTasks(
+  spec: ServiceSpec | undefined,
+  kind: FileKind,
+  files: readonly StoredFile[],
+): boolean {
   return containerSpecsOf(spec)
     .flatMap((container) => referencesOf(container, kind))
     .some((reference) => files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]));

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
@@ -36,7 +37,7 @@ export async function sendProbe(
     await within(clock, limit(CONNECT_TIMEOUT_MS), () => once(opened, 'connect'));
     isConnected = true;
     return await within(clock, limit(ROUTE_LIMITS.probeTimeout.max * 1_000), () =>
-      (request.h2c ? overHttp2 : overHttp1)(opened, request),
+      exchange(opened, request),
     );
   } catch (error) {
     signal.throwIfAborted();
@@ -45,6 +46,23 @@ export async function sendProbe(
   } finally {
     socket?.destroy();
   }
+}
+
+/** Like the proxy, it does not verify a task's certificate: tasks sign their own. */
+async function exchange(socket: Socket, request: ProbeRequest): Promise<ProbeResponse> {
+  const { protocol, headers } = request;
+  if (protocol !== 'https') return (protocol === 'h2c' ? overHttp2 : overHttp1)(socket, request);
+  const secure = connectTls({
+    socket,
+    servername: headers['host'] ?? '',
+    ALPNProtocols: ['h2', 'http/1.1'],
+    rejectUnauthorized: false,
+  });
+  await once(
+    secure.on('error', () => {}),
+    'secureConnect',
+  );
+  return (secure.alpnProtocol === 'h2' ? overHttp2 : overHttp1)(secure, request);
 }
 
 function overHttp1(socket: Socket, { path, headers }: ProbeRequest): Promise<ProbeResponse> {
@@ -59,11 +77,16 @@ function overHttp1(socket: Socket, { path, headers }: ProbeRequest): Promise<Pro
   });
 }
 
-function overHttp2(socket: Socket, { path, headers }: ProbeRequest): Promise<ProbeResponse> {
+function overHttp2(
+  socket: Socket,
+  { protocol, path, headers }: ProbeRequest,
+): Promise<ProbeResponse> {
   const { host, ...others } = headers;
   return new Promise((resolve, reject) => {
     const closed = () => reject(new Error('closed without a response'));
-    const session = connect(`http://${host}`, { createConnection: () => socket });
+    const session = connect(`${protocol === 'https' ? protocol : 'http'}://${host}`, {
+      createConnection: () => socket,
+    });
     session.on('error', reject).on('close', closed);
     const stream = session.request({ ':path': path, ...others }).on('error', reject);
     stream.on('close', closed).on('response', (head) => {

@@ -2,7 +2,6 @@ import { forbidden, type SwarmError } from '../../../common/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
-import { rollbackSpec } from '../../model/autoscale.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -10,6 +9,7 @@ import { canaryUseRefusal, useRefusal } from '../../model/stack-limits/headroom.
 import type { ReadTx } from '../../store/types.ts';
 import { takenHosts } from '../policy/routes.ts';
 import { routeConflict } from '../routes/conflicts.ts';
+import { automaticRollbackSpec } from '../routes/rollback.ts';
 import { portRefusal } from './published-ports.ts';
 
 /** The error if storing `service` would exceed its stack's limits, or publish a port that it may not. */
@@ -37,7 +37,11 @@ export function automaticRollbackRefusal(
   spec: ServiceSpec,
 ): SwarmError | undefined {
   const stack = owningStack('service', service);
-  const restored = { ...service, spec: rollbackSpec(service, spec), canaryStatus: undefined };
+  const restored = {
+    ...service,
+    spec: automaticRollbackSpec(tx, service, spec),
+    canaryStatus: undefined,
+  };
   return (
     limitRefusal(tx, restored, stack ? [stack] : []) ??
     routeConflict(tx, restored) ??

@@ -7,6 +7,7 @@ import { claimOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { reportsResponses } from '../../model/routes/response-check.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { taskVersionsOf } from './task-versions.ts';
 
 /** What entry nodes need to serve one route, whose `tls` is resolved. */
 export function hostRouteOf(tx: ReadTx, { route, service }: ServiceRoute): HostRoute {
@@ -17,6 +18,7 @@ export function hostRouteOf(tx: ReadTx, { route, service }: ServiceRoute): HostR
     previousPort: claimOf({ route, service }).previousPort,
     htpasswd: textOf(route.basicAuth && tx.get('secret', route.basicAuth.id)),
     ...(route.redirect ? {} : policiesOf(service)),
+    ...(!route.redirect && { versions: taskVersionsOf(tx, { route, service }) }),
     ...(!route.redirect && reportsResponses(service) && { isChecked: true }),
   };
 }

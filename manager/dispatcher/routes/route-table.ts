@@ -7,6 +7,7 @@ import { owningStack } from '../../model/owners.ts';
 import { entryListenersOf, routeConfigOf } from '../../model/routes/config.ts';
 import { changedHosts, routedHosts } from '../../model/routes/hosts.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
+import { hostsOfChangedVersions } from './task-versions.ts';
 import { virtualHostOf } from './virtual-host.ts';
 
 export interface HashedHost {
@@ -66,7 +67,9 @@ export class RouteTable {
   }
 
   note(changes: readonly StoreChange[]): void {
-    const hosts = changes.flatMap(changedHosts);
+    const hosts = this.#components.store.view((tx) =>
+      changes.flatMap((change) => [...changedHosts(change), ...hostsOfChangedVersions(tx, change)]),
+    );
     const isReconfigured = changes.some(({ kind }) => kind === 'routeConfig');
     if (hosts.length > 0 || isReconfigured) void this.#refresh(hosts, false);
     if (isReconfigured) this.#listeners.emit();

@@ -1,5 +1,4 @@
 import { listeningText } from '../../../common/net/listening.ts';
-import { routedPortsOf } from '../../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isSleeping } from '../autoscale.ts';
@@ -14,8 +13,9 @@ import { nameOf } from '../specs.ts';
 import { endedByItself, isRunnable, isUnplaced, stateSince } from '../tasks.ts';
 import { isUpdatePaused } from '../update-config.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
-import { claimOf, type ServiceRoute } from './hosts.ts';
+import type { ServiceRoute } from './hosts.ts';
 import { routedPortRemedy } from './port-remedy.ts';
+import { targetOfTask } from './task-targets.ts';
 
 export interface Backends {
   /** The tasks that answer the route's requests. */
@@ -32,9 +32,7 @@ export function backendsOf(
 ): Backends {
   const { route, service } = target;
   if (route.redirect || isSleeping(service)) return { ready: 0 };
-  const ports = [route.port, claimOf(target).previousPort];
-  const portOf = (task: Task) =>
-    ports.find((port) => routedPortsOf(task.endpoint?.spec).includes(port));
+  const portOf = (task: Task) => targetOfTask(target, task)?.port;
   const answers = (task: Task) => {
     const port = portOf(task);
     return (

@@ -1,4 +1,5 @@
 import { type Route, routeName } from '../../../common/routes/route.ts';
+import { protocolName, targetOf } from '../../../common/routes/target.ts';
 import { shellWord, truncatedList } from '../../../common/text.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../node-name.ts';
@@ -42,6 +43,8 @@ export function requestFailures(
   };
 }
 
-function protocolAdvice({ port, h2c }: Route): string {
-  return `Check that port ${port} speaks ${h2c ? 'HTTP/2' : 'HTTP/1.1'} without TLS, or change the route's protocol.`;
+function protocolAdvice(route: Route): string {
+  const { port, protocol } = targetOf(route);
+  const spoken = protocolName(protocol) + (route.https ? '' : ' without TLS');
+  return `Check that port ${port} speaks ${spoken}, or change the route's protocol.`;
 }

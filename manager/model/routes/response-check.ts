@@ -3,9 +3,7 @@
 import { parseTimeout } from '../../../common/docker/timeout-label.ts';
 import { isRouted } from '../../../common/net/routed-ports.ts';
 import { RESPONSE_TIMEOUT } from '../../../common/routes/response-timeout.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   ResponseCheck_Phase as Phase,
   type ResponseCheck,
@@ -15,7 +13,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../cluster-level.ts';
 import { RESPONSE_TIMEOUT_MS } from '../health/thresholds.ts';
 import { hasEnded, isRunning } from '../tasks.ts';
-import { routesOf } from './hosts.ts';
 
 export const RESPONSES_FEATURE_LEVEL = 4;
 
@@ -42,26 +39,20 @@ export function isUnproven(task: Task): boolean {
   return check !== undefined && check.phase !== Phase.PASSED && !hasEnded(task);
 }
 
+/** An update gives running tasks another target, which clients get only once the tasks have passed on it. */
+export function awaitsTargetCheck({ updateStatus }: Service): boolean {
+  const { state, targetCheck } = updateStatus ?? {};
+  const isOpen = state === UpdateState.UPDATING || state === UpdateState.PAUSED;
+  return isOpen && targetCheck !== undefined && targetCheck.phase !== Phase.PASSED;
+}
+
 /** The task runs, and its update may yet fail for what it answers. */
-export function isOnProbation({ updateStatus }: Service, task: Task): boolean {
-  const { state, protocolCheck } = updateStatus ?? {};
-  const checksProtocol =
-    state === UpdateState.UPDATING && !!protocolCheck && protocolCheck.phase !== Phase.PASSED;
-  return isRunning(task) && (checksProtocol || isUnproven(task));
+export function isOnProbation(service: Service, task: Task): boolean {
+  const isUpdating = service.updateStatus?.state === UpdateState.UPDATING;
+  return isRunning(task) && ((isUpdating && awaitsTargetCheck(service)) || isUnproven(task));
 }
 
 /** Whether entry nodes report what each of the service's tasks answers. */
 export function reportsResponses(service: Service): boolean {
   return service.updateStatus?.state === UpdateState.UPDATING && !!newResponseCheck(service);
-}
-
-/** The route of the same name in another version of its service, unless that is a redirect. */
-export function counterpartOf(route: Route, spec: ServiceSpec | undefined): Route | undefined {
-  return routesOf(spec).find((one) => one.port > 0 && routeName(one) === routeName(route));
-}
-
-export function routesWithNewProtocol({ spec, previousSpec }: Service): Route[] {
-  return routesOf(spec).filter(
-    (route) => route.port > 0 && counterpartOf(route, previousSpec)?.h2c === !route.h2c,
-  );
 }

@@ -12,6 +12,7 @@ import {
   type StackModel,
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
+import type { RollbackKind } from '../../admission/routes/rollback.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
 import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
 import { stableVersionOf } from '../../model/canary.ts';
@@ -43,6 +44,7 @@ import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { changeOf, type PlanContext, planService } from './plan-service.ts';
 import { withRouteHandovers } from './route-handover.ts';
+import { withCurrentRouteRules } from './route-rules.ts';
 import { withVolumeGroups } from './volume-groups.ts';
 
 export interface StackPlan {
@@ -117,9 +119,11 @@ export function* planRollback(
   context: PlanContext,
   target: StackContent,
   orphans: ReadonlySet<string>,
+  kind: RollbackKind,
 ): Steps<StackPlan> {
   const restored = yield* withoutSecondWriters(context, target.entries, orphans);
-  const entries = restored.entries.map((entry) => {
+  const guarded = yield* withCurrentRouteRules(context, restored.entries, kind);
+  const entries = guarded.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
     const stored = findByName(context.tx, 'service', nameOf(service.spec))?.spec;
@@ -138,7 +142,11 @@ export function* planRollback(
     files: [...target.files],
     changes: [],
   };
-  const warnings = [...restored.warnings, ...(yield* planObjects(context, content, PRUNE_ALL))];
+  const warnings = [
+    ...restored.warnings,
+    ...guarded.warnings,
+    ...(yield* planObjects(context, content, PRUNE_ALL)),
+  ];
   yield* planOthers(context, content, undefined, PRUNE_ALL);
   content.entries = yield* withVolumeGroups(context, content.entries);
   return { content, fileWrites: [], warnings };

@@ -1,14 +1,16 @@
 import type { Route } from '../../../common/routes/route.ts';
-import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
+import type { RouteTarget } from '../../../common/routes/target.ts';
 import { basicAuthRules } from './basic-auth.ts';
-import { companionName, hasFallback } from './companions.ts';
+import { earlierBackendsOf, hasFallback } from './companions.ts';
 import { disguisedErrorRules } from './disguised-errors.ts';
+import { pathsCookieRule } from './earlier.ts';
 import { fallbackRules, holdTimeoutRule } from './fallback.ts';
 import { prefixRules } from './matching.ts';
 import { maxBodyRules } from './max-body.ts';
 import { samplingRules } from './sampling.ts';
 import { cookieTagRule } from './split.ts';
 import { literal, rangeAcl, respond, section, when, word } from './syntax.ts';
+import { usesHttp2 } from './targets.ts';
 import type { Backend, HaproxyVersion } from './types.ts';
 import { unansweredRules } from './unanswered.ts';
 
@@ -18,8 +20,11 @@ const DEFAULT_IDLE_TIMEOUT_MS = 24 * 3_600_000;
 
 const IS_HTTPS = '{ var(txn.proto) -m str https }';
 
-/** `name` is that of the route's main backend. */
-type Identity = Pick<Backend, 'name' | 'role' | 'source'>;
+interface Identity extends Pick<Backend, 'name' | 'role' | 'source'> {
+  /** The name of the route's own backend. */
+  readonly routeKey: string;
+  readonly target: RouteTarget;
+}
 
 export function timeoutOf(route: Route): number {
   return route.timeoutMs || DEFAULT_TIMEOUT_MS;
@@ -27,8 +32,8 @@ export function timeoutOf(route: Route): number {
 
 /** The configuration of a valid route. Its rules are in its backend, so they cost other routes nothing. */
 export function backendSection(identity: Identity, route: Route, version: HaproxyVersion): string {
-  const { name, role, source } = identity;
-  return section(`backend ${role === 'main' ? name : companionName(name, role)}`, [
+  const { name, source, target } = identity;
+  return section(`backend ${name}`, [
     ...when(
       route.allow.length > 0,
       ...rangeAcl('allowed', 'var(txn.client)', route.allow),
@@ -36,17 +41,21 @@ export function backendSection(identity: Identity, route: Route, version: Haprox
     ),
     ...httpsRules(route),
     ...(route.basicAuth ? basicAuthRules(source.htpasswd, route.host) : []),
-    ...prefixRules(route),
+    ...prefixRules(route.path, target),
     ...(route.redirect ? redirectRules(route.redirect) : proxyRules(identity, route, version)),
   ]);
 }
 
-/** Its requests have passed the rules of the route's main or canary backend. */
-export function fallbackSection(name: string, route: Route, source: HostRoute): string {
-  return section(`backend ${companionName(name, 'fallback')}`, [
+/** Its requests have passed the rules of `feeders`: a main backend, and any canary with the same path rules. */
+export function fallbackSection(
+  { name, routeKey, source }: Identity,
+  route: Route,
+  feeders: readonly string[],
+): string {
+  return section(`backend ${name}`, [
     ...timeoutRules(route),
-    ...fallbackRules(name, source),
-    ...when(route.stickyCookie, ...stickyRules(name, route, false)),
+    ...fallbackRules(feeders, source),
+    ...when(route.stickyCookie, ...stickyRules(routeKey, route, false)),
   ]);
 }
 
@@ -88,7 +97,7 @@ function timeoutRules(route: Route): string[] {
 }
 
 function proxyRules(
-  { name, role, source }: Identity,
+  { name, routeKey, role, source, target }: Identity,
   route: Route,
   version: HaproxyVersion,
 ): string[] {
@@ -98,11 +107,17 @@ function proxyRules(
     ...when(source.holdsRequests && role === 'main', holdTimeoutRule(name, longestMs)),
     ...unansweredRules(route),
     // On a shared HTTP/2 connection, a client that stops reading would block the others.
-    ...when(route.h2c, 'http-reuse safe'),
+    ...when(usesHttp2(source), 'http-reuse safe'),
     ...maxBodyRules(route.maxBodyBytes, version),
-    ...when(route.stickyCookie, ...stickyRules(name, route, hasFallback(source))),
+    ...when(route.stickyCookie, ...stickyRules(routeKey, route, hasFallback(source))),
+    ...when(
+      route.stickyCookie && earlierBackendsOf(routeKey, source).length > 0,
+      pathsCookieRule(route, target),
+    ),
+    // The fallback frontend goes by this variable.
+    ...when(role === 'main' && name !== routeKey, `http-request set-var(txn.backend) str(${name})`),
     ...when(route.stickyCookie && role === 'canary', cookieTagRule(route.stickyCookie)),
-    ...disguisedErrorRules(route),
+    ...disguisedErrorRules(usesHttp2(source)),
     ...(source.isSampled ? samplingRules(source) : []),
   ];
 }

@@ -20,7 +20,7 @@ export function addServer(
 ): RuntimeCommand[] {
   const id = `${backend.name}/${server.name}`;
   const isChecked = supports(version, 'stableDynamicServers') && backend.role !== 'fallback';
-  const add = `${experimental(version)}add server ${id} ${serverArguments(backend, server, isChecked)}`;
+  const add = `${experimental(version)}add server ${id} ${serverArguments(server, isChecked)}`;
   const isSticky = Boolean(backend.source.route?.stickyCookie);
   return [
     command(add, /New server registered|Already exists a server/),

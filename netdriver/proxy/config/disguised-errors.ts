@@ -1,5 +1,4 @@
 import { GRPC_SERVER_ERRORS, GRPC_UNIMPLEMENTED } from '../../../common/routes/grpc-status.ts';
-import type { Route } from '../../../common/routes/route.ts';
 import { when } from './syntax.ts';
 
 // Responses that fail a client although their status is below 500. Samples and the access log count them.
@@ -12,7 +11,7 @@ export const IS_NOT_FOUND = `{ status 404 } || { var(txn.grpc) -m int ${GRPC_UNI
 export const TARGET_RULE = 'http-request set-var(txn.target) pathq if METH_GET';
 
 /** Backend rules that set `txn.error` to `SELF_REDIRECT` or to a gRPC status. */
-export function disguisedErrorRules({ h2c }: Route): string[] {
+export function disguisedErrorRules(mayBeGrpc: boolean): string[] {
   // With a new cookie, the next request is not the same.
   const isRedirect = '{ status 301 302 303 307 308 } !{ res.hdr(set-cookie) -m found }';
   const hasTarget = '{ var(txn.target) -m found }';
@@ -26,7 +25,7 @@ export function disguisedErrorRules({ h2c }: Route): string[] {
     leadsTo('res.url'),
     // Rules cannot read trailers, but a call that fails before its first message has none.
     ...when(
-      h2c,
+      mayBeGrpc,
       'http-response set-var(txn.grpc) res.hdr_val(grpc-status)',
       `http-response set-var(txn.error) var(txn.grpc) if { var(txn.grpc) -m int ${GRPC_SERVER_ERRORS.join(' ')} }`,
     ),

@@ -1,8 +1,9 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
-import { companionName, countingNames, FALLBACK_SERVER } from './companions.ts';
+import { companionName, FALLBACK_SERVER } from './companions.ts';
 import { TABLES } from './sampling.ts';
 import { FILES, respond, section, when, withLua } from './syntax.ts';
+import { targetsOf } from './targets.ts';
 import type { ProxyEnvironment } from './types.ts';
 
 // HAProxy runs no rules when it redispatches, and an empty backend answers 503 at once. So a backend
@@ -85,8 +86,8 @@ export function fallbackFrontend(
   ]);
 }
 
-export function fallbackServer({ route }: HostRoute, { fallbackTarget }: ProxyEnvironment): string {
-  const protocol = route?.h2c ? ' proto h2' : '';
+export function fallbackServer(source: HostRoute, { fallbackTarget }: ProxyEnvironment): string {
+  const protocol = targetsOf(source).some((one) => one.protocol === 'h2c') ? ' proto h2' : '';
   return `server ${FALLBACK_SERVER} ${fallbackTarget}${protocol} backup maxconn 1000000 max-reuse 0 send-proxy-v2 proxy-v2-options unique-id`;
 }
 
@@ -95,9 +96,8 @@ export function holdTimeoutRule(backendName: string, timeoutMs: number): string 
   return `http-request set-timeout server ${timeoutMs + 2 * HOLD_MS} unless ${hasTask(backendName)}`;
 }
 
-/** The rules of the fallback backend of the route whose main backend is `name`. */
-export function fallbackRules(name: string, source: HostRoute): string[] {
-  const versions = source.canaryHeader ? countingNames({ name }) : [name];
+/** The rules of the fallback backend that has the tasks of the backends `versions`. */
+export function fallbackRules(versions: readonly string[], source: HostRoute): string[] {
   const refusal =
     respond(503) + (source.holdsRequests ? ` hdr retry-after ${RETRY_AFTER_SECONDS}` : '');
   const { heldPerService } = ROUTE_LIMITS;

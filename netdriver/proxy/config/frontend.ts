@@ -1,13 +1,10 @@
 import { keepAliveSecondsOf } from '../../../common/routes/entry-settings.ts';
 import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
-import {
-  EntryListeners,
-  type EntrySettings,
-  type HostRoute,
-} from '../../../proto/gen/swarm/routes.ts';
+import { EntryListeners, type EntrySettings } from '../../../proto/gen/swarm/routes.ts';
 import { LOG_RULE, logFormats } from './access-log.ts';
 import { hasFallback } from './companions.ts';
 import { TARGET_RULE } from './disguised-errors.ts';
+import { earlierRules, USE_EARLIER_RULE } from './earlier.ts';
 import { FALLBACK_ADDRESS_RULES, FALLBACK_ROUTE_RULE, fallbackFrontend } from './fallback.ts';
 import { connectionRules, forwardingRules, trustedProxyAcl } from './forwarding.ts';
 import { headerSizeRules, MEASURING_RULES } from './header-size.ts';
@@ -16,19 +13,21 @@ import { matchingRules } from './matching.ts';
 import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
 import { splitRules } from './split.ts';
 import { FILES, respond, section, when, word } from './syntax.ts';
-import type { ProxyEnvironment } from './types.ts';
+import type { Backend, ProxyEnvironment } from './types.ts';
 import { isPort } from './validate.ts';
 import { supports } from './version.ts';
 
 /** `entry` serves clients, and `relayed` the requests that old workers pass on. */
 export function frontendSections(
   settings: EntrySettings,
-  routes: readonly HostRoute[],
+  backends: readonly Backend[],
   clientTimeoutMs: number,
   environment: ProxyEnvironment,
 ): string {
   const { directory, version, httpBind, httpsBind, relayBind } = environment;
   const listeners = settings.listeners ?? EntryListeners.create();
+  const routes = backends.map(({ source }) => source);
+  const earlier = backends.flatMap((backend) => earlierRules(backend, directory));
   const usesFallback = routes.some(hasFallback);
   const keepAliveMs =
     1_000 * keepAliveSecondsOf(listeners.keepAliveSeconds, listeners.trustedProxies);
@@ -55,8 +54,10 @@ export function frontendSections(
     ...httpsPortRules(listeners),
     ...matchingRules(directory),
     ...when(usesFallback, FALLBACK_ROUTE_RULE),
+    ...earlier,
     ...splitRules(routes, directory),
     HEALTH_RULE,
+    ...when(earlier.length > 0, USE_EARLIER_RULE),
     'use_backend %[var(txn.backend)]',
     'default_backend not_found',
   ];

@@ -1,10 +1,11 @@
 import { errorMessage } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
+import { type RouteTarget, targetOf } from '../../../common/routes/target.ts';
 import type { HostRoute, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { backendSection, fallbackSection } from './backend.ts';
 import { userlistSection } from './basic-auth.ts';
 import { compileCertificate } from './certificates.ts';
-import { companionName, hasFallback } from './companions.ts';
+import { companionName, earlierBackendsOf, hasFallback } from './companions.ts';
 import { pathKey, pathsKey } from './matching.ts';
 import { digest, respond, section, when } from './syntax.ts';
 import type { Backend, BackendRole, CompiledHost, HaproxyVersion } from './types.ts';
@@ -70,23 +71,34 @@ function compileRoute(host: string, source: HostRoute, version: HaproxyVersion):
     return refused(identity, `its option "${option}" is invalid; correct the route`);
   try {
     const userlist = route.basicAuth ? userlistSection(htpasswd) : '';
-    const backend = (role: BackendRole): Backend => ({
-      ...identity,
-      name: role === 'main' ? name : companionName(name, role),
-      role,
-      companions: [],
-      error: '',
-      userlist,
-      section:
+    const backend = (
+      own: string,
+      role: BackendRole,
+      target: RouteTarget,
+      feeders: readonly string[] = [],
+    ): Backend => {
+      const named = { name: own, routeKey: name, role, source, target };
+      const section =
         role === 'fallback'
-          ? fallbackSection(name, route, source)
-          : backendSection({ name, role, source }, route, version),
-    });
-    const companions = [
-      ...(source.canaryHeader ? [backend('canary')] : []),
-      ...(hasFallback(source) ? [backend('fallback')] : []),
-    ];
-    return { ...backend('main'), companions };
+          ? fallbackSection(named, route, feeders)
+          : backendSection(named, route, version);
+      return { ...identity, name: own, role, target, companions: [], error: '', userlist, section };
+    };
+    const fallbackOf = (main: string, target: RouteTarget, others: readonly Backend[] = []) => {
+      const feeders = [main, ...others.map((one) => one.name)];
+      const own = companionName(main, 'fallback');
+      return hasFallback(source) ? [backend(own, 'fallback', target, feeders)] : [];
+    };
+    const target = targetOf(route);
+    const canary = source.canaryHeader
+      ? [backend(companionName(name, 'canary'), 'canary', target)]
+      : [];
+    const earlier = earlierBackendsOf(name, source).flatMap((one) => [
+      backend(one.name, 'main', one.target),
+      ...fallbackOf(one.name, one.target),
+    ]);
+    const companions = [...canary, ...fallbackOf(name, target, canary), ...earlier];
+    return { ...backend(name, 'main', target), companions };
   } catch (error) {
     return refused(identity, `its basic-auth secret is invalid: ${errorMessage(error)}`);
   }
@@ -96,6 +108,7 @@ function refused(backend: Pick<Backend, 'name' | 'route' | 'source'>, error: str
   return {
     ...backend,
     role: 'main',
+    target: undefined,
     companions: [],
     error,
     userlist: '',

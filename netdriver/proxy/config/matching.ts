@@ -1,6 +1,6 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import type { Route } from '../../../common/routes/route.ts';
-import { FILES, literal, respond } from './syntax.ts';
+import type { RouteTarget } from '../../../common/routes/target.ts';
+import { FILES, literal, respond, when } from './syntax.ts';
 
 // A request finds its backend with at most three tree lookups, however many routes there are.
 // The host map gives a backend if the host's only route is `/`, and otherwise a key into the path map.
@@ -47,23 +47,53 @@ export function matchingRules(directory: string): string[] {
   ];
 }
 
-/** Backend rules after which the path starts with the prefix as the route spells it, or lacks it. */
-export function prefixRules({ path, stripPrefix }: Route): string[] {
+/** Backend rules after which the path starts with the prefix as the route spells it, less what `target` strips. */
+export function prefixRules(path: string, target: RouteTarget): string[] {
   if (path === '/') return [];
-  const depth = path.split('/').length - 1;
-  const prefix = `^(?:/+[^/]++){${depth}}`;
+  const { strippedPrefix, rewritesRedirects } = target;
   const isUnusual = '{ var(req.unusual) -m found }';
-  const ambiguous = String.raw`^(?:/+[^/]++){0,${depth - 1}}/+[^/]*(?:[;\\]|%2f|%3b|%5c)`;
-  const refusal = `${respond(400)} if ${isUnusual} { path -m reg -i '${ambiguous}' }`;
-  if (!stripPrefix) {
-    return [
-      refusal,
-      `http-request replace-path '${prefix}(.*)' ${literal(path)}'\\1' if ${isUnusual}`,
-    ];
-  }
+  const ambiguous = String.raw`^(?:/+[^/]++){0,${depthOf(path) - 1}}/+[^/]*(?:[;\\]|%2f|%3b|%5c)`;
   return [
-    refusal,
-    `http-request replace-path '${prefix}/*(.*)' '/\\1'`,
-    `http-request set-header x-forwarded-prefix ${literal(path)}`,
+    `${respond(400)} if ${isUnusual} { path -m reg -i '${ambiguous}' }`,
+    ...when(
+      strippedPrefix !== path,
+      `http-request replace-path '${segmentsOf(path)}(.*)' ${literal(path)}'\\1' if ${isUnusual}`,
+    ),
+    ...when(rewritesRedirects, ...slashRules(strippedPrefix)),
+    ...when(
+      strippedPrefix,
+      `http-request replace-path '${segmentsOf(strippedPrefix)}/*(.*)' '/\\1'`,
+      `http-request set-header x-forwarded-prefix ${literal(strippedPrefix)}`,
+    ),
+    ...when(rewritesRedirects, ...locationRules(strippedPrefix)),
+  ];
+}
+
+function depthOf(prefix: string): number {
+  return prefix.split('/').length - 1;
+}
+
+/** Matches as many segments as `prefix` has. */
+function segmentsOf(prefix: string): string {
+  return `^(?:/+[^/]++){${depthOf(prefix)}}`;
+}
+
+/** Without the slash, a page's relative links would lead out of the prefix. */
+function slashRules(prefix: string): string[] {
+  const redirect = `http-request redirect code 308 location ${literal(prefix)}/`;
+  const isBare = `{ path -m reg '${segmentsOf(prefix)}$' }`;
+  return [`${redirect}?%[query] if ${isBare} { query -m len gt 0 }`, `${redirect} if ${isBare}`];
+}
+
+/** A `Location` that has the prefix is that of an application that reads `X-Forwarded-Prefix`. */
+function locationRules(prefix: string): string[] {
+  const escaped = Buffer.from(prefix).toString('hex').replace(/../g, '\\x$&');
+  return [
+    // Web servers add a directory's slash with an absolute URL, which has their own scheme and port.
+    'http-request set-var(txn.directory) path,concat(/)',
+    'http-request set-var(txn.directory) var(txn.host),concat(,txn.directory)',
+    String.raw`http-response set-var(res.directory) 'res.fhdr(location),regsub("^https?://([^/:]+)(:[0-9]+)?([^?]*).*","\1\3")'`,
+    String.raw`http-response replace-header location '^https?://[^/]+(/(?!/).*)' '\1' if { var(res.directory),strcmp(txn.directory) eq 0 }`,
+    `http-response replace-header location '^(?!//|${escaped}(?:[/?#]|$))(/.*)' ${literal(prefix)}'\\1'`,
   ];
 }

@@ -13,7 +13,7 @@ import { MAX_BODY_SCRIPT } from './max-body.ts';
 import { relaySection } from './relay.ts';
 import { BUCKET_LINES, SAMPLING_TABLES } from './sampling.ts';
 import { serverArguments, serversOf } from './servers.ts';
-import { splitEntry } from './split.ts';
+import { splitEntries } from './split.ts';
 import {
   CONFIG_FILE,
   digest,
@@ -25,6 +25,7 @@ import {
   when,
   withLua,
 } from './syntax.ts';
+import { usesHttp2 } from './targets.ts';
 import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
 import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
@@ -81,17 +82,15 @@ export function renderConfig(
     const ready = serversOf(backend, tasks.of(backend.source.serviceId));
     servers.set(backend.name, ready);
     const lines = ready.map(
-      (server) =>
-        `server ${server.name} ${serverArguments(backend, server, backend.role !== 'fallback')}`,
+      (server) => `server ${server.name} ${serverArguments(server, backend.role !== 'fallback')}`,
     );
-    if (backend.role === 'canary' || backend.companions.length > 0)
+    if (backend.role !== 'fallback' && !backend.error && hasFallback(backend.source))
       lines.push(fallbackServer(backend.source, environment));
     return backend.section + indented(lines);
   });
-  const splits = backends.flatMap((backend) => {
-    const entry = splitEntry(backend, tasks.of(backend.source.serviceId));
-    return when(entry, `${backend.name} ${entry}`);
-  });
+  const splits = backends
+    .flatMap((backend) => splitEntries(backend, tasks.of(backend.source.serviceId)))
+    .map((entry) => entry.join(' '));
   const files = new Map([
     ...certificateFiles(hosts, environment),
     ...lookups,
@@ -121,7 +120,8 @@ function sharedSections(
   environment: ProxyEnvironment,
 ): string {
   const { settings } = table;
-  const sources = backends.flatMap(({ error, source }) => (error ? [] : source));
+  const served = backends.filter(({ error }) => !error);
+  const sources = served.map(({ source }) => source);
   const routes = sources.flatMap(({ route }) => route ?? []);
   const usesTables = sources.some((source) => source.isSampled || hasFallback(source));
   const usesLua =
@@ -129,7 +129,7 @@ function sharedSections(
   // A gRPC stream keeps its request open, and the client timeout cannot be set per backend.
   const clientTimeoutMs = Math.max(
     CLIENT_TIMEOUT_MS,
-    ...routes.filter((route) => route.h2c).map(timeoutOf),
+    ...sources.filter(usesHttp2).flatMap(({ route }) => (route ? timeoutOf(route) : [])),
   );
   return [
     section('global', [
@@ -160,7 +160,7 @@ function sharedSections(
       ...when(usesTables, `setenv BUCKETS ${environment.directory}/${FILES.buckets}`),
     ]),
     DEFAULTS,
-    frontendSections(settings, sources, clientTimeoutMs, environment),
+    frontendSections(settings, served, clientTimeoutMs, environment),
     relaySection(environment),
     section('backend not_found', [respond(404)]),
     healthSection(table),

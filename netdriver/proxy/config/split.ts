@@ -1,5 +1,6 @@
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
-import { companionName, VIA_FALLBACK } from './companions.ts';
+import { companionName, mainBackendsOf, VIA_FALLBACK } from './companions.ts';
+import { earlierShares } from './earlier.ts';
 import { activeSplit, serversOf } from './servers.ts';
 import { FILES, when } from './syntax.ts';
 import type { Backend, KnownTask } from './types.ts';
@@ -18,14 +19,25 @@ const IS_CHOSEN = '{ var(txn.version) -m found }';
 export const IS_FORCED = '{ var(txn.choice) -m str always never }';
 export const IS_SPLIT = '{ var(txn.canary) -m found }';
 
-/** The route's value in the map of splits; undefined without a canary policy. */
-export function splitEntry(backend: Backend, tasks: readonly KnownTask[]): string | undefined {
+/** The route's lines in the map of splits, in the order in which to change them. */
+export function splitEntries(
+  route: Backend,
+  tasks: readonly KnownTask[],
+): [backendName: string, entry: string][] {
+  const entry = canaryEntry(route, tasks);
+  const shares = earlierShares(route, tasks);
+  return entry ? [...shares, [route.name, entry]] : shares;
+}
+
+/** Undefined without a canary policy. */
+function canaryEntry(backend: Backend, tasks: readonly KnownTask[]): string | undefined {
   const canary = backend.companions.find(({ role }) => role === 'canary');
   if (!canary) return undefined;
   const { canaryHeader, route } = backend.source;
   const split = activeSplit(backend.source);
   if (!split || serversOf(canary, tasks).length === 0) return NO_SPLIT;
-  const share = serversOf(backend, tasks).length > 0 ? split.share : CANARY_ONLY;
+  const hasStable = mainBackendsOf(backend).some((main) => serversOf(main, tasks).length > 0);
+  const share = hasStable ? split.share : CANARY_ONLY;
   return [split.canaryId, share, canaryHeader, route?.stickyCookie].join('/');
 }
 

@@ -1,4 +1,4 @@
-import type { HostRoute, KeyPair } from '../../../proto/gen/swarm/routes.ts';
+import type { HostRoute, KeyPair, RouteTarget } from '../../../proto/gen/swarm/routes.ts';
 import type { RoutedTask } from '../types.ts';
 
 export interface HaproxyVersion {
@@ -29,14 +29,16 @@ export interface ProxyEnvironment {
   readonly fallbackCertificate: KeyPair;
 }
 
-/** `main` has the stable tasks. `fallback` takes the requests of a backend that has no usable task. */
+/** `main` has the stable tasks, in one backend for each way to treat paths. `fallback` takes the requests of a backend that has no usable task. */
 export type BackendRole = 'main' | 'canary' | 'fallback';
 
 /** One route, as an HAProxy backend. */
 export interface Backend {
-  /** Depends on the route's name and the role only. */
+  /** Derived from the route's name. */
   readonly name: string;
   readonly role: BackendRole;
+  /** Its servers have these path rules. Undefined if the route is refused. */
+  readonly target: RouteTarget | undefined;
   /** The route's other backends, if this is its main one. */
   readonly companions: readonly Backend[];
   /** See `routeName`. */
@@ -56,9 +58,10 @@ export interface KnownTask extends RoutedTask {
 }
 
 export interface Server {
-  /** Changes with the address, so a server is only ever added or removed. */
+  /** Changes with the address and the protocol, so a server is only ever added or removed. */
   readonly name: string;
   readonly address: string;
+  readonly protocol: string;
 }
 
 export interface CertificateFile {

@@ -1,7 +1,9 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { type Route, TLS_MODES } from '../../../common/routes/route.ts';
+import { PROTOCOLS, type RouteTarget } from '../../../common/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { parseRange } from './syntax.ts';
+import { targetsOf } from './targets.ts';
 
 // Admission has checked all of this. It is checked again because HAProxy refuses a whole
 // configuration for one bad value.
@@ -33,6 +35,9 @@ export function invalidPolicy(source: HostRoute): string | undefined {
   const { canaryHeader = '', split, isSampled, holdsRequests, serviceId } = source;
   if (!/^[\w-]{0,256}$/.test(canaryHeader)) return 'canary';
   if (split && !(isId(split.canaryId) && isUpTo(split.share, 100))) return 'canary';
+  const isValid = ({ protocol, strippedPrefix }: RouteTarget) =>
+    PROTOCOLS.some((known) => known === protocol) && isPath(strippedPrefix || '/');
+  if (!targetsOf(source).every(isValid)) return 'protocol';
   return (isSampled || holdsRequests) && !isId(serviceId) ? 'autoscale' : undefined;
 }
 

@@ -1,4 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { targetKey, targetOf } from '../../../common/routes/target.ts';
 import type { FailingRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { CheckedService } from '../../../proto/gen/swarm/samples.ts';
 import { type Backend, countingNames, type Outcome, parseServerName } from '../config/index.ts';
@@ -55,7 +56,7 @@ export class ResponseWatch {
     for (const backend of backends) {
       const { route, serviceId } = backend.source;
       if (!route || route.redirect || backend.error) continue;
-      const target = [serviceId, route.port, route.h2c, route.stripPrefix].join();
+      const target = `${serviceId} ${targetKey(targetOf(route))}`;
       const known = before.get(backend.name);
       const condition = known?.target === target ? known.condition : new RouteCondition(route.path);
       const watched = { backend, target, condition, taskIds: new Map() };

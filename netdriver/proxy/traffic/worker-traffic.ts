@@ -6,6 +6,7 @@ import {
   countingNames,
   parseSampleKey,
   TABLES,
+  withCompanions,
 } from '../config/index.ts';
 import { type BackendSample, parseSamples } from '../counters.ts';
 import type { RuntimeApi } from '../runtime-api.ts';
@@ -75,7 +76,7 @@ export class WorkerTraffic {
     }
     while (split.length > 0) {
       const batch = split.splice(0, ROUTES_PER_QUERY);
-      const commands = batch.flatMap(countingNames).map((name) => `show stat ${name} 2 -1`);
+      const commands = batch.flatMap(countingBackends).map(({ name }) => `show stat ${name} 2 -1`);
       const reply = await this.#components.api.query(commands.join(';'));
       const samples = await slices.run(parseSamples(reply));
       for (const backend of batch) this.#countRetries(backend, samples);
@@ -85,12 +86,12 @@ export class WorkerTraffic {
   #countRetries(backend: Backend, samples: ReadonlyMap<string, BackendSample>): void {
     const { serviceId, split } = backend.source;
     const canaryId = split?.canaryId ?? '';
-    for (const name of countingNames(backend)) {
+    for (const { name, role } of countingBackends(backend)) {
       const total = samples.get(name)?.retries;
       if (total === undefined) continue;
       const retries = total - (this.#retries.get(name) ?? total);
       this.#retries.set(name, total);
-      const version = name === backend.name ? 'stable' : 'canary';
+      const version = role === 'canary' ? role : 'stable';
       if (retries > 0)
         this.#components.tally.of({ serviceId, canaryId, version }).retries += retries;
     }
@@ -140,4 +141,8 @@ export class WorkerTraffic {
     }
     this.#latencies = table;
   }
+}
+
+function countingBackends(route: Backend): Backend[] {
+  return withCompanions(route).filter(({ role }) => role !== 'fallback');
 }

@@ -14,6 +14,7 @@ import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { type PortRemoval, parsePortRemoval, parsePublish } from '../../options/publish.ts';
+import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -165,6 +166,7 @@ export function register(service: Command, context: Context): void {
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option(...DRY_RUN)
     .option('-q, --quiet', 'do not print progress')
+    .option(...RESTORE_ACCESS)
     .action((name: string, flags) => rollback(context, name, flags));
 }
 
@@ -201,10 +203,14 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   await waitForServiceRoutes(context, service.ID, { spec: changed, replaced: service.Spec }, flags);
 }
 
-async function rollback(context: Context, name: string, flags: CommonFlags): Promise<void> {
+async function rollback(
+  context: Context,
+  name: string,
+  flags: CommonFlags & RestoreAccessFlag,
+): Promise<void> {
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
   const request = {
-    query: { rollback: 'previous' },
+    query: { rollback: 'previous', ...(flags.restoreAccess && { restoreAccess: '1' }) },
     body: service.Spec,
   };
   await submitUpdate(context, service, request, flags);
@@ -212,12 +218,8 @@ async function rollback(context: Context, name: string, flags: CommonFlags): Pro
   print(context, name);
   if (flags.detach) return;
   await waitUntilConverged(context, service.ID, flags);
-  await waitForServiceRoutes(
-    context,
-    service.ID,
-    { spec: service.PreviousSpec, replaced: service.Spec },
-    flags,
-  );
+  const { Spec } = await context.api.get<ServiceObject>(`/services/${service.ID}`);
+  await waitForServiceRoutes(context, service.ID, { spec: Spec, replaced: service.Spec }, flags);
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };

@@ -8,6 +8,7 @@ import { planLines } from '../../../common/docker/plan-lines.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { parseCount } from '../../options/parse.ts';
+import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
 import { ago, ellipsis } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { revisionsOf, stackPath } from '../../stack/api.ts';
@@ -59,16 +60,18 @@ export function register(stack: Command, context: Context): void {
     .description('Restore an earlier revision of a stack, and wait until it is healthy')
     .argument(...STACK_ARGUMENT)
     .argument('[revision]', 'default: the last successful one before the current', parseCount)
+    .option(...RESTORE_ACCESS)
     .action(
       async (
         first: string | undefined,
         second: number | undefined,
-        flags: ApplyFlags & ProjectFlags,
+        flags: ApplyFlags & ProjectFlags & RestoreAccessFlag,
       ) => {
         const [name, Revision] = await revisionOperands(context, first, second, flags);
         const body: StackRollbackRequest = {
           ...applyOptions(flags),
           ...(Revision !== undefined && { Revision }),
+          ...(flags.restoreAccess && { RestoreAccess: true }),
         };
         const plan = await context.api.post<StackPlan>(stackPath(name, 'rollback'), { body });
         await followPlan(context, name, plan, flags);

@@ -92,7 +92,12 @@ export function rollbackRequestFromApi(
   name: string,
   json: JsonReader | undefined,
 ): RollbackStackRequest {
-  return { name, options: json && optionsFromApi(json), revision: json?.optionalCount('Revision') };
+  return {
+    name,
+    options: json && optionsFromApi(json),
+    revision: json?.optionalCount('Revision'),
+    ...(json?.boolean('RestoreAccess') && { restoresAccess: true }),
+  };
 }
 
 function optionsFromApi(json: JsonReader): StackOptions {

@@ -10,6 +10,7 @@ import {
   foreignWarnings,
   imageOf,
   isFrozen,
+  keptRuleWarnings,
   type ManagerApi,
   mapContainers,
   type ReadTx,
@@ -102,7 +103,10 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { update, current, notes } = await readUpdate(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).updateService(update));
     annotate(request, { Detail: serviceChanges(current.spec, service.spec ?? update.spec) });
-    return { Warnings: answered(manager, service, notes) };
+    const kept = update.rollback ? keptRuleWarnings(current.previousSpec, service.spec) : [];
+    return {
+      Warnings: answered(manager, service, { ...notes, warnings: [...notes.warnings, ...kept] }),
+    };
   });
 
   app.post<ById>('/services/:id/promote', async (request, reply) => {
@@ -223,6 +227,7 @@ async function readUpdate(
     version: { index: version },
     spec: complete,
     rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
+    ...(query.flag('restoreAccess') && { restoresAccess: true }),
     // A spec that was read has a runtime, which `docker stack deploy` does not send.
     isRedeploy: !json.object('TaskTemplate')?.has('Runtime'),
   };

@@ -22,6 +22,9 @@ const NORMALIZED = {
   'www.a.test,redirect=A.test': 'host=www.a.test,redirect=a.test',
   'a.test:80,hsts,sticky,strip_prefix=false': 'a.test:80,sticky=swarm_task,hsts=365d',
   'a.test:80,allow=10.1.2.3/8,allow=fd00::1': 'a.test:80,allow=10.0.0.0/8,allow=fd00::1/128',
+  'a.test:80,sticky=None,hsts=disabled': 'a.test:80',
+  'a.test/a:443,rewrite_redirects,strip-prefix,protocol=HTTPS':
+    'a.test/a:443,protocol=https,strip-prefix,rewrite-redirects',
   'a.test:80,protocol=grpc,timeout=1m30s,max-body=1.5MB':
     'a.test:80,protocol=h2c,timeout=90s,max-body=1536k',
 };
@@ -43,6 +46,8 @@ const REFUSED = {
   'a.test/api/*:80': /is a prefix/,
   'a.test/a/%2e%2e:80': /dot segment/,
   'a.test/a%3bb:80': /encoded slash, semicolon/,
+  'a.test/a:80,rewrite-redirects': /Add strip-prefix/,
+  'a.test:80,strip-prefix,rewrite-redirects': /no prefix/,
   'a.test:80,stiky': /Did you mean sticky/,
   'a.test:80,constructor=1': /unknown route option/,
   'a.test:80,b.test:80': /each route separately/,

@@ -92,9 +92,9 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: 'a route gets the wrong protocol',
     ...site(),
-    apply: (web) => web.update(`${ROLL_BACK} --route-add ${web.name}.test:80,tls=off,protocol=h2c`),
+    apply: (web) => web.update(`--route-add ${web.name}.test:80,tls=off,protocol=h2c`),
     fails: /rolled back.*no HTTP\/2 response/,
-    outage: 'transient',
+    outage: 'none',
   },
   {
     title: 'a release answers 503 for its first seconds',

@@ -99,6 +99,7 @@ test('a node can prove to others what it was assigned, with the keys that all ar
       ingressPortsOn: [],
       ingressPortsProxied: [],
       routedPorts: [],
+      specVersion: undefined,
       includeUnready: false,
       restrictions: undefined,
     },

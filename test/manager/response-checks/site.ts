@@ -56,7 +56,7 @@ export class Site {
       onChange: () => () => {},
     });
     this.#watch = new ResponseWatch({ tasks: this.#tasks, onReadmitted: () => {} });
-    plane.sendProbe = async ({ address, path, h2c, headers }) => {
+    plane.sendProbe = async ({ address, path, protocol, headers }) => {
       const task = this.tasks.find(({ networks }) =>
         networks.some((one) => one.addresses[0]?.startsWith(`${address}/`)),
       );
@@ -65,7 +65,7 @@ export class Site {
       const response = this.app({
         image: imageOf(task.spec),
         path,
-        h2c,
+        h2c: protocol === 'h2c',
         cookie: headers['cookie'],
       });
       return typeof response === 'number' ? { status: response } : response;

@@ -3,6 +3,8 @@ import { type TestContext, test } from 'node:test';
 import { RESPONSE_TIMEOUT_LABEL } from '../../../common/routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { withReplicas } from '../../../manager/model/autoscale.ts';
+import { routesOf } from '../../../manager/model/routes/hosts.ts';
+import { targetOfTask } from '../../../manager/model/routes/task-targets.ts';
 import { imageOf, withContainer } from '../../../manager/model/specs.ts';
 import { AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -138,7 +140,7 @@ test("clients' requests decide whether a 404 for the route's own path matters", 
   }
 });
 
-test('a new protocol that the tasks do not speak is rolled back, and replaces no task', async (t) => {
+test('clients get a new protocol only once the tasks speak it, and no task is replaced', async (t) => {
   const withH2c = (spec: ServiceSpec) => {
     const labels = {
       ...spec.annotations?.labels,
@@ -150,14 +152,20 @@ test('a new protocol that the tasks do not speak is rolled back, and replaces no
     [false, 'ROLLBACK_COMPLETED'],
     [true, 'COMPLETED'],
   ] as const) {
-    const site = await siteWith(
-      t,
-      ({ h2c }) => (h2c === speaksH2c ? 200 : 'invalid'),
-      ok,
-      ROLLS_BACK,
-    );
+    const site = await siteWith(t, ({ h2c }) => (h2c === speaksH2c ? 200 : 'invalid'), ok);
     const [task] = site.tasks;
-    assert.equal(await site.update(withH2c), state);
+    const served = new Set<string | undefined>();
+    site.plane.store.subscribe(() =>
+      served.add(
+        targetOfTask({ service: site.service, route: routesOf(site.service.spec)[0]! }, task!)
+          ?.protocol,
+      ),
+    );
+    await site.submit(withH2c);
+    // A second write must not let the unproven protocol pass.
+    if (!speaksH2c) await site.submit((spec) => ({ ...spec }));
+    assert.equal(await site.settle(), state);
+    assert.deepEqual([...served], speaksH2c ? ['http', 'h2c'] : ['http']);
     assert.deepEqual(
       [site.tasks[0]?.id, site.service.spec?.routing?.routes[0]?.h2c],
       [task?.id, speaksH2c],

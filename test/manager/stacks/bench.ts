@@ -44,9 +44,9 @@ export class StackBench {
     return describeChanges(plan);
   }
 
-  async rollback(revision?: number): Promise<string[]> {
+  async rollback(revision?: number, restoresAccess?: boolean): Promise<string[]> {
     const plan = await this.plane.during(
-      this.plane.control.rollbackStack({ name: 'app', revision }),
+      this.plane.control.rollbackStack({ name: 'app', revision, restoresAccess }),
     );
     await this.settle();
     return describeChanges(plan);

@@ -160,21 +160,43 @@ test("a route's secret is versioned with its stack, and restarts nothing", async
   assert.deepEqual(await deploy('bob'), ['create app_password.v2', 'update app_a']);
   assert.deepEqual([await deploy('bob'), used()], [[], 'app_password.v2']);
   await bench.rollback();
+  assert.equal(used(), 'app_password.v2');
+  await bench.rollback(1, true);
   assert.deepEqual([used(), bench.images], ['app_password', ['done', 'a']]);
 });
 
 test('old tasks keep serving through further updates during a change of the port', async (t) => {
   const { bench } = await serving(t, [routed('a', X)]);
   const previousPorts: number[] = [];
-  for (const options of ['81', '81,max-body=1m', '82,allow=10.0.0.0/8', '83']) {
-    await bench.update('a', () => routed('a', `x.test:${options},tls=off`).spec!);
+  const update = (options: string) =>
+    bench.update('a', () => routed('a', `x.test:${options},tls=off`).spec!);
+  for (const options of ['81', '81,max-body=1m', '82,allow=10.0.0.0/8']) {
+    await update(options);
     previousPorts.push(
       ...bench.plane.store
         .view((tx) => routesOfHost(tx, 'x.test'))
         .map((one) => claimOf(one).previousPort),
     );
   }
-  assert.deepEqual(previousPorts, [80, 80, 80, 0]);
+  assert.deepEqual(previousPorts, [80, 80, 80]);
+  await assert.rejects(update('83'), /would expose port 8\d of the old tasks/);
+});
+
+test('the rollback of a failed deploy keeps its access rules and its new password', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const site = (options: string, image: string) => [
+    routed('a', `${X},${options},basic-auth=app_password`, { image }),
+  ];
+  await bench.deploy(site('max-body=1m', 'a'), { password: `ann:${BCRYPT_HASH}` });
+  await bench.deploy(site('protocol=h2c,allow=10.0.0.0/8', 'crash'), {
+    password: `bob:${BCRYPT_HASH}`,
+    rollbackOnFailure: true,
+  });
+  assert.match(await bench.state(), /^rolled-back 3/);
+  assert.equal(
+    bench.service('a')?.spec?.annotations?.labels[ROUTES_LABEL],
+    `${X},allow=10.0.0.0/8,basic-auth=app_password.v2`,
+  );
 });
 
 test('the plan of a rollback shows the routes of the services that it creates', async (t) => {

@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type RequestOptions } from 'node:http';
+import { createSecureServer } from 'node:http2';
 import { connect } from 'node:net';
 import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { it } from 'node:test';
+import type { TLSSocket } from 'node:tls';
+import { WebSocketServer } from 'ws';
 import { supports } from '../../../../netdriver/proxy/config/version.ts';
 import { LOOPBACK } from '../../../support/loopback.ts';
+import { pemFor } from '../../../support/route-secrets.ts';
 import { assertEchoes, type OpenSite } from './site.ts';
 import { route } from './tables.ts';
 
@@ -34,6 +38,51 @@ export function optionCases(open: OpenSite): void {
     );
     assert.equal((await site.http('old.test', '/a?b')).headers.location, 'http://x.test/a?b');
     assert.equal((await site.h2('x.test')).headers['strict-transport-security'], 'max-age=3600');
+  });
+
+  it('keeps redirects within a stripped prefix, only with rewrite-redirects', async (t) => {
+    const site = await open(t);
+    const app = createServer(({ headers }, response) =>
+      response.writeHead(302, { location: String(headers['x-to']) }).end(),
+    );
+    await site.addTask('app', 'app', app);
+    await site.serve([
+      route('x.test/a.b:80,strip-prefix,rewrite-redirects', 'app'),
+      route('y.test/a.b:80,strip-prefix', 'app'),
+    ]);
+    const location = async (host: string, path: string, to = '/') =>
+      (await site.http(host, path, { headers: { 'x-to': to } })).headers.location;
+    for (const [to, wanted = to] of [
+      ['/login?next=/', '/a.b/login?next=/'],
+      ['/', '/a.b/'],
+      ['/aXb/c', '/a.b/aXb/c'],
+      ['/a.bc', '/a.b/a.bc'],
+      ['http://x.test:8080/docs/?q', '/a.b/docs/?q'],
+      ['/a.b/login'],
+      ['login'],
+      ['//other.test/'],
+      ['http://x.test/sso/'],
+      ['http://other.test/docs/'],
+    ])
+      assert.equal(await location('x.test', '/a.b/docs', to), wanted);
+    assert.equal(await location('x.test', '/a.b'), '/a.b/');
+    assert.equal(await location('x.test', '/a.b?q=%2F'), '/a.b/?q=%2F');
+    assert.equal(await location('y.test', '/a.b', '/login'), '/login');
+  });
+
+  it('speaks TLS to a task, with the host as its server name', async (t) => {
+    const site = await open(t);
+    const pem = await pemFor('task.internal');
+    const app = createSecureServer({ key: pem, cert: pem, allowHTTP1: true }, (request, response) =>
+      response.end(`${(request.socket as TLSSocket).servername} ${request.httpVersion}`),
+    );
+    new WebSocketServer({ server: app as never }).on('connection', (socket) =>
+      socket.on('message', (data) => socket.send(data)),
+    );
+    await site.addTask('app', 'app', app);
+    await site.serve([route('x.test:80,protocol=https', 'app')]);
+    assert.equal((await site.http('X.test:81')).body, 'x.test 2.0');
+    await assertEchoes(await site.webSocket('x.test'));
   });
 
   it("replaces a client's forwarding headers", async (t) => {

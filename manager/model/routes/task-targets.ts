@@ -1,0 +1,143 @@
+// A route's port, protocol and stripped prefix belong to a version: a task keeps them until it is replaced.
+
+import { groupBy } from '../../../common/group-by.ts';
+import { routedPortsOf } from '../../../common/net/routed-ports.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  type Route,
+  routeName,
+} from '../../../common/routes/route.ts';
+import {
+  matchingRoute,
+  type RouteTarget,
+  targetKey,
+  targetOf,
+} from '../../../common/routes/target.ts';
+import type { RouteClaim, Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { EarlierTarget } from '../../../proto/gen/swarm/routes.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { hasStableVersion, stableVersionOf } from '../canary.ts';
+import { supportsLevel } from '../cluster-level.ts';
+import { changesTasks, isDirty } from '../dirty.ts';
+import { isRunnable, isRunning } from '../tasks.ts';
+import { isMoreOpen } from './access.ts';
+import { claimOf, routesOf, type ServiceRoute } from './hosts.ts';
+import { awaitsTargetCheck } from './response-check.ts';
+
+/** A task, or a service in place of the tasks that it will create. */
+export type Versioned = Pick<Task, 'specVersion' | 'endpoint'>;
+
+/** A version that does not follow the routes of the spec that is being written. */
+export interface OldVersion {
+  readonly index: number;
+  /** Stands for all its tasks. */
+  readonly sample: Versioned;
+  readonly runningTasks: number;
+}
+
+export function versionIndex({ specVersion }: Pick<Task, 'specVersion'>): number {
+  return specVersion?.index ?? 0;
+}
+
+/** How entry nodes reach `task` for a route; undefined if it lacks the port. */
+export function targetOfTask(served: ServiceRoute, task: Versioned): RouteTarget | undefined {
+  const { earlier, previousPort } = claimOf(served);
+  const index = versionIndex(task);
+  const target =
+    earlier?.targets.find(({ specVersions }) => specVersions.includes(index))?.target ??
+    targetOf(served.route);
+  const ports = routedPortsOf(task.endpoint?.spec);
+  const port = [target.port, previousPort].find((one) => ports.includes(one));
+  return port === undefined ? undefined : { ...target, port };
+}
+
+/** The part of each route's claim that serves the old versions, while `tx` still has the old spec. */
+export function keptTargetsOf(
+  tx: ReadTx,
+  service: Service,
+): (route: Route) => Pick<RouteClaim, 'previousPort' | 'earlier'> {
+  const stored = tx.get('service', service.id);
+  const versions = stored?.spec?.routing ? oldVersionsOf(tx, service) : [];
+  return (route) => {
+    const targets = stored && route.port > 0 ? earlierTargets(stored, route, versions) : [];
+    const ports = targets.map(({ target }) => target?.port);
+    const isStored = targets.length > 0 && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+    return {
+      previousPort: ports.find((port) => port !== route.port) ?? 0,
+      earlier: isStored ? { targets } : undefined,
+    };
+  };
+}
+
+export function hasEarlierTargets({ routeClaims }: Service): boolean {
+  return routeClaims?.claims.some(({ earlier }) => earlier) ?? false;
+}
+
+/** Ended tasks count, since a restart may copy one. The most widely running version comes first. */
+export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
+  const isCurrent = (task: Task) => !isDirty(service, task, tx.get('node', task.nodeId));
+  const serves = (task: Task) => isRunnable(task) && isRunning(task);
+  const tasks = tx.find('task', { serviceId: service.id });
+  const isHeld = awaitsTargetCheck(service);
+  const versions = new Map<number, OldVersion>();
+  const add = (index: number, sample: Versioned | undefined, runningTasks = 0) => {
+    if (sample && !versions.has(index)) versions.set(index, { index, sample, runningTasks });
+  };
+  for (const [index, own] of groupBy(tasks, versionIndex))
+    if (isHeld || !own.some(isCurrent)) add(index, own[0], own.filter(serves).length);
+  const stable = stableVersionOf(service);
+  if (hasStableVersion(service)) add(versionIndex(stable), stable);
+  // The orchestrator may be creating a task of that version just now.
+  const stored = tx.get('service', service.id);
+  if (stored && changesTasks(stored.spec, service.spec)) add(versionIndex(stored), stored);
+  if (isHeld) add(versionIndex(service), tasks.filter(serves).find(isCurrent));
+  return [...versions.values()].sort((a, b) => b.runningTasks - a.runningTasks);
+}
+
+/** The targets that `versions` keep when `route` is written to `stored`, in the same order. */
+function earlierTargets(
+  stored: Service,
+  route: Route,
+  versions: readonly OldVersion[],
+): EarlierTarget[] {
+  const own = targetKey(targetOf(route));
+  const kept = versions.flatMap(({ index, sample }) => {
+    const target = keptTarget(stored, route, sample);
+    return target && targetKey(target) !== own ? { index, target } : [];
+  });
+  return [...groupBy(kept, ({ target }) => targetKey(target)).values()].map((group) => ({
+    target: group[0]?.target,
+    specVersions: group.map(({ index }) => index),
+  }));
+}
+
+/** How `task` has been getting the requests of `route`, which `stored` may not have yet. */
+export function keptTarget(
+  stored: Service,
+  route: Route,
+  task: Versioned,
+): RouteTarget | undefined {
+  const routes = routesOf(stored.spec);
+  const targetOn = (one: Route) => targetOfTask({ route: one, service: stored }, task);
+  const before = matchingRoute(routes, route);
+  if (before && !before.redirect)
+    return exposesOldPort(route, before) ? undefined : targetOn(before);
+  // A new host or path. The port still speaks what it did.
+  const onPort = routes.flatMap((one) => {
+    const target = targetOn(one);
+    return target?.port === route.port ? { target, isRenamed: one.path === route.path } : [];
+  });
+  const renamed = onPort.find(({ isRenamed }) => isRenamed)?.target;
+  return renamed ?? (onPort[0] && { ...targetOf(route), protocol: onPort[0].target.protocol });
+}
+
+/** The old port may be an admin interface, which relies on the restrictions that it had. */
+export function exposesOldPort(route: Route, before: Route): boolean {
+  return (
+    before.port > 0 && route.port > 0 && route.port !== before.port && isMoreOpen(route, before)
+  );
+}
+
+export function namesakeOf(route: Route, routes: readonly Route[]): Route | undefined {
+  return routes.find((one) => routeName(one) === routeName(route));
+}

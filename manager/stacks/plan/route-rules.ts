@@ -1,0 +1,48 @@
+import type { Steps } from '../../../common/async/time-slices.ts';
+import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import {
+  keptRuleWarnings,
+  type RollbackKind,
+  withCurrentRules,
+} from '../../admission/routes/rollback.ts';
+import { claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
+import { namesakeOf } from '../../model/routes/task-targets.ts';
+import { nameOf } from '../../model/specs.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import { serviceOf } from '../revisions.ts';
+import { byName, findByName } from '../specs.ts';
+import type { PlanContext } from './plan-service.ts';
+
+/** The entries of an earlier revision, with the parts of their routes that a rollback does not undo. */
+export function* withCurrentRouteRules(
+  { tx, stack }: PlanContext,
+  restored: readonly StackEntry[],
+  kind: RollbackKind,
+): Steps<{ entries: StackEntry[]; warnings: string[] }> {
+  const entries: StackEntry[] = [];
+  const warnings: string[] = [];
+  const wanted = restored.flatMap(({ service }) => routesOf(service?.spec));
+  for (const entry of restored) {
+    const service = serviceOf(entry);
+    const previous = service.spec;
+    if (!previous?.routing) {
+      entries.push(entry);
+      continue;
+    }
+    const stored = findByName(tx, 'service', nameOf(previous));
+    const hosts = new Set(routesOf(previous).map(({ host }) => host));
+    const peers = [...hosts]
+      .flatMap((host) => claimsOfHost(tx, host))
+      .filter((one) => one.service !== stored && stackOf('service', one.service) === stack)
+      .map(({ route }) => route);
+    // A route that returns to another service is not this one's to keep.
+    const own = routesOf(stored?.spec).filter(
+      (route) => namesakeOf(route, routesOf(previous)) || !namesakeOf(route, wanted),
+    );
+    const spec = byName(tx, withCurrentRules(tx, previous, { own, peers }, kind));
+    entries.push({ ...entry, service: { ...service, spec } });
+    warnings.push(...keptRuleWarnings(previous, spec));
+    yield;
+  }
+  return { entries, warnings };
+}
