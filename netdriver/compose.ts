@@ -9,6 +9,7 @@ import { Gateway } from './bridge/gateway.ts';
 import { HostFirewall } from './bridge/host-firewall.ts';
 import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
+import { PortOverride } from './bridge/port-override.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
 import {
@@ -142,8 +143,9 @@ export function compose(
   const bridges = new Bridges({ kernel, firewall, networks });
   const gateway = new Gateway({ kernel, bridges, networks });
   const records = new Records(components);
-  const ports = new PortPublisher({ ...components, firewall });
-  const gate = new IngressGate({ ...components, firewall, gateway });
+  const portOverride = new PortOverride({ ...components, firewall });
+  const ports = new PortPublisher({ ...components, firewall, portOverride });
+  const gate = new IngressGate({ ...components, firewall, portOverride, gateway });
   const byIpvs = init.balancer === 'ipvs';
   if (byIpvs && !kernel.hasIpvs()) throw noIpvs();
   const esp = new Esp({ ...components, file: espFile(init.stateDir) });
@@ -199,7 +201,7 @@ export function compose(
     gate,
     routedTasks,
     proxy: new OnDemandProxy(
-      { ...components, routedTasks },
+      { ...components, routedTasks, portOverride },
       { runDir: init.runDir ?? init.stateDir },
     ),
     esp,

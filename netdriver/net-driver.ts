@@ -61,6 +61,7 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.wiring.start();
     await this.#parts.forwarding.start();
     this.#parts.firewall.hold();
+    await this.#parts.proxy.adoptPorts();
     await this.#parts.networks.start(networksIn(running));
     for (const state of running) await this.#adopt(state);
     await this.#parts.overlays.adoptAttachments(assigned);

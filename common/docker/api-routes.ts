@@ -83,6 +83,8 @@ export interface ApiRouteConfig {
   readonly Constraints: readonly string[];
   readonly HTTPPort: number;
   readonly HTTPSPort: number;
+  /** Entry nodes get the new connections to these two ports even if they are published. */
+  readonly OverridePublishedPorts: boolean;
   readonly TrustedProxies: readonly string[];
   readonly ProxyProtocol: boolean;
   /** Of a request's URL and headers. 0 is the default. */

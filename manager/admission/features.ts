@@ -159,6 +159,13 @@ export const FEATURES: readonly Feature[] = [
     'a header size or keep-alive timeout of entry nodes',
     ({ spec }) => Boolean(spec?.listeners?.maxHeaderBytes || spec?.listeners?.keepAliveSeconds),
   ),
+  feature(
+    ROUTE_LIFETIMES_FEATURE_LEVEL,
+    'nodes',
+    'routeConfig',
+    'overriding published ports',
+    ({ spec }) => Boolean(spec?.listeners?.overridePublishedPorts),
+  ),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),

@@ -16,6 +16,7 @@ import { logDriverWarnings } from './log-driver.ts';
 import { networkOverLimits } from './network.ts';
 import { nodeOverLimits } from './node.ts';
 import { protectionWarnings } from './protection/service.ts';
+import { overrideWarnings } from './routes/entry-ports.ts';
 import { acmeWarnings, routeLabelWarnings } from './routes/warnings.ts';
 import { fileOverLimits } from './secret.ts';
 import { autoscaleWarnings } from './service/autoscale.ts';
@@ -59,7 +60,7 @@ const warningsBySpec = new WeakMap<ServiceSpec, Set<string>>();
 
 /** What a user must know of a stored service: settings without effect, and rules that it breaks. */
 export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  return [...specWarnings(tx, spec), ...acmeWarnings(tx, spec)];
+  return [...specWarnings(tx, spec), ...acmeWarnings(tx, spec), ...overrideWarnings(tx, spec)];
 }
 
 /** The warnings that do not depend on other services. */

@@ -3,6 +3,7 @@ import type {
   UpdateRouteConfigRequest,
   UpdateRouteConfigResponse,
 } from '../../proto/gen/swarm/routes.ts';
+import { allOverrideWarnings } from '../admission/routes/entry-ports.ts';
 import { type ControlContext, refuseStale, writeObject } from '../admission/write.ts';
 import { entryNodes, patchRouteConfig, routeConfigOf } from '../model/routes/config.ts';
 import { type EntryPortClash, entryPortClashes } from '../model/routes/entry-ports.ts';
@@ -45,7 +46,11 @@ function refuseNewClash(tx: ReadTx, known: readonly EntryPortClash[]): void {
     ({ message, service }) =>
       (!service || hasRoutes(tx)) && !known.some((old) => old.message === message),
   );
-  if (clash) throw conflict(clash.message, 'Choose another port, or free this one first.');
+  if (!clash) return;
+  const cutover = clash.service
+    ? ' To take its new connections, use --override-published-ports.'
+    : '';
+  throw conflict(clash.message, `Choose another port, or free this one first.${cutover}`);
 }
 
 function* warningsOf(tx: ReadTx, previous: RouteSettings): Generator<string> {
@@ -54,6 +59,7 @@ function* warningsOf(tx: ReadTx, previous: RouteSettings): Generator<string> {
     yield `${noEntryNode(settings)}: routes are not served until one does`;
   const [clash] = entryPortClashes(tx);
   if (clash) yield `${clash.message}: free it before adding a route`;
+  yield* allOverrideWarnings(tx);
   if (settings.trustedProxies.some((range) => range.endsWith('/0')))
     yield 'every client is a trusted proxy, and can forge its address: list only your load balancers';
   if (settings.termsAgreed && settings.httpPort !== 80)

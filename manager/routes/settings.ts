@@ -34,6 +34,7 @@ const NORMALIZERS: {
   httpsPort: (port) => portOf(`${port}`),
   trustedProxies: trustedProxiesOf,
   proxyProtocol: Boolean,
+  overridePublishedPorts: Boolean,
   maxHeaderBytes: (bytes = 0) => {
     checkLimit(ROUTE_LIMITS.headerBytes, 'MaxHeaderBytes', bytes);
     if (bytes === 0 || bytes >= MIN_HEADER_BYTES) return bytes || undefined;

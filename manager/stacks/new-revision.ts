@@ -21,6 +21,7 @@ import { about } from '../admission/about.ts';
 import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
 import { conflictViolations } from '../admission/protection/groups.ts';
+import { overrideWarnings } from '../admission/routes/entry-ports.ts';
 import { specWarnings } from '../admission/stored-problems.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
@@ -199,6 +200,7 @@ function* rehearsal(
     if (written?.stableEndpoint) tx.update('service', { ...written, stableEndpoint: undefined });
     const stored = written?.spec;
     warnings.push(...specWarnings(tx, stored).map((warning) => `service ${name}: ${warning}`));
+    warnings.push(...overrideWarnings(tx, stored));
   }
   for (const entry of plan.content.entries.filter(retainsRoutes)) {
     releaseRoutes(rollout, tx, withoutCeiling(entry));

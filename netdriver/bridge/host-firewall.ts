@@ -68,6 +68,7 @@ export class HostFirewall {
   #isStopped = false;
   #ingressAddresses: readonly string[] = [];
   #ingressTunnel: Tunnel | undefined;
+  #overriddenPorts: readonly number[] = [];
   /** By container. */
   readonly #replyOnly = new Map<string, readonly string[]>();
 
@@ -120,6 +121,12 @@ export class HostFirewall {
   /** See `HostState`. */
   setIngressAddresses(addresses: readonly string[]): Promise<void> {
     this.#ingressAddresses = addresses;
+    return this.#write();
+  }
+
+  /** See `HostState`. */
+  setOverriddenPorts(ports: readonly number[]): Promise<void> {
+    this.#overriddenPorts = ports;
     return this.#write();
   }
 
@@ -278,7 +285,8 @@ export class HostFirewall {
         ingressAddresses: this.#ingressAddresses,
         ingressTunnel: this.#ingressTunnel,
       };
-      return hostRuleset({ ...state, ...ingress, replyOnly }, family);
+      const overriddenPorts = this.#overriddenPorts;
+      return hostRuleset({ ...state, ...ingress, replyOnly, overriddenPorts }, family);
     };
     const needed = TABLE_FAMILIES.filter((family) => this.#needsTable(family));
     await this.#tables.set(...needed.map(rulesetOf));

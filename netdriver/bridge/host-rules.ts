@@ -4,6 +4,7 @@ import {
   device,
   FAMILIES,
   type Family,
+  port,
   type RuleText,
   rule,
 } from '../kernel/nftables/rule-text.ts';
@@ -46,6 +47,8 @@ export interface HostState {
   readonly ingressTunnel?: Tunnel | undefined;
   /** The gateway bridge addresses of containers that may only reply. */
   readonly replyOnly?: readonly string[];
+  /** TCP ports whose new connections go to the host's own listener, even if they are published. */
+  readonly overriddenPorts?: readonly number[];
 }
 
 /**
@@ -63,6 +66,7 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
   );
   const denialHook = rule`type filter hook prerouting priority mangle; policy accept;`;
   const published = portRules(state.filledMaps, family);
+  const overrides = (state.overriddenPorts ?? []).map((one) => rule`tcp dport ${port(one)} return`);
   return {
     family,
     table: TABLE,
@@ -74,7 +78,7 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
       ...published.maps,
     },
     chains: {
-      published: { rules: published.rules },
+      published: { rules: [...overrides, ...published.rules] },
       guard: {
         hook: rule`type filter hook prerouting priority raw; policy accept;`,
         // route_localnet is on for our bridges, so loopback addresses must be kept out by rule.
@@ -91,7 +95,7 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
           rule`fib daddr type local jump published`,
         ],
       },
-      ...(refusesLoopback ? { loopback: loopbackRefusal(published.matches) } : {}),
+      ...(refusesLoopback ? { loopback: loopbackRefusal(overrides, published.matches) } : {}),
       ...(denials.length > 0 ? { replies_only: { hook: denialHook, rules: denials } } : {}),
       ...(state.ingressTunnel && tunnelGuards(state.ingressTunnel)),
       return_path: returnPathChain(bridges, family),
@@ -123,10 +127,13 @@ function tunnelGuards({ port, vni }: Tunnel): Record<string, NftChain> {
  * Answers to who asked `::1` get that address back inside the bridge already, and the kernel takes none
  * for it that come in through a device. So there the client hears at once that it must ask 127.0.0.1.
  */
-function loopbackRefusal(published: readonly RuleText[]): NftChain {
+function loopbackRefusal(overrides: readonly RuleText[], published: readonly RuleText[]): NftChain {
   return {
     hook: rule`type filter hook output priority filter; policy accept;`,
-    rules: published.map((match) => rule`ip6 daddr ::1 ct state new ${match} reject`),
+    rules: [
+      ...overrides,
+      ...published.map((match) => rule`ip6 daddr ::1 ct state new ${match} reject`),
+    ],
   };
 }
 

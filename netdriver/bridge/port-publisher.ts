@@ -8,6 +8,7 @@ import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
 import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
+import type { PortOverride } from './port-override.ts';
 
 interface Owner {
   /** As messages name it: `container web (0123456789ab)`. */
@@ -35,10 +36,14 @@ const ALL_IPV6 = '::';
 export class PortPublisher {
   readonly #kernel: Kernel;
   readonly #firewall: HostFirewall;
+  readonly #override: PortOverride;
   readonly #pacing: Pacing;
   readonly #owners = new Map<string, Owner>();
 
-  constructor(components: Pacing & { kernel: Kernel; firewall: HostFirewall }) {
+  constructor(
+    components: Pacing & { kernel: Kernel; firewall: HostFirewall; portOverride: PortOverride },
+  ) {
+    this.#override = components.portOverride;
     this.#pacing = components;
     this.#kernel = components.kernel;
     this.#firewall = components.firewall;
@@ -219,7 +224,7 @@ export class PortPublisher {
       );
     }
     try {
-      return this.#kernel.reservePort(HOST, protocol, hostIp, hostPort);
+      return this.#override.reserve(protocol, hostIp, hostPort);
     } catch (error) {
       const where = withPort(hostIp || '0.0.0.0', hostPort);
       if (isKernelError(error, 'EADDRINUSE')) {

@@ -13,6 +13,7 @@ import type { Gateway, GatewayEndpoint } from '../bridge/gateway.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { HostPort } from '../bridge/host-rules.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from '../bridge/port-blocks.ts';
+import type { PortOverride } from '../bridge/port-override.ts';
 import { MAPS } from '../bridge/port-rules.ts';
 import { HOST, type Kernel, type L4Protocol, type LinkOp, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
@@ -26,6 +27,7 @@ const DEVICE = 'eth1';
 interface Components {
   readonly kernel: Kernel;
   readonly firewall: HostFirewall;
+  readonly portOverride: PortOverride;
   readonly gateway: Gateway;
   readonly logger: Logger;
 }

@@ -1,8 +1,9 @@
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { withPort } from '../../common/net/ip-port.ts';
+import type { PortOverride } from '../bridge/port-override.ts';
 import { type HostPort, portRanges } from '../bridge/port-rules.ts';
-import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
+import { isKernelError, type PortReservation } from '../kernel/types.ts';
 
 /** Longer runs of ports are not held: a socket for each of thousands would cost more than it is good for. */
 const HELD_RANGE_MAX = 16;
@@ -10,7 +11,7 @@ const HELD_RANGE_MAX = 16;
 const REPORTED_PORTS_MAX = 32;
 
 interface Components {
-  readonly kernel: Kernel;
+  readonly portOverride: PortOverride;
   readonly logger: Logger;
 }
 
@@ -62,7 +63,7 @@ export class PortHolder {
 
   /** `ports` are all of the block. Call `report` afterwards. */
   hold(block: string, ports: readonly HostPort[]): void {
-    const { kernel, logger } = this.#components;
+    const { portOverride, logger } = this.#components;
     const held = this.#held.get(block) ?? new Map<string, PortReservation>();
     const taken = new Map<string, string>();
     this.#held.set(block, held);
@@ -71,7 +72,7 @@ export class PortHolder {
       const key = keyOf(port);
       if (held.has(key)) continue;
       try {
-        held.set(key, kernel.reservePort(HOST, protocol, hostIp, hostPort));
+        held.set(key, portOverride.reserve(protocol, hostIp, hostPort));
       } catch (error) {
         // Not an address of this node, or not now.
         if (isKernelError(error, 'EADDRNOTAVAIL')) continue;

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
+import type { PortOverride } from '../bridge/port-override.ts';
 import {
   type Backend,
   type CompiledHost,
@@ -27,6 +28,7 @@ const RETIRE_TIMEOUT_MS = 2_000;
 interface Components extends WorkerComponents {
   readonly pool: WorkerPool;
   readonly listeners: HostListeners;
+  readonly portOverride: PortOverride;
   readonly log: LogFile;
   readonly held: HeldSignal;
   readonly searchPath?: string;
@@ -78,12 +80,13 @@ export class Loader {
 
   /** Throws why `table` is not served as assigned. */
   async load(table: RouteTable, namespace: string): Promise<void> {
-    const { pool, listeners } = this.#components;
+    const { pool, listeners, portOverride } = this.#components;
     try {
       await this.#find();
       await this.#loadOnFreePorts(table, namespace);
     } finally {
       listeners.closeExcept(pool.current?.record.listeners ?? []);
+      await portOverride.settle(pool.current && this.loaded?.table.settings.listeners);
     }
   }
 
@@ -141,15 +144,17 @@ export class Loader {
   }
 
   #listen({ settings }: RouteTable): HostListener[] {
-    const { listeners } = this.#components;
+    const { listeners, portOverride } = this.#components;
+    portOverride.vacate(settings.listeners);
     const { httpPort, httpsPort } = settings.listeners ?? EntryListeners.create();
     return [listeners.open(httpPort, 'http'), listeners.open(httpsPort, 'https')];
   }
 
   async #load(table: RouteTable, namespace: string): Promise<void> {
-    const { clock, directory, logger, pool, tasks } = this.#components;
+    const { clock, directory, logger, pool, portOverride, tasks } = this.#components;
     const haproxy = await this.#find();
     const sockets = this.#listen(table);
+    await portOverride.handBack(table.settings.listeners);
     const config = await haproxy.render(this.quarantine.apply(table), tasks);
     try {
       if (!(await this.#updateInPlace(haproxy, config, sockets)))
@@ -165,6 +170,7 @@ export class Loader {
       );
       return this.#load(table, namespace);
     }
+    await portOverride.divert(table.settings.listeners);
     // A route counts as loaded only once the previous worker accepts no connections, unless that hangs.
     await endsWithin(clock, RETIRE_TIMEOUT_MS, pool.retireOld());
     this.#follow(table, config.hosts, haproxy.environment.version);

@@ -35,6 +35,15 @@ export class OnDemandProxy implements EntryProxy {
     this.#directory = new ProxyDirectory(init.runDir);
   }
 
+  /** Call before adopting published ports, which the HAProxy of a previous run may override. */
+  async adoptPorts(): Promise<void> {
+    if (!this.#directory.exists()) return;
+    const { loadTable } = await import('./saved-state.ts');
+    // `start` reports a table that cannot be read.
+    const table = await loadTable(this.#components, this.#directory).catch(() => undefined);
+    await this.#components.portOverride.settle(table?.settings.listeners);
+  }
+
   /** Adopts the HAProxy of a previous run. */
   async start(): Promise<void> {
     this.#loop = new TriggerLoop(this.#components, {
@@ -127,6 +136,7 @@ export class OnDemandProxy implements EntryProxy {
       await this.#supervisor?.drain();
       await this.#detach();
       await this.#directory.remove();
+      await this.#components.portOverride.settle(undefined);
       onLoaded?.();
     } else if (table !== 'saved' || this.#directory.exists()) {
       this.#supervisor ??= await this.#attach();

@@ -10,6 +10,7 @@ import { wildcardOf } from '../../common/routes/route.ts';
 import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { Coalescer } from '../base/coalescer.ts';
+import type { PortOverride } from '../bridge/port-override.ts';
 import { FILES, parseAccessLog } from './config/index.ts';
 import type { ProxyDirectory } from './directory.ts';
 import { KnownTasks } from './known-tasks.ts';
@@ -45,6 +46,7 @@ const INGRESS_GRACE_MS = 15_000;
 export interface SupervisorComponents extends Pacing {
   readonly logger: Logger;
   readonly routedTasks: RoutedTasks;
+  readonly portOverride: PortOverride;
   /** Where to look for HAProxy. Default: PATH, then the sbin directories. */
   readonly searchPath?: string;
 }
@@ -138,6 +140,7 @@ export class Supervisor {
   /** Closes the ports, and waits briefly for active requests. Call `stop` afterwards. */
   async drain(): Promise<void> {
     await this.#stopLoops();
+    await this.#components.portOverride.handBack(undefined);
     await this.#pool.drain(DRAIN_TIMEOUT_MS);
   }
 

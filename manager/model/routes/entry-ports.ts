@@ -1,4 +1,5 @@
-// Clashes on the ports of entry nodes. A published port would take their traffic, because DNAT comes first.
+// Clashes on the ports of entry nodes. A published port would take their traffic, because DNAT comes first,
+// unless the entry nodes override published ports.
 import { isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -34,8 +35,23 @@ export function entryPortClashes(tx: ReadTx): EntryPortClash[] {
   });
 }
 
-/** A port in host mode counts only if the service's constraints allow an entry node. */
+/** The entry ports whose traffic the service would take from routes. */
 export function publishedEntryPorts(
+  tx: ReadTx,
+  spec: ServiceSpec | undefined,
+  ports?: readonly PortConfig[],
+): number[] {
+  return entryListenersOf(tx).overridePublishedPorts ? [] : sharedPorts(tx, spec, ports);
+}
+
+/** The entry ports that the service publishes, and whose traffic routes take from it. */
+export function overriddenPorts(tx: ReadTx, spec: ServiceSpec | undefined): number[] {
+  const isListening = Boolean(spec?.routing) || tx.serviceTotals().routes > 0;
+  return isListening && entryListenersOf(tx).overridePublishedPorts ? sharedPorts(tx, spec) : [];
+}
+
+/** A port in host mode counts only if the service's constraints allow an entry node. */
+function sharedPorts(
   tx: ReadTx,
   spec: ServiceSpec | undefined,
   ports: readonly PortConfig[] = spec?.endpoint?.ports ?? [],
@@ -55,7 +71,7 @@ export function describeEntryPort(tx: ReadTx, port: number): string {
   return `the entry nodes' ${scheme} port ${port}/tcp`;
 }
 
-function entryPorts(tx: ReadTx): number[] {
+export function entryPorts(tx: ReadTx): number[] {
   const { httpPort, httpsPort } = entryListenersOf(tx);
   return [httpPort, httpsPort];
 }

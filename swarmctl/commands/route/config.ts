@@ -27,6 +27,7 @@ interface ConfigFlags {
   readonly constraintRm: string[];
   readonly httpPort?: number;
   readonly httpsPort?: number;
+  readonly overridePublishedPorts?: boolean;
   readonly trustedProxyAdd: string[];
   readonly trustedProxyRm: string[];
   readonly proxyProtocol?: boolean;
@@ -58,6 +59,11 @@ export function register(parent: Command, context: Context): void {
     .option('--constraint-rm <constraint>', 'remove a constraint', collect, [])
     .option('--http-port <port>', 'HTTP port of the entry nodes', portOf)
     .option('--https-port <port>', 'HTTPS port of the entry nodes', portOf)
+    .option(
+      '--override-published-ports [bool]',
+      'take new connections to these ports from services that publish them, for a cutover',
+      parseBoolean,
+    )
     .option(
       '--trusted-proxy-add <cidr>',
       'keep the forwarding headers from this address or range',
@@ -158,6 +164,7 @@ async function valuesOf(context: Context, flags: ConfigFlags): Promise<Patch> {
   return {
     HTTPPort: flags.httpPort,
     HTTPSPort: flags.httpsPort,
+    OverridePublishedPorts: flags.overridePublishedPorts,
     ProxyProtocol: flags.proxyProtocol,
     MaxHeaderBytes: flags.maxHeaderSize,
     KeepAliveSeconds: flags.keepAliveTimeout,
@@ -208,6 +215,7 @@ function describe(config: ApiRouteConfig): string {
     'Entry nodes': config.Constraints.join(', ') || 'all',
     'HTTP port': config.HTTPPort,
     'HTTPS port': config.HTTPSPort,
+    ...(config.OverridePublishedPorts && { 'Published ports': 'overridden' }),
     'Trusted proxies': config.TrustedProxies.join(', '),
     'PROXY protocol': config.ProxyProtocol ? 'on' : 'off',
     'Max header size': binarySize(headerBytesOf(config.MaxHeaderBytes)),

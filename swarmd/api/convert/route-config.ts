@@ -39,6 +39,7 @@ const FIELDS: Readonly<Record<Key, readonly [keyof RouteSettings, Read]>> = {
   Constraints: ['constraints', list],
   HTTPPort: ['httpPort', port],
   HTTPSPort: ['httpsPort', port],
+  OverridePublishedPorts: ['overridePublishedPorts', flag],
   TrustedProxies: ['trustedProxies', list],
   ProxyProtocol: ['proxyProtocol', flag],
   MaxHeaderBytes: ['maxHeaderBytes', upTo(ROUTE_LIMITS.headerBytes)],

@@ -4,20 +4,28 @@ import { NODE_MOUNTS } from '../node-mounts.ts';
 
 /**
  * Speaks only the port, protocol and path layout of its environment, and answers `VERSION BODY-LENGTH`.
- * It is slow enough that requests are always in flight, and exits at once on SIGTERM.
+ * Without a version, it names the proxy instead. It is slow enough that requests are always in flight.
+ * It exits at once on SIGTERM, unless it has to close the connections that Traefik keeps.
  */
 const SOURCE = `
-  const { VERSION, PORT = 8000, PROTOCOL = 'http', LAYOUT, DEFECT } = process.env;
+  const { VERSION, PORT = 8000, PROTOCOL = 'http', LAYOUT, DEFECT, GRACEFUL } = process.env;
   if (DEFECT === 'exits') process.exit(1);
   const pem = require('fs').readFileSync('/app/task.pem');
   const library = { http: 'http', https: 'https', h2c: 'http2', grpc: 'http2' }[PROTOCOL];
+  let isStopping = false;
   require(library).createServer({ key: pem, cert: pem }, async (request, response) => {
     const body = await require('stream/consumers').text(request).catch(String);
     const isKnown = !LAYOUT || request.url.startsWith('/app') === (LAYOUT === 'prefixed');
     response.statusCode = DEFECT ? 500 : isKnown ? 200 : 404;
-    setTimeout(() => response.end(VERSION + ' ' + body.length), 15);
+    if (isStopping) response.setHeader('connection', 'close');
+    const name = VERSION ?? request.headers['x-forwarded-server'] ?? 'routes';
+    setTimeout(() => response.end(name + ' ' + body.length), 15);
   }).listen(PORT);
-  process.on('SIGTERM', () => process.exit());`;
+  process.on('SIGTERM', () => {
+    if (!GRACEFUL) process.exit();
+    isStopping = true;
+    setTimeout(process.exit, 2000);
+  });`;
 
 export const COMMAND = ['/node', '/app/main.cjs'];
 

@@ -111,12 +111,12 @@ async function resultOf(probe: Probe, host: string, body: string): Promise<strin
   const failed = (error: Error) => `error ${error.message}`;
   try {
     const first = await send(probe.url);
-    if (first.status !== 308 || !first.location) return describe(first);
+    if (!first.location) return describe(first);
     const result = await send(first.location).then(describe, failed);
     if (result.startsWith('ok')) return result;
     // If `tls=off` arrived between the two requests, the second was one that the new rules do not admit.
     const again = await send(probe.url);
-    return again.status === 308 ? `${result}, after a redirect` : describe(again);
+    return again.location ? `${result}, after a redirect` : describe(again);
   } catch (error) {
     return failed(error as Error);
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HostFirewall } from '../../../netdriver/bridge/host-firewall.ts';
+import { PortOverride } from '../../../netdriver/bridge/port-override.ts';
 import { PortPublisher } from '../../../netdriver/bridge/port-publisher.ts';
 import { lastPortDescriptor } from '../../../netdriver/kernel/descriptor-limit.ts';
 import { KernelError } from '../../../netdriver/kernel/types.ts';
@@ -13,7 +14,11 @@ function publisher(onYield = async () => {}) {
   const kernel = new FakeKernel();
   const clock = Object.assign(new VirtualClock(), { monotonic: () => kernel.calls });
   const firewall = new HostFirewall({ kernel, forwarding: hostForwarding });
-  return { kernel, ports: new PortPublisher({ kernel, firewall, clock, yieldTurn: onYield }) };
+  const portOverride = new PortOverride({ kernel, firewall, clock });
+  return {
+    kernel,
+    ports: new PortPublisher({ kernel, firewall, portOverride, clock, yieldTurn: onYield }),
+  };
 }
 
 const bindings = (

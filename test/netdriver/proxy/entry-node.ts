@@ -17,6 +17,7 @@ import { connect } from 'node:tls';
 import { type Clock, systemClock } from '../../../common/async/clock.ts';
 import { Listeners } from '../../../common/async/listeners.ts';
 import { silentLogger } from '../../../common/logger.ts';
+import { PortOverride } from '../../../netdriver/bridge/port-override.ts';
 import { syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { ProxyDirectory } from '../../../netdriver/proxy/directory.ts';
 import { OnDemandProxy } from '../../../netdriver/proxy/on-demand.ts';
@@ -181,8 +182,13 @@ export class EntryNode {
       onChange: (listener: () => void) => this.changes.add(listener),
     };
     const { runDir } = this;
+    const portOverride = new PortOverride({
+      clock: fastClock,
+      kernel: { reservePort: () => assert.fail('no port is published') },
+      firewall: { setOverriddenPorts: async () => {} },
+    });
     return new OnDemandProxy(
-      { clock: fastClock, logger: silentLogger, routedTasks, searchPath: runDir },
+      { clock: fastClock, logger: silentLogger, routedTasks, portOverride, searchPath: runDir },
       { runDir },
     );
   }

@@ -17,7 +17,7 @@ export const ROUTE_FIELDS = {
   routeConfig: fieldsOf<ApiRouteConfig>()({
     $: `Version Constraints HTTPPort HTTPSPort TrustedProxies ProxyProtocol
       MaxHeaderBytes KeepAliveSeconds
-      ACMEDirectory ACMETermsAgreed ACMECA ACMEProfile`,
+      OverridePublishedPorts ACMEDirectory ACMETermsAgreed ACMECA ACMEProfile`,
     ACMEEmail: hide,
     ACMEEABKeyID: hide,
     ACMEEABHMACKey: omit,
