@@ -33,7 +33,7 @@ case ${1:-} in
   *) echo "usage: $0 lab|clocks|tests|long|host|wine|bench" >&2; exit 2 ;;
 esac
 [[ $1 != long && $1 != bench ]] || wanted+=("${SNAPSHOTS[@]}")
-[ "$1" != long ] || wanted+=(debootstrap:debootstrap systemd-nspawn:systemd-container)
+[ "$1" != long ] || wanted+=(debootstrap:debootstrap systemd-nspawn:systemd-container jq:jq)
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
 has() { case $1 in /*) compgen -G "$1" ;; *) command -v "$1" ;; esac >/dev/null; }

@@ -98,7 +98,7 @@ async function cutOver(t: TestContext, { host, nodes, service, removal, start }:
     'service create --name shop --network front --update-order start-first --update-monitor 1s',
     ...[
       '--env=GRACEFUL=1',
-      '--health-cmd=nc -z 127.0.0.1 8000',
+      '--health-cmd=wget -qO- http://127.0.0.1:8000/',
       '--health-interval=1s',
       '--health-start-period=1m',
     ],

@@ -47,7 +47,7 @@ let probes = new Map<string, Probe>();
 let window = { outcomes: new Map<string, Outcome>(), requests: [] as Promise<void>[] };
 
 const issuerOf = (socket: unknown): string =>
-  socket instanceof tls.TLSSocket ? `${socket.getPeerX509Certificate()?.issuer}` : 'none';
+  socket instanceof tls.TLSSocket ? `${socket.getPeerCertificate().issuer?.CN}` : 'none';
 
 async function overHttp1(probe: Probe, url: URL, host: string, body: string): Promise<Response> {
   const module = url.protocol === 'https:' ? https : http;

@@ -87,7 +87,9 @@ export class LiveSite {
     const perform = (command: Command, site: Site) =>
       this.#perform({ command, site, after: [site], exitCode: 0, mayBeRefused: false });
     const { allow, basicAuth, users, cert, owner } = this.#current;
-    const apply = { verb: 'apply', tool: owner.stack ? 'stack' : 'service' } as const;
+    const apply: Command = owner.stack
+      ? { verb: 'apply', tool: 'stack', flag: '--force' }
+      : { verb: 'apply', tool: 'service' };
     await perform(apply, { ...end, allow, basicAuth, users, cert, canary: 'none' });
     await this.#settle();
     await perform(apply, { ...end, users, cert, canary: 'none' });
@@ -142,10 +144,10 @@ export class LiveSite {
     return report;
   }
 
-  #spec(): Promise<string> {
+  async #spec(): Promise<string> {
     const name = serviceName(this.#current.owner);
-    const format = '{{json .Spec}} {{json .PreviousSpec}}';
-    return this.#lab.swarmctl(this.#lab.manager, 'service', 'inspect', '--format', format, name);
+    const [{ Spec, PreviousSpec }] = JSON.parse(await this.#swarmctl(`service inspect ${name}`));
+    return JSON.stringify([Spec, PreviousSpec]);
   }
 
   #swarmctl(line: string): Promise<string> {

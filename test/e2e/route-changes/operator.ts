@@ -79,7 +79,7 @@ export class Operator {
     const name = serviceName(site.owner);
     switch (command.verb) {
       case 'apply': {
-        const flags = command.detach ? ['--detach'] : [];
+        const flags = command.flag ? [command.flag] : [];
         if (command.tool === 'stack') return this.create(site, ...flags);
         return this.#update(site, current, flags);
       }

@@ -6,7 +6,7 @@ import { CHOICES, FIRST_SITE, LAYOUT, mayBeRefused, type Option, type Site } fro
 export type Tool = 'service' | 'stack';
 
 export type Command =
-  | { readonly verb: 'apply'; readonly tool: Tool; readonly detach?: boolean }
+  | { readonly verb: 'apply'; readonly tool: Tool; readonly flag?: '--detach' | '--force' }
   | { readonly verb: 'rollback'; readonly tool: Tool; readonly restoresAccess: boolean }
   | { readonly verb: 'rotate'; readonly secret: 'users' | 'cert' }
   | { readonly verb: 'promote' | 'take' };
@@ -86,18 +86,18 @@ class Script {
   }
 
   apply(site: Site, tool = this.tool()): void {
-    this.#add({ verb: 'apply', tool }, site, [site]);
+    this.#add(this.#applying(tool), site, [site]);
   }
 
   detach(site: Site, tool: Tool): void {
-    this.#add({ verb: 'apply', tool, detach: true }, site, [...this.#sites, site]);
+    this.#add({ verb: 'apply', tool, flag: '--detach' }, site, [...this.#sites, site]);
   }
 
   /** Both versions run afterwards, under the new access rules. */
   canary(tool: Tool, overrides: Partial<Site> = {}): void {
     const site = this.release({ canary: this.pick(MANUAL), ...overrides });
     const stable = this.#sites.map((one) => ({ ...one, ...accessOf(site) }));
-    this.#add({ verb: 'apply', tool }, site, [...stable, site]);
+    this.#add(this.#applying(tool), site, [...stable, site]);
   }
 
   promote(): void {
@@ -136,6 +136,12 @@ class Script {
     if (this.site.owner.stack) this.apply({ ...this.site, canary: 'none' }, 'stack');
     else this.take(true);
     return this.site;
+  }
+
+  /** A stack that is still deploying accepts only a forced deploy. */
+  #applying(tool: Tool): Command {
+    const isBusy = tool === 'stack' && this.#sites.length > 1;
+    return { verb: 'apply', tool, ...(isBusy && { flag: '--force' }) };
   }
 
   #add(command: Command, site: Site, after: readonly Site[], exitCode: 0 | 1 = 0): void {

@@ -98,6 +98,31 @@ test('a published port or no entry node is a warning, and with routes an error',
   }
 });
 
+test('with the override, routes and a service share a port until one of them leaves it', async (t) => {
+  const { manager, config } = await setUp(t);
+  const publish = (name: string, PublishedPort: number) =>
+    manager.call('POST', '/services/create', {
+      ...serviceSpec('edge', name),
+      EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort }] },
+    });
+  await publish('http', 80);
+  await config('--http-port 9080');
+  await addRoutes(manager, 'a', 'shop.test:80');
+  assert.match((await config('--http-port 80')).stderr, /edge_http\n.*--override-published-ports/);
+  const { code, stdout, stderr } = await config('--http-port 80 --override-published-ports');
+  assert.equal(code, 0);
+  assert.match(stdout, /Published ports: +overridden/);
+  assert.match(stderr, /edge_http gets no new connections to port 80 /);
+  assert.match(
+    (await publish('https', 443)).json.Warnings.join(),
+    /no new connections to port 443/,
+  );
+  assert.equal((await config('--override-published-ports=false')).code, 1);
+  for (const name of ['http', 'https']) await manager.call('DELETE', `/services/edge_${name}`);
+  assert.equal((await config('--override-published-ports=false')).code, 0);
+  assert.match((await publish('http', 80)).text, /cannot publish/);
+});
+
 test('invalid and extreme values, and older managers, are refused and store nothing', async () => {
   const bench = await apiBench();
   assert.match((await bench.call('POST', PATH, { HTTPPort: 81 })).text, /feature level 3/);
