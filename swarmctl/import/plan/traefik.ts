@@ -12,6 +12,7 @@ interface Router {
   /** `HOST` or `HOST/PATH`; empty unless the rule is simple. */
   readonly addresses: readonly string[];
   readonly port: string | undefined;
+  readonly protocol: string;
   readonly stripped: readonly string[];
   /** Settings without a translation. They may restrict access. */
   readonly others: readonly string[];
@@ -47,11 +48,17 @@ export function routeSuggestions({ Name = '', Labels = {} }: ServiceSpec): strin
   ];
 }
 
-function routesOf({ addresses, port = '', stripped }: Router): string[] {
-  if (!/^\d+$/.test(port) || addresses.some((address) => /[,\s{]/.test(address))) return [];
+function routesOf({ addresses, port = '', protocol, stripped }: Router): string[] {
+  if (
+    !/^\d+$/.test(port) ||
+    !/^\w+$/.test(protocol) ||
+    addresses.some((address) => /[,\s{]/.test(address))
+  )
+    return [];
   const routes = addresses.map((address) => {
     const strips = stripped.includes(`/${splitOnce(address, '/')[1]}`);
-    return `${address.replace(/\/$/, '')}:${port}${strips ? ',strip-prefix' : ''}`;
+    const options = `${protocol === 'http' ? '' : `,protocol=${protocol}`}${strips ? ',strip-prefix' : ''}`;
+    return `${address.replace(/\/$/, '')}:${port}${options}`;
   });
   try {
     for (const route of routes) parseRoute(route);
@@ -72,11 +79,11 @@ function modernRouter(labels: Labels, prefix: string, rule: string): Router {
   const middlewares = commaList(labels.get(`${prefix}.middlewares`));
   const prefixes = (name: string) =>
     commaList(setting('middlewares', name, 'stripprefix.prefixes'));
-  const isHttp = (setting('services', service, 'loadbalancer.server.scheme') ?? 'http') === 'http';
   return {
     rule,
     addresses: modernAddresses(rule.replace(/\s/g, '')),
-    port: isHttp ? setting('services', service, 'loadbalancer.server.port') : undefined,
+    port: setting('services', service, 'loadbalancer.server.port'),
+    protocol: setting('services', service, 'loadbalancer.server.scheme') ?? 'http',
     stripped: middlewares.flatMap(prefixes),
     others: middlewares.filter(
       (name) =>
@@ -103,11 +110,11 @@ function legacyRouter(labels: Labels, prefix: string, rule: string): Router {
     .split(';')
     .filter(Boolean)
     .map((term) => splitOnce(term.trim(), ':'));
-  const isHttp = (labels.get(`${prefix}.protocol`) ?? 'http') === 'http';
   return {
     rule,
     addresses: addressesOf(terms.map(([name, values]) => [name.replace(/Strip$/, ''), values])),
-    port: isHttp ? (labels.get(`${prefix}.port`) ?? labels.get('traefik.port')) : undefined,
+    port: labels.get(`${prefix}.port`) ?? labels.get('traefik.port'),
+    protocol: labels.get(`${prefix}.protocol`) ?? 'http',
     stripped: commaList(terms.find(([name]) => name === 'PathPrefixStrip')?.[1]),
     others: [...labels.keys()].filter(
       (key) => key.startsWith(`${prefix}.frontend.`) && /\.(auth|whitelist)/.test(key),

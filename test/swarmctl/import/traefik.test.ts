@@ -20,6 +20,8 @@ test('simple host rules become routes', () => {
     '(Host(`a.test`) || Host(`b.test`)) && PathPrefix(`/x`)': 'a.test/x:80 b.test/x:80',
   }))
     assert.equal(routesIn(modern(rule)), routes);
+  const secure = { 'traefik.http.services.s.loadbalancer.server.scheme': 'https' };
+  assert.equal(routesIn(modern('Host(`a.test`)', secure)), 'a.test:80,protocol=https');
   const legacy = suggest({
     'traefik.frontend.rule': 'Host:a.test;PathPrefixStrip:/x',
     'traefik.port': '81',
