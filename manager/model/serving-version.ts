@@ -1,5 +1,6 @@
 // Which version of a service a rollback is to restore.
 
+import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   TaskReason,
@@ -55,11 +56,15 @@ export function failedByResponses(tx: ReadTx, { updateStatus }: Service): boolea
 function intactPrevious(tx: ReadTx, stored: Service): Service | undefined {
   const { previousSpec: spec, previousSpecVersion: specVersion } = stored;
   if (!spec || stored.isRestart) return undefined;
-  // Its ports were released, so another service may have them by now.
-  const isIntact =
-    isSameEndpointSpec(spec.endpoint, stored.spec?.endpoint) &&
-    removedReferences(tx, spec).length === 0;
-  return isIntact ? { ...stored, spec, specVersion } : undefined;
+  // Published ports were released, so another service may have them by now. Routed ones are the task's own.
+  const current = stored.spec?.endpoint;
+  const isRerouted = current && isRouted(current) && isRouted(spec.endpoint);
+  const comparable = isRerouted ? { ...current, routed: spec.endpoint?.routed } : current;
+  if (!isSameEndpointSpec(spec.endpoint, comparable) || removedReferences(tx, spec).length > 0)
+    return undefined;
+  const endpoint =
+    isRerouted && stored.endpoint ? { ...stored.endpoint, spec: spec.endpoint } : stored.endpoint;
+  return { ...stored, spec, specVersion, endpoint };
 }
 
 export function withPrevious(

@@ -1,4 +1,5 @@
 import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { withRouteChanges } from '../admission/routes/rollback.ts';
 import { hasStableVersion } from '../model/canary.ts';
 import { changesTasks, isDirty, withForcedUpdate } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
@@ -17,10 +18,15 @@ export function afterFailedUpdate(
   // A canary keeps its stable version itself.
   if (hasStableVersion(stored)) return written;
   const good = lastGoodVersion(tx, stored, now);
+  const isSameRelease = !changesTasks(stored.spec, written.spec);
+  const spec =
+    good.spec && isSameRelease ? withRouteChanges(good.spec, stored.spec, written.spec) : good.spec;
   const service =
-    good === stored ? written : withPrevious(written, good, replicasOf(stored.spec) ?? 0);
+    good === stored
+      ? written
+      : withPrevious(written, { ...good, spec }, replicasOf(stored.spec) ?? 0);
   if (!service.spec || !failedByResponses(tx, stored) || !newResponseCheck(service)) return service;
-  if (changesTasks(stored.spec, service.spec)) return service;
+  if (!isSameRelease) return service;
   const replacesTasks = tx
     .find('task', { serviceId: stored.id })
     .some((task) => isRunnable(task) && isDirty(service, task, undefined));

@@ -65,7 +65,7 @@ export function withCurrentRules(
   return withChangedRoutes(previous, [...restored, ...guards]);
 }
 
-/** Applies to a canary's stable spec the routes that a write adds or removes without changing the release. */
+/** Applies to a rollback's spec the routes that a write adds or removes without changing the release. */
 export function withRouteChanges(
   stable: ServiceSpec,
   stored: ServiceSpec | undefined,
@@ -93,8 +93,10 @@ export function keptRuleWarnings(
     const kept = `route ${name} keeps its current access rules and secrets, which a rollback restores only with --restore-access`;
     // The name of a secret stands for its newest version, so no flag leads back to an older one.
     if (old && !isMoreOpen(old, route)) return kept;
-    const flag = old ? `--route-add ${formatRoute(old)}` : `--route-rm ${name}`;
-    return `${kept}. To lift them now: "swarmctl service update ${flag} ${nameOf(restored)}"`;
+    const command = old
+      ? `"swarmctl service update --route-add ${formatRoute(old)} ${nameOf(restored)}"`
+      : `"swarmctl service update --route-rm ${name} ${nameOf(restored)}"`;
+    return `${kept}. To lift them now: ${command}`;
   });
 }
 

@@ -13,7 +13,7 @@ import {
   targetKey,
   targetOf,
 } from '../../../common/routes/target.ts';
-import type { RouteClaim, Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { Endpoint, RouteClaim, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { EarlierTarget } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { hasStableVersion, stableVersionOf } from '../canary.ts';
@@ -25,7 +25,9 @@ import { claimOf, routesOf, type ServiceRoute } from './hosts.ts';
 import { awaitsTargetCheck } from './response-check.ts';
 
 /** A task, or a service in place of the tasks that it will create. */
-export type Versioned = Pick<Task, 'specVersion' | 'endpoint'>;
+export interface Versioned extends Pick<Task, 'specVersion'> {
+  readonly endpoint?: Pick<Endpoint, 'spec'> | undefined;
+}
 
 /** A version that does not follow the routes of the spec that is being written. */
 export interface OldVersion {
@@ -89,7 +91,8 @@ export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
   if (hasStableVersion(service)) add(versionIndex(stable), stable);
   // The orchestrator may be creating a task of that version just now.
   const stored = tx.get('service', service.id);
-  if (stored && changesTasks(stored.spec, service.spec)) add(versionIndex(stored), stored);
+  if (stored && changesTasks(stored.spec, service.spec))
+    add(versionIndex(stored), { ...stored, endpoint: { spec: stored.spec?.endpoint } });
   if (isHeld) add(versionIndex(service), tasks.filter(serves).find(isCurrent));
   return [...versions.values()].sort((a, b) => b.runningTasks - a.runningTasks);
 }

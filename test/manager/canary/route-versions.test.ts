@@ -126,3 +126,14 @@ test('a rollback restores a wider rule or an older secret only on request', asyn
     assert.equal(await rolledBack(before, after, true), before);
   }
 });
+
+test('a failed release with another port is no target of a rollback', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: '', route: API });
+  await change(bench, 'web.test/api:81,tls=off', 'crash');
+  await bench.settle();
+  await change(bench, 'web.test/api:81,tls=off www.test:81,tls=off');
+  await bench.settle();
+  await bench.rollBack();
+  await bench.settle();
+  assert.deepEqual([bench.running, labelOf(bench)], ['v1 v1', `${API} www.test:80,tls=off`]);
+});

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { parseRoutes } from '../../../common/routes/parse.ts';
+import { withRouting } from '../../../manager/admission/routes/derive.ts';
 import { withRouteClaims } from '../../../manager/model/routes/claims.ts';
 import { ROUTE_CONFIG_ID } from '../../../manager/model/routes/config.ts';
 import type { RouteTable } from '../../../netdriver/index.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { HostCertificate, RouteConfig } from '../../../proto/gen/swarm/routes.ts';
-import { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
+import { NodeSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeDescription } from '../../../proto/gen/swarm/types.ts';
 import { AssignedRoutes } from '../../../worker/agent/routes.ts';
 import { settle } from '../../support/virtual-clock.ts';
@@ -50,7 +51,10 @@ async function connect(featureLevel = 3) {
 function route(id: string, label: string) {
   return world.store.update((tx) => {
     const old = tx.get('service', id);
-    const spec = { annotations: { name: id }, routing: { routes: parseRoutes(label) } };
+    const spec = withRouting(
+      ServiceSpec.fromPartial({ annotations: { name: id } }),
+      parseRoutes(label),
+    );
     const service = withRouteClaims(
       tx,
       Service.fromPartial({ ...old, id, spec, previousSpec: old?.spec }),
