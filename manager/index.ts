@@ -155,8 +155,10 @@ export { isRestart } from './model/restart-policy.ts';
 export { certificateStatus } from './model/routes/certificate-status.ts';
 export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
 export { entryStatus } from './model/routes/entry-status.ts';
+export { begunHandovers, handoverDetails } from './model/routes/handovers.ts';
 export {
   claimOf,
+  claimsOfHost,
   hostTlsOf,
   routedHosts,
   routesOf,
@@ -169,7 +171,7 @@ export { routeStatus } from './model/routes/status.ts';
 export { satisfies } from './model/satisfies.ts';
 export { startAdvice } from './model/serving.ts';
 export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/sidecars.ts';
-export { nodeChanges, serviceChanges, shortImage } from './model/spec-changes.ts';
+export { nodeChanges, shortImage } from './model/spec-changes.ts';
 export {
   containerIn,
   containerOf,
@@ -209,6 +211,7 @@ export { runsOnPlatform } from './scheduler/filters/platform.ts';
 export type { Explanation } from './scheduler/schedule.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
+export { updateDetail } from './services/operations.ts';
 export { limitsReport } from './stack-limits/report.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';

@@ -41,6 +41,8 @@ export interface StackService {
   readonly SidecarRegistryAuth?: Readonly<Record<string, string>>;
   /** Do not start it: a new service is created stopped, for one-off jobs. */
   readonly OnDemand?: boolean;
+  /** The `swarm.*` labels that the file spells out. `docker stack deploy` keeps the others. */
+  readonly LiteralLabels?: readonly string[];
 }
 
 export interface StackDependency {
@@ -97,6 +99,8 @@ export interface StackDeployRequest extends StackApplyOptions {
   /** Names of volumes that must exist on some node before the stack starts to mount them. */
   readonly ExternalVolumes?: readonly string[];
   readonly RollbackOnFailure?: boolean;
+  /** Routes that other services have pass to this stack once it is deployed. */
+  readonly TakeRoutes?: boolean;
   /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
   readonly Force?: boolean;
 }

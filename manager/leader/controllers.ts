@@ -32,6 +32,7 @@ import { Orchestrator } from '../orchestrator/orchestrator.ts';
 import { TaskReaper } from '../orchestrator/task-reaper.ts';
 import { OwnerMigration } from '../owners/migration.ts';
 import { ResponseChecker } from '../response-checks/controller.ts';
+import { RouteHandovers } from '../route-handovers/controller.ts';
 import { HistoryRecorder } from '../samples/history/recorder.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 
@@ -63,6 +64,7 @@ export const CONTROLLERS = [
   [Drainer, 'drain'],
   [AutoRebalancer, 'rebalance'],
   [StackReconciler, 'stacks'],
+  [RouteHandovers, 'routes'],
   [OneOffReaper, 'stacks'],
   [RoleManager, 'roles'],
   [RootRotator, 'ca'],

@@ -15,9 +15,10 @@ import { auditChange } from '../admission/audit.ts';
 import { restrictedCaller } from '../admission/origin.ts';
 import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
+import { withWaitingClaims } from '../admission/routes/handovers.ts';
 import { refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
 import { withCurrentRules } from '../admission/routes/rollback.ts';
-import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
+import { admitService, type ServiceWrite, takingOf } from '../admission/service/admit.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
 import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
 import {
@@ -38,6 +39,7 @@ import { nextIteration } from '../model/jobs.ts';
 import { nextLogicalTime } from '../model/logical-time.ts';
 import { isJob } from '../model/modes.ts';
 import { withRouteClaims } from '../model/routes/claims.ts';
+import { begunHandovers, handoverDetails } from '../model/routes/handovers.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { hasEarlierTargets } from '../model/routes/task-targets.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
@@ -46,6 +48,7 @@ import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withDeployerNames } from './deployer-names.ts';
 import { afterFailedUpdate } from './failed-update.ts';
+import { recordLiteralLabels } from './literal-labels.ts';
 import { withWakingUpdate } from './woken.ts';
 
 /**
@@ -69,7 +72,16 @@ export function writeCreation(
 ): Service {
   const spec = required(request, 'spec');
   const caller = restrictedCaller(context.origin);
-  return putService(context, tx, undefined, { source: 'client', spec, caller });
+  const { takesRoutes } = request;
+  const service = putService(context, tx, undefined, {
+    source: 'client',
+    spec,
+    caller,
+    takesRoutes,
+  });
+  const detail = handoverDetails(begunHandovers(undefined, service)).join(', ');
+  if (detail) auditChange(context, tx, { detail });
+  return service;
 }
 
 /**
@@ -100,13 +112,21 @@ export function writeUpdate(
   const write: ServiceWrite = rollback
     ? rollbackOf(tx, stored, request)
     : { source: 'client', spec };
-  const updated = putService(context, tx, stored, {
+  const written = putService(context, tx, stored, {
     ...write,
+    takesRoutes: request.takesRoutes,
     readVersion: request.isRedeploy ? undefined : version,
     caller: restrictedCaller(context.origin),
   });
-  auditChange(context, tx, { detail: serviceChanges(stored.spec, updated.spec ?? spec) });
+  const updated = recordLiteralLabels(tx, written, request.literalLabels);
+  auditChange(context, tx, { detail: updateDetail(stored, updated) });
   return updated;
+}
+
+/** For the audit log. */
+export function updateDetail(before: Service, after: Service): string {
+  const changes = after.spec && serviceChanges(before.spec, after.spec);
+  return [...handoverDetails(begunHandovers(before, after)), changes].filter(Boolean).join(', ');
 }
 
 /** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */
@@ -149,6 +169,7 @@ export function putService(
     service = withDayRule(tx, stored, service);
   service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
   service = withRouteClaims(tx, service, new Date(now));
+  service = withWaitingClaims(tx, service, takingOf(write), now);
   if (stored) refuseUnservedRoutes(tx, stored, service);
   if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   const complete = fitted(allocateService(tx, service));

@@ -4,7 +4,7 @@ import { TimeSlices } from '../../common/async/time-slices.ts';
 import { newId } from '../../common/ids.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
 import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import {
   StackEntry_Action as Action,
@@ -27,6 +27,7 @@ import { refuseNew } from '../admission/violations.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
+import { handoverDetails } from '../model/routes/handovers.ts';
 import { nameOf } from '../model/specs.ts';
 import { declaresPolicies } from '../model/volumes/declared-policies.ts';
 import { sizeOf } from '../store/sizes.ts';
@@ -36,6 +37,7 @@ import { prunedServices } from './leftovers.ts';
 import { withoutCeiling } from './plan/limits.ts';
 import type { StackPlan } from './plan/plan.ts';
 import type { PlanContext } from './plan/plan-service.ts';
+import { takenRoutesOf } from './plan/taken-routes.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import {
@@ -103,6 +105,7 @@ export async function commitRevision(
     splitContent(name, id, plan.content),
   );
   store.view((tx) => refuseTooMuch(tx, parts));
+  const taken = plan.content.entries.flatMap(takenRoutesOf);
   const writes = [
     // Before the parts: an older manager would drop those too.
     (tx: WriteTx) =>
@@ -112,6 +115,8 @@ export async function commitRevision(
         raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
       if (plan.content.entries.some(({ service }) => service?.spec?.routing))
         raiseRequiredLevel(tx, ROUTES_FEATURE_LEVEL);
+      if (taken.length > 0 || plan.content.entries.some(({ service }) => service?.literalLabels))
+        raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
     },
     ...plan.fileWrites.map((write) => (tx: WriteTx) => {
       auditChange(context, tx, { detail: 'secrets and configs', isPartial: true });
@@ -138,7 +143,8 @@ export async function commitRevision(
       revisions: appendRevision(history, revision),
       failures: [...failures],
     });
-    auditChange(context, tx, { detail: `revision ${next - 1} → ${next}` });
+    const details = [`revision ${next - 1} → ${next}`, ...handoverDetails(taken)];
+    auditChange(context, tx, { detail: details.join(', ') });
     return `${next}`;
   });
   return Number(number);

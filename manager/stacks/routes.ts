@@ -1,17 +1,20 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { type Route, routeName } from '../../common/routes/route.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
+import type { TakenRoute } from '../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { about } from '../admission/about.ts';
-import { withDerivedRoutes } from '../admission/routes/derive.ts';
+import { withDerivedRoutes, withoutRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
 import { acmeWarnings } from '../admission/routes/warnings.ts';
 import { withDerivedPolicies } from '../admission/service/policy-labels.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { entryPortClashes, publishedEntryPorts } from '../model/routes/entry-ports.ts';
+import { afterHandovers, claimsOfRoute } from '../model/routes/handovers.ts';
 import { claimsOfHost, routesOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FileVersions } from './files.ts';
 import { findByName } from './specs.ts';
@@ -29,6 +32,19 @@ export function withPlannedRoutes(
       id: '',
     })),
   );
+}
+
+/** The routes of an earlier spec that only services outside the stack have now. */
+export function lostRoutes(tx: ReadTx, stack: string, spec: ServiceSpec | undefined): TakenRoute[] {
+  return routesOf(spec).flatMap((route) => {
+    const holders = claimsOfRoute(tx, route).map(({ service }) => service);
+    if (!holders[0] || holders.some((one) => stackOf('service', one) === stack)) return [];
+    return [{ route: routeName(route), holder: nameOf(holders[0].spec) }];
+  });
+}
+
+export function withoutLostRoutes(tx: ReadTx, stack: string, spec: ServiceSpec): ServiceSpec {
+  return withoutRoutes(spec, new Set(lostRoutes(tx, stack, spec).map(({ route }) => route)));
 }
 
 export function retainsRoutes({ admission }: StackEntry): boolean {
@@ -59,7 +75,8 @@ export function entryPortHolders(tx: ReadTx, spec: ServiceSpec | undefined): Ser
 export function* checkHosts(before: ReadTx, after: ReadTx, stack: string): Steps {
   const routes = after.find('service', { stack }).flatMap(({ spec }) => routesOf(spec));
   for (const host of new Set(routes.map((route) => route.host))) {
-    const violationsIn = (tx: ReadTx) => hostViolations(tx, host, claimsOfHost(tx, host));
+    const violationsIn = (tx: ReadTx) =>
+      hostViolations(tx, host, afterHandovers(claimsOfHost(tx, host)));
     yield refuseNew(violationsIn(after), violationsIn(before));
   }
 }

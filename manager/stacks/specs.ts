@@ -11,6 +11,7 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
+import { withSparePorts } from '../admission/routes/handovers.ts';
 import { awake, withKeptCount } from '../model/autoscale.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
 import { routesOf } from '../model/routes/hosts.ts';
@@ -86,7 +87,8 @@ export function mergedSpec(
   const withAuth = withKeptCredentials(merged, current);
   // The orchestrator compares encodings, so another order of map keys would restart the tasks.
   const kept = withCredentialsOf(current, withAuth).task;
-  return isSameMessage(TaskSpec, withAuth.task, kept) ? { ...withAuth, task: kept } : withAuth;
+  const isSameTask = isSameMessage(TaskSpec, withAuth.task, kept);
+  return withSparePorts(isSameTask ? { ...withAuth, task: kept } : withAuth, current);
 }
 
 /** Keeps the digest and platforms that the Docker CLI resolved, while the file names the same image. */

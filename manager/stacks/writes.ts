@@ -26,11 +26,12 @@ import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
+import { withoutEntryRoutes } from './plan/taken-routes.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import { preStartName, preStartSpec, withStepLimits } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
-import { retainedRoutes } from './routes.ts';
+import { lostRoutes, retainedRoutes } from './routes.ts';
 import { byId, byName, findByName, isSameSpec, mergedSpec } from './specs.ts';
 
 export interface RolloutContext extends WriteContext {
@@ -68,9 +69,12 @@ export function regroup({ stack }: RolloutContext, tx: WriteTx, entry: StackEntr
 export function writeStep(
   context: RolloutContext,
   tx: WriteTx,
-  entry: StackEntry,
+  planned: StackEntry,
   step: Step,
 ): void {
+  // Since the plan, a handover may have ended.
+  const lost = context.isRollback ? lostRoutes(tx, context.stack, planned.service?.spec) : [];
+  const entry = withoutEntryRoutes(planned, lost);
   if (step.type === 'remove-replaced') {
     if (entry.replacedIds.length > 0) context.policy?.authorizeService(tx, entry);
     for (const id of entry.replacedIds) {
@@ -96,7 +100,13 @@ export function writeStep(
   }
 
   const { revisionId } = context;
-  const stamp = { revisionId, preStartHash: entry.preStartHash, preStartOf: '' };
+  const { literalLabels } = serviceOf(entry);
+  const stamp = {
+    revisionId,
+    preStartHash: entry.preStartHash,
+    preStartOf: '',
+    ...(literalLabels && { literalLabels }),
+  };
   const restarts = entry.action === Action.RESTART;
   const isSame = current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current);
   if (isSame && activeCanary(current)) tx.update('service', { ...current, stackStamp: stamp });

@@ -14,6 +14,7 @@ import {
 import { addCronFlags, type CronFlags } from './cron-flags.ts';
 import { DRY_RUN } from './dry-run.ts';
 import { addPolicyFlags, type PolicyFlags } from './policy-flags.ts';
+import { TAKE_ROUTES } from './routes.ts';
 
 const oneOf = (flags: string, text: string, choices: readonly string[]) =>
   new Option(flags, text).choices(choices);
@@ -26,6 +27,7 @@ export interface CommonFlags extends HealthFlags, CronFlags, PolicyFlags {
   containerLabel?: string[];
   detach?: boolean;
   dryRun?: boolean;
+  takeRoutes?: boolean;
   quiet?: boolean;
   dnsIncludeUnready?: boolean;
   endpointMode?: string;
@@ -77,6 +79,7 @@ export function addCommonFlags(command: Command): Command {
   return addPolicyFlags(addCronFlags(addHealthFlags(command)))
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option(...DRY_RUN)
+    .option(...TAKE_ROUTES)
     .option('-q, --quiet', 'do not print progress')
     .addOption(
       oneOf(

@@ -5,6 +5,15 @@ import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
 import { requireSupport } from './support.ts';
 
+export const TAKE_ROUTES = [
+  '--take-routes',
+  'take the routes that other services have, without downtime, once the new tasks are ready',
+] as const;
+
+export function takeRoutesQuery(flags: { readonly takeRoutes?: boolean }): Record<string, string> {
+  return flags.takeRoutes ? { takeRoutes: '1' } : {};
+}
+
 export function hasRoutes(spec: Pick<ServiceSpec, 'Labels'> | undefined): boolean {
   return Boolean(spec?.Labels?.[ROUTES_LABEL]);
 }

@@ -16,6 +16,7 @@ import { Orchestrator } from '../../manager/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts';
 import { ResponseChecker } from '../../manager/response-checks/controller.ts';
 import type { SendProbe } from '../../manager/response-checks/probe.ts';
+import { RouteHandovers } from '../../manager/route-handovers/controller.ts';
 import { SampleFeed } from '../../manager/samples/sample-feed.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
@@ -189,6 +190,7 @@ export class ControlPlane {
       new Scheduler(world),
       runnerOf(Drainer, world),
       runnerOf(StackReconciler, world),
+      runnerOf(RouteHandovers, world),
       runnerOf(CronScheduler, world),
       runnerOf(OneOffReaper, world),
       runnerOf(AutoRebalancer, { ...world, control: this.control }),

@@ -58,7 +58,12 @@ export function* routedHostViolations(
   for (const [host, wanted] of groupBy(routes, (route) => route.host)) {
     const users = tx.find('service', { routeHost: host });
     const own = users.filter((user) => stack && owningStack('service', user) === stack);
-    const held = [...kept, ...own.flatMap(({ spec }) => routesOf(spec))].filter(
+    // Admission refuses these without `--take-routes`.
+    const takeable = users
+      .filter((user) => !isForeign(user))
+      .flatMap(({ spec }) => routesOf(spec))
+      .filter(({ path }) => wanted.some((route) => route.path === path));
+    const held = [...kept, ...takeable, ...own.flatMap(({ spec }) => routesOf(spec))].filter(
       (route) => route.host === host,
     );
     const other = users.find(isForeign);

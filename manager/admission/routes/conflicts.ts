@@ -1,15 +1,24 @@
 // Conflicts between a service's routes and other services. Only new ones refuse a write.
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { type Caller, isAllowed } from '../../../common/access.ts';
+import { forbidden, isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { claimsOfHost, routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { describeOwner, owningStack } from '../../model/owners.ts';
+import { afterHandovers } from '../../model/routes/handovers.ts';
+import { claimOf, claimsOfHost, routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { refuseNew } from '../violations.ts';
 import { refuseEntryPortClash } from './entry-ports.ts';
 import { hostViolations } from './hosts.ts';
+
+interface Taker {
+  readonly takes: (name: string) => boolean;
+  /** Undefined for an admin. */
+  readonly caller?: Caller | undefined;
+}
 
 /**
  * `handedOver` is set for a write of a rollout, whose plan has checked the stack's final state. Until then
@@ -19,6 +28,7 @@ export function refuseRouteConflicts(
   tx: ReadTx,
   service: Service,
   handedOver?: readonly Route[],
+  { takes, caller }: Taker = { takes: () => false },
 ): void {
   refuseEntryPortClash(tx, service);
   const isPeer = (other: ServiceRoute) =>
@@ -31,11 +41,18 @@ export function refuseRouteConflicts(
     const added = new Set(routes.map(routeName).filter((name) => !held.has(name)));
     for (const other of others) {
       const name = routeName(other.route);
-      if (added.has(name) && !(isPeer(other) && shared.has(name))) throw routeTaken(other);
+      if (!added.has(name)) continue;
+      if (takes(name)) refuseForeign(caller, other);
+      else if (!(isPeer(other) && shared.has(name))) throw routeTaken(other);
     }
     if (handedOver) continue;
-    const after = [...others, ...routes.map((route) => ({ route, service }))];
-    refuseNew(hostViolations(tx, host, after), hostViolations(tx, host, before));
+    const after = [
+      ...others.filter(({ route }) => !added.has(routeName(route))),
+      ...routes.map((route) => ({ route, service })),
+    ];
+    const violationsOf = (claims: readonly ServiceRoute[]) =>
+      hostViolations(tx, host, afterHandovers(claims));
+    refuseNew(violationsOf(after), violationsOf(before));
   }
 }
 
@@ -49,9 +66,24 @@ export function routeConflict(tx: ReadTx, service: Service): SwarmError | undefi
   }
 }
 
+function refuseForeign(caller: Caller | undefined, { route, service }: ServiceRoute): void {
+  const stack = owningStack('service', service);
+  if (!caller || isAllowed(caller, 'deploy', stack)) return;
+  throw forbidden(
+    `route ${routeName(route)} belongs to ${describeOwner(stack)}`,
+    'Taking a route requires the right to deploy both services.',
+  );
+}
+
 function routeTaken({ route, service }: ServiceRoute): SwarmError {
+  const { takenFrom, isTaking } = claimOf({ route, service });
+  const origin = takenFrom ? `, which ${isTaking ? 'is taking' : 'took'} it from ${takenFrom}` : '';
   const [name, holder] = [routeName(route), nameOf(service.spec)];
-  return new SwarmError('SWM_CONFLICT', `route ${name} is already in use by service ${holder}`, {
-    hint: `Use another host or path, or run "swarmctl service update --route-rm ${name} ${holder}".`,
-  });
+  return new SwarmError(
+    'SWM_CONFLICT',
+    `route ${name} is already in use by service ${holder}${origin}`,
+    {
+      hint: `Drop the route, or use another host or path. To move it here without downtime, add --take-routes to "swarmctl stack deploy", "service create" or "service update".`,
+    },
+  );
 }

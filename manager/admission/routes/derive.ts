@@ -51,6 +51,14 @@ export function withRoutes(spec: ServiceSpec, routes: readonly Route[]): Service
   return withRouting({ ...spec, annotations }, routes);
 }
 
+export function withoutRoutes(spec: ServiceSpec, names: ReadonlySet<string>): ServiceSpec {
+  const routes = routesOf(spec).filter((route) => !names.has(routeName(route)));
+  if (routes.length === routesOf(spec).length) return spec;
+  if (routes.length > 0 || !spec.annotations) return withRoutes(spec, routes);
+  const { [ROUTES_LABEL]: _, ...labels } = spec.annotations.labels;
+  return withRouting({ ...spec, annotations: { ...spec.annotations, labels } }, []);
+}
+
 /** Sets only the derived fields. */
 export function withRouting(spec: ServiceSpec, routes: readonly Route[]): ServiceSpec {
   if (routes.length === 0 && !spec.routing && !spec.endpoint?.routed) return spec;

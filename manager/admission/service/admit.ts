@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
+import { routeName } from '../../../common/routes/route.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
@@ -12,6 +13,7 @@ import { admitFeatures } from '../feature-gate.ts';
 import { protectionViolations } from '../protection/service.ts';
 import { refuseRouteConflicts } from '../routes/conflicts.ts';
 import { withClientRoutes } from '../routes/derive.ts';
+import { refuseDroppingTakenRoutes, type Taking, withSparePorts } from '../routes/handovers.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
 import { refuseUnroutable } from '../routes/spec.ts';
 import { refuseNew, type Violations } from '../violations.ts';
@@ -47,6 +49,16 @@ export interface ServiceWrite {
   /** Undefined for an admin. */
   readonly caller?: Caller | undefined;
   readonly admission?: EntryAdmission | undefined;
+  /** A client's `--take-routes`. A stack's plan names the routes in `admission`. */
+  readonly takesRoutes?: boolean | undefined;
+}
+
+export function takingOf({ source, admission, takesRoutes }: ServiceWrite): Taking {
+  const planned = new Set(admission?.takenRoutes.map(({ route }) => route));
+  return {
+    takes: (name) => (source === 'client' ? takesRoutes === true : planned.has(name)),
+    awaitsDeploy: source === 'stack',
+  };
 }
 
 /**
@@ -98,7 +110,12 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   const handedOver = write.source === 'stack' ? (write.admission?.heldRoutes ?? []) : undefined;
   refuseUnroutable(tx, spec);
   checkRouteSecrets(tx, spec, [...routesOf(base.spec), ...(handedOver ?? [])], now);
-  refuseRouteConflicts(tx, { ...base, spec }, handedOver);
+  refuseRouteConflicts(tx, { ...base, spec }, handedOver, {
+    ...takingOf(write),
+    caller: write.caller,
+  });
+  if (isRollback) refuseDroppingTakenRoutes(base, new Set(routesOf(spec).map(routeName)));
+  else spec = withSparePorts(spec, base.spec);
 
   // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
   const service = { ...base, spec, previousSpec: base.spec };

@@ -2,11 +2,13 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { Listeners } from '../../../common/async/listeners.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
+import { wildcardOf } from '../../../common/routes/route.ts';
 import { EntrySettings, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { owningStack } from '../../model/owners.ts';
 import { entryListenersOf, routeConfigOf } from '../../model/routes/config.ts';
 import { changedHosts, routedHosts } from '../../model/routes/hosts.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
+import { hasStandIns, withStandIns } from './stand-ins.ts';
 import { hostsOfChangedVersions } from './task-versions.ts';
 import { virtualHostOf } from './virtual-host.ts';
 
@@ -35,6 +37,8 @@ export class RouteTable {
   readonly #listeners = new Listeners<[]>();
   readonly #refreshes = new Listeners<[owners: ReadonlySet<string>]>();
   readonly #dirty = new Set<string>();
+  /** The hosts with stand-ins, which also change with their wildcard. */
+  readonly #dependent = new Set<string>();
   #snapshot: RouteSnapshot | undefined;
   #isRefreshing = false;
 
@@ -77,6 +81,8 @@ export class RouteTable {
 
   async #refresh(changed: Iterable<string>, startsNow: boolean): Promise<void> {
     for (const host of changed) this.#dirty.add(host);
+    for (const host of this.#dependent)
+      if (this.#dirty.has(wildcardOf(host))) this.#dirty.add(host);
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
     const { store } = this.#components;
@@ -87,7 +93,7 @@ export class RouteTable {
     const owners = new Set<string>();
     for (const host of this.#dirty) {
       this.#dirty.delete(host);
-      const message = store.view((tx) => virtualHostOf(tx, host));
+      const message = store.view((tx) => this.#messageOf(tx, host));
       const next = message && store.view((tx) => hashed(tx, message));
       for (const owner of changedOwners(hosts.get(host), next)) owners.add(owner);
       if (next) hosts.set(host, next);
@@ -98,6 +104,14 @@ export class RouteTable {
     this.#isRefreshing = false;
     this.#refreshes.emit(owners);
     if (this.#snapshot.digest !== before?.digest) this.#listeners.emit();
+  }
+
+  #messageOf(tx: ReadTx, host: string): VirtualHost | undefined {
+    const message = virtualHostOf(tx, host);
+    this.#dependent.delete(host);
+    if (!message || !hasStandIns(tx, host)) return message;
+    this.#dependent.add(host);
+    return withStandIns(tx, message);
   }
 }
 

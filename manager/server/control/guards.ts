@@ -15,6 +15,7 @@ import { checkFeatures, checkPromotion, requireLevel } from '../../admission/fea
 import { POLICY_FEATURES, ROUTES } from '../../admission/features.ts';
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
+import { requireHandovers } from '../../admission/routes/handovers.ts';
 import { policyLabelOf } from '../../admission/service/policy-labels.ts';
 import { ADOPTION } from '../../data/records/operations.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -54,16 +55,19 @@ export function changedSpec<K extends Kind>(kind: K): Guard<WithSpec & Record<`$
 }
 
 export function newService(tx: ReadTx, request: CreateServiceRequest): void {
+  if (request.takesRoutes) requireHandovers(tx);
   checkSpec(tx, 'service', '', request);
   checkLabels(tx, request.spec);
 }
 
 export function changedService(tx: ReadTx, request: UpdateServiceRequest): void {
+  if (request.takesRoutes) requireHandovers(tx);
   checkSpec(tx, 'service', request.serviceId, request);
   checkLabels(tx, request.spec);
 }
 
 export function deploy(tx: ReadTx, request: DeployStackRequest): void {
+  if (request.takesRoutes) requireHandovers(tx);
   since(request.model?.services.some(({ isOnDemand }) => isOnDemand) ? 3 : 2)(tx, request);
   for (const { spec } of request.model?.services ?? []) checkLabels(tx, spec);
 }

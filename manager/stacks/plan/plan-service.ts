@@ -3,7 +3,7 @@ import { isIngressPort, mayConflict } from '../../../common/net/published-ports.
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { LiteralLabels, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
   StackChange,
@@ -13,6 +13,7 @@ import { activeCanary } from '../../model/canary.ts';
 import { isDirty, withForcedUpdate } from '../../model/dirty.ts';
 import { healthOf } from '../../model/health/convergence.ts';
 import { isJob } from '../../model/modes.ts';
+import { isSameMessage } from '../../model/same-message.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
 import { isRunnable } from '../../model/tasks.ts';
@@ -54,9 +55,17 @@ export function planService(
   const { action, change } = current
     ? planExisting(context, wanted, current, mustRestart)
     : { action: Action.WRITE, change: creationOf(wanted.service?.spec) };
+  const isStampStale =
+    wanted.preStartHash !== passed ||
+    (current?.stackStamp !== undefined &&
+      !isSameMessage(
+        LiteralLabels,
+        wanted.service?.literalLabels,
+        current.stackStamp.literalLabels,
+      ));
   const entry = {
     ...wanted,
-    action: action === Action.NONE && wanted.preStartHash !== passed ? Action.WRITE : action,
+    action: action === Action.NONE && isStampStale ? Action.WRITE : action,
     runsPreStart,
     ...(current && change?.action === 'replace' && replacing(wanted, current)),
   };
@@ -66,7 +75,13 @@ export function planService(
     const hasRun = preStartRun(tx, entry, step)?.outcome.state === 'succeeded';
     return hasRun ? [] : [changeOf('pre-start', preStartName(name, step), 'run')];
   });
-  return { entry, changes: change ? [...runs, change] : runs, restarts: change?.restarts ?? false };
+  const routes = wanted.admission?.takenRoutes ?? [];
+  const taken = routes.length > 0 ? { taken: { routes } } : {};
+  return {
+    entry,
+    changes: change ? [...runs, { ...change, ...taken }] : runs,
+    restarts: change?.restarts ?? false,
+  };
 }
 
 /** The other services that publish a port that `spec` wants. */

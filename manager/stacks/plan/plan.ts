@@ -1,6 +1,7 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -16,6 +17,7 @@ import type { RollbackKind } from '../../admission/routes/rollback.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
 import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
 import { stableVersionOf } from '../../model/canary.ts';
+import { supportsLevel } from '../../model/cluster-level.ts';
 import { scheduleWarnings } from '../../model/cron-day-rule.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/reserved-ports.ts';
@@ -45,6 +47,12 @@ import { dependenciesFirst } from './order.ts';
 import { changeOf, type PlanContext, planService } from './plan-service.ts';
 import { withRouteHandovers } from './route-handover.ts';
 import { withCurrentRouteRules } from './route-rules.ts';
+import {
+  takenRoutesOf,
+  withCurrentHolders,
+  withoutEntryRoutes,
+  withTakenRoutes,
+} from './taken-routes.ts';
 import { withVolumeGroups } from './volume-groups.ts';
 
 export interface StackPlan {
@@ -57,6 +65,7 @@ export interface StackPlan {
 interface Others {
   readonly fateOf: (name: string) => Fate;
   readonly keepsNetwork: (name: string) => boolean;
+  readonly takesRoutes?: boolean | undefined;
 }
 
 const PRUNE_ALL: Others = { fateOf: () => ({ kind: 'pruned' }), keepsNetwork: () => false };
@@ -64,7 +73,7 @@ const PRUNE_ALL: Others = { fateOf: () => ({ kind: 'pruned' }), keepsNetwork: ()
 /** `previous`: the content of the stack's current revision. */
 export function* planDeploy(
   context: PlanContext,
-  { model, only, prune, keep }: DeployStackRequest,
+  { model, only, prune, keep, takesRoutes }: DeployStackRequest,
   previous: StackContent | undefined,
 ): Steps<StackPlan> {
   const { tx, stack } = context;
@@ -104,6 +113,7 @@ export function* planDeploy(
         ? { kind: 'skipped', wanted: listed.get(name) }
         : { kind: prune || absorbed.has(name) ? 'pruned' : 'orphaned' },
     keepsNetwork: (name) => !prune || listedNetworks.has(name),
+    takesRoutes,
   };
   const warnings = yield* planObjects(context, content, others);
   for (const name of yield* planOthers(context, content, previous, others)) {
@@ -122,7 +132,8 @@ export function* planRollback(
   kind: RollbackKind,
 ): Steps<StackPlan> {
   const restored = yield* withoutSecondWriters(context, target.entries, orphans);
-  const guarded = yield* withCurrentRouteRules(context, restored.entries, kind);
+  const routed = yield* withCurrentHolders(context, restored.entries);
+  const guarded = yield* withCurrentRouteRules(context, routed.entries, kind);
   const entries = guarded.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
@@ -145,6 +156,7 @@ export function* planRollback(
   const warnings = [
     ...restored.warnings,
     ...guarded.warnings,
+    ...routed.warnings,
     ...(yield* planObjects(context, content, PRUNE_ALL)),
   ];
   yield* planOthers(context, content, undefined, PRUNE_ALL);
@@ -218,7 +230,12 @@ function resolveService(
   const named = byName(tx, routed);
   const current = findByName(tx, 'service', nameOf(named))?.spec;
   const spec = withResolvedImage(mapContainers(named, versioned), current);
-  return { ...service, spec, preStart: service.preStart.map(versioned) };
+  // An older manager would drop them.
+  const literalLabels =
+    service.literalLabels && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL)
+      ? service.literalLabels
+      : undefined;
+  return { ...service, spec, literalLabels, preStart: service.preStart.map(versioned) };
 }
 
 /** The rehearsal has the warnings of the services that are written. */
@@ -238,7 +255,7 @@ function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
 function* planObjects(
   context: PlanContext,
   content: ContentDraft,
-  { fateOf }: Others,
+  { fateOf, takesRoutes }: Others,
 ): Steps<string[]> {
   const { tx, stack } = context;
   const warnings: string[] = [];
@@ -250,7 +267,8 @@ function* planObjects(
   }
   const handedOver = yield* withHandovers(context, content.entries, fateOf);
   const limited = yield* withinLimits(context, handedOver, fateOf);
-  const entries = yield* withRouteHandovers(context, limited, fateOf);
+  const taking = takesRoutes ? yield* withTakenRoutes(context, limited, fateOf) : limited;
+  const entries = yield* withRouteHandovers(context, taking, fateOf);
   const restarted = new Set<string>();
   const deployed = new Set(content.entries.map(({ service }) => nameOf(service?.spec)));
   const removed = new Set<string>();
@@ -294,14 +312,21 @@ function* planOthers(
   const keys = new Set(content.entries.map(keyOf));
   const earlier = new Map(previous?.entries.map(({ service }) => [nameOf(service?.spec), service]));
   const kept: string[] = [];
+  const taken = content.entries.flatMap(takenRoutesOf);
   for (const service of tx.find('service', { stack })) {
     const name = nameOf(service.spec);
     if (planned.has(name) || preStartOf(service)) continue;
     const { kind } = fateOf(name);
     if (kind !== 'pruned') {
       const key = earlier.get(name)?.key ?? serviceKey(stack, name);
+      const entry = keptEntry(
+        context,
+        service,
+        keys.has(key) ? `${name}.kept` : key,
+        earlier.get(name),
+      );
       content.entries.push({
-        ...keptEntry(context, service, keys.has(key) ? `${name}.kept` : key, earlier.get(name)),
+        ...withoutEntryRoutes(entry, taken),
         isListed:
           kind === 'skipped' && context.hasVolumeRecords && writtenData(service.spec).length > 0,
       });
@@ -330,7 +355,14 @@ function keptEntry(
   const { spec, stackStamp, stopped } = stableVersionOf(stored);
   const { keepsReplicas = true, preStart = [] } = earlier ?? {};
   // Without its dependencies, which could form a cycle with those of the new file.
-  const service = { key, spec: spec && byName(tx, spec), keepsReplicas, dependsOn: [], preStart };
+  const service = {
+    key,
+    spec: spec && byName(tx, spec),
+    keepsReplicas,
+    dependsOn: [],
+    preStart,
+    literalLabels: stackStamp?.literalLabels,
+  };
   return {
     ...StackEntry.fromPartial({
       action: Action.KEEP,

@@ -13,6 +13,7 @@ import { type Fate, remedy } from './handover.ts';
 import { withAdmission } from './limits.ts';
 import { WaitGraph } from './order.ts';
 import type { PlanContext } from './plan-service.ts';
+import { takenRoutesOf } from './taken-routes.ts';
 
 /** By key. */
 type Entries = ReadonlyMap<string, StackEntry>;
@@ -84,9 +85,11 @@ function refuseKeptRoutes({ spec }: Service, fate: Fate, claims: Claims): void {
   if (fate.kind === 'pruned') return;
   for (const name of routesOf(spec).map(routeName)) {
     const successor = claims.get(name);
-    if (!successor) continue;
+    if (!successor || takenRoutesOf(successor).some(({ route }) => route === name)) continue;
     const problem = `service ${serviceName(successor)} has route ${name}, which service ${nameOf(spec)} still holds`;
-    throw new SwarmError('SWM_CONFLICT', `${problem}: ${remedy(nameOf(spec), fate)}`);
+    throw new SwarmError('SWM_CONFLICT', `${problem}: ${remedy(nameOf(spec), fate)}`, {
+      hint: 'To move only the route, deploy with --take-routes.',
+    });
   }
 }
 

@@ -5,6 +5,7 @@ import { required } from '../../admission/required.ts';
 import { serviceWarnings } from '../../admission/stored-problems.ts';
 import type { ControlContext } from '../../admission/write.ts';
 import { isJob } from '../../model/modes.ts';
+import { begunHandovers } from '../../model/routes/handovers.ts';
 import { withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
 import { writeCreation, writeUpdate } from '../../services/operations.ts';
@@ -32,6 +33,7 @@ export async function planServiceWrite(
       ...changeOf('service', nameOf(planned.spec), current ? 'update' : 'create'),
       before: current && shown(draft, current),
       after: shown(draft, planned),
+      taken: { routes: begunHandovers(current, planned) },
       restarts: current !== undefined && restarts(draft, current, planned),
     },
     warnings: [...stateWarnings(current), ...serviceWarnings(draft, planned.spec)],

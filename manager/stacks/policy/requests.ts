@@ -26,7 +26,7 @@ import { FILE_KINDS } from '../files.ts';
 import { ownMembers } from '../ownership.ts';
 import type { StackPlan } from '../plan/plan.ts';
 import { contentOf, findStack, rollbackTarget, serviceOf } from '../revisions.ts';
-import { withPlannedRoutes } from '../routes.ts';
+import { withoutLostRoutes, withPlannedRoutes } from '../routes.ts';
 import { findByName } from '../specs.ts';
 import { withStackLabel } from '../validate.ts';
 import { revisionUseViolations } from './file-removals.ts';
@@ -107,8 +107,9 @@ function* rollbackViolations(scope: Scope, stack: Stack, target: StackRevision):
   const latest = contentOf(tx, stack.revisions.at(-1)).entries.map(serviceOf);
   const currentSteps = new Map(latest.map(({ spec, preStart }) => [nameOf(spec), preStart]));
   const violations: string[] = [];
-  for (const { spec, preStart } of entries.map(serviceOf)) {
-    if (!spec) continue;
+  for (const { spec: earlier, preStart } of entries.map(serviceOf)) {
+    if (!earlier) continue;
+    const spec = withoutLostRoutes(tx, nameOf(stack.spec), earlier);
     const stored = storedSpec(tx, nameOf(stack.spec), spec);
     const to: Subject = { kind: 'service', spec, preStart, stored };
     const from = stored && { ...to, spec: stored, preStart: currentSteps.get(nameOf(spec)) };

@@ -31,7 +31,7 @@ import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts'
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { applyPolicyFlags } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
-import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
+import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
@@ -172,7 +172,11 @@ async function create(
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const wanted = await applyPolicyFlags(context, withRoutedOrder(bare, flagged, flags), flags);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
-  const request = { body: spec, headers: await authHeaders(context, spec, flags) };
+  const request = {
+    query: takeRoutesQuery(flags),
+    body: spec,
+    headers: await authHeaders(context, spec, flags),
+  };
   if (flags.dryRun) return printServicePlan(context, '/services/plan', request);
   const { ID, ...answer } = await context.api.post<{ ID: string } & Warned>(
     '/services/create',

@@ -49,7 +49,7 @@ import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts'
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { applyPolicyFlags, refuseManualScale } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
-import { applyRouteFlags, waitForServiceRoutes } from '../../service/routes.ts';
+import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
@@ -191,7 +191,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   if (flags.replicas !== undefined) refuseManualScale(service, flags.replicas, changed);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const request = {
-    query: { registryAuthFrom: 'spec' },
+    query: { registryAuthFrom: 'spec', ...takeRoutesQuery(flags) },
     body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
   };

@@ -6,7 +6,7 @@ import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
 import { requirePolicySupport } from '../../service/policy-flags.ts';
-import { hasRoutes, requireRouteSupport } from '../../service/routes.ts';
+import { hasRoutes, requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { checkNewStackName } from '../../stack/name-hints.ts';
@@ -21,6 +21,7 @@ interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly isOnDemand?: boolean;
   readonly prune?: boolean;
   readonly rollbackOnFailure?: boolean;
+  readonly takeRoutes?: boolean;
 }
 
 export function register(stack: Command, context: Context): void {
@@ -39,6 +40,7 @@ export function register(stack: Command, context: Context): void {
     )
     .option('--prune', 'remove the services and networks that the project no longer has')
     .option('--rollback-on-failure', 'restore the previous revision if the deploy fails')
+    .option(...TAKE_ROUTES)
     .option('--force', 'supersede a deploy that is under way')
     .option('--build', 'rebuild images even if their build contexts are unchanged')
     .option('--no-build', 'build nothing: deploy the "image" of each service')
@@ -107,6 +109,7 @@ async function deploy(
       ...(flags.isOnDemand && { Spec: withOnDemand(prepared.Spec, flags.service) }),
       // A deploy that began during our builds must not be overwritten unnoticed.
       ...(flags.force ? { Force: true } : { BaseRevision: stack?.Revision ?? 0 }),
+      ...(flags.takeRoutes && { TakeRoutes: true }),
       ...(flags.prune && { Prune: true }),
       ...(flags.rollbackOnFailure && { RollbackOnFailure: true }),
     };

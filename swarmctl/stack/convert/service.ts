@@ -6,6 +6,12 @@ import {
   type StackDependency,
   type StackService,
 } from '../../../common/docker/api-stack.ts';
+import {
+  literalLabels,
+  ON_CONTAINER,
+  ON_SERVICE,
+  onMount,
+} from '../../../common/docker/extension-labels.ts';
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { withOption } from '../../../common/docker/service-option-labels.ts';
 import type { ServiceOptionName } from '../../../common/docker/service-options.ts';
@@ -79,7 +85,19 @@ export function convertService(
     Spec: keepEquivalents({ ...spec, ...convertUpdates(scope, spec) }, scope.deployed),
     DependsOn: nonEmpty(dependencies(scope)),
     PreStart: nonEmpty(convertPreStart(scope, container)),
+    LiteralLabels: nonEmpty(literalLabelsOf(scope)),
   });
+}
+
+function literalLabelsOf({ stack, service }: ServiceScope): string[] {
+  return literalLabels([
+    [ON_SERVICE, service.deploy?.labels],
+    [ON_CONTAINER, service.labels],
+    ...(service.volumes ?? []).map(
+      ({ source = '', target = '' }) =>
+        [onMount(target), stack.project.volumes?.[source]?.labels] as const,
+    ),
+  ]);
 }
 
 function extensionLabels({ service, report }: ServiceScope): {

@@ -32,6 +32,7 @@ export function stackChangeToApi({
   before,
   after,
   starts,
+  taken,
 }: StackChange): Api.StackChange {
   const state = starts ? [{ Path: STATE_FIELD, From: 'stopped', To: 'running' }] : [];
   return {
@@ -45,6 +46,11 @@ export function stackChangeToApi({
             ...state,
             ...fieldChanges(before, after, restarts),
             ...routeChanges(before, after),
+            ...(taken?.routes ?? []).map(({ route, holder }) => ({
+              Path: `${ROUTE_FIELD}[${route}].Service`,
+              From: holder,
+              To: name,
+            })),
             ...policyChanges(before, after),
           ],
         }

@@ -85,6 +85,7 @@ export function* deployRequestFromApi(
     prune: json.boolean('Prune'),
     rollbackOnFailure: json.boolean('RollbackOnFailure'),
     force: json.boolean('Force'),
+    ...(json.boolean('TakeRoutes') && { takesRoutes: true }),
   };
 }
 
@@ -120,6 +121,7 @@ function serviceFromApi(json: JsonReader): StackService {
   const converted = mapContainers(serviceSpecFromApi(spec), (_, sidecar) => ({
     pullOptions: pullOptionsOf(sidecar ? ofSidecars.get(sidecar) : json.string('RegistryAuth')),
   }));
+  const literal = json.strings('LiteralLabels');
   const hasReplicas =
     spec.object('Mode')?.object('Replicated')?.optionalCount('Replicas') !== undefined;
   return {
@@ -133,6 +135,7 @@ function serviceFromApi(json: JsonReader): StackService {
       restarts: dependency.boolean('Restart'),
     })),
     ...(json.boolean('OnDemand') && { isOnDemand: true }),
+    ...(literal.length > 0 && { literalLabels: { ids: literal } }),
     preStart: json.objects('PreStart').map((step) => containerSpecFromApi(step, 0)),
   };
 }

@@ -4,6 +4,8 @@ import { formatRoute } from '../../../common/routes/format.ts';
 import { routeName, type TlsMode } from '../../../common/routes/route.ts';
 import {
   certificateStatus,
+  claimOf,
+  claimsOfHost,
   entryListenersOf,
   entryStatus,
   hostTlsOf,
@@ -21,14 +23,21 @@ export function* listRoutes(
   tx: ReadTx,
   now: Date,
   isWanted: (route: ServiceRoute) => boolean = () => true,
+  withSuccessors = false,
 ): Steps<ApiRoute[]> {
   const entry = entryStatus(tx);
   const list: ApiRoute[] = [];
   for (const host of [...routedHosts(tx)].sort()) {
     const routes = routesOfHost(tx, host);
     const tls = hostTlsOf(routes);
-    for (const target of routes.filter(isWanted)) {
+    const holderOf = ({ route }: ServiceRoute) =>
+      routes.find((one) => one.route.path === route.path)?.service;
+    const successors = (withSuccessors ? claimsOfHost(tx, host) : []).filter(
+      (one) => claimOf(one).isTaking && holderOf(one)?.id !== one.service.id,
+    );
+    for (const target of [...routes, ...successors].filter(isWanted)) {
       const { route, service } = target;
+      const status = routeStatus(tx, target, now, entry);
       const mode = tlsModeOf(route, tls);
       list.push({
         Name: routeName(route),
@@ -41,13 +50,22 @@ export function* listRoutes(
         ServiceID: service.id,
         ServiceName: service.spec?.annotations?.name ?? '',
         Stack: owningStack('service', service) ?? '',
-        ...routeStatus(tx, target, now, entry),
+        ...(successors.includes(target) ? handoverStatus(status, holderOf(target)) : status),
       });
       yield;
     }
     yield;
   }
   return list;
+}
+
+function handoverStatus<T extends Pick<ApiRoute, 'State' | 'Message'>>(
+  status: T,
+  holder: ServiceRoute['service'] | undefined,
+): T {
+  const note = `service ${holder?.spec?.annotations?.name} serves it until the handover`;
+  if (status.State === 'serving') return { ...status, State: 'pending', Message: note };
+  return { ...status, Message: `${note}: ${status.Message}` };
 }
 
 export function* listCertificates(

@@ -47,7 +47,9 @@ export const httpRoutes: RouteGroup = (app, components) => {
     if (new Query(request).flag('loaded'))
       await awaitLoaded(requireManager(node), request, filters);
     const tx = await view();
-    const steps = listRoutes(tx, new Date(clock.now()), routeFilter(filters));
+    // A command that waits for its own routes must see those that it is still taking.
+    const isByOwner = ['service', 'stack'].some((key) => filters.values(key).length > 0);
+    const steps = listRoutes(tx, new Date(clock.now()), routeFilter(filters), isByOwner);
     let routes = await new TimeSlices(components, 'api: routes').run(steps);
     if (new Query(request).flag('nodes')) {
       const proxies = components.entryProxies?.(request) ?? localProxies(node);

@@ -4,10 +4,13 @@ import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { isIngressPort, portText } from '../../../common/net/published-ports.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
 import { containersIn } from '../../../common/task-containers.ts';
 import {
+  begunHandovers,
   containerOf,
   foreignWarnings,
+  handoverDetails,
   imageOf,
   isFrozen,
   keptRuleWarnings,
@@ -15,9 +18,10 @@ import {
   mapContainers,
   type ReadTx,
   registryOf,
-  serviceChanges,
   serviceWarnings,
   startAdvice,
+  supportsLevel,
+  updateDetail,
   withContainer,
   withKeptCredentials,
 } from '../../../manager/index.ts';
@@ -38,6 +42,7 @@ import { serviceToApi } from '../convert/service.ts';
 import { servicePlanToApi } from '../convert/service-plan.ts';
 import { checkPortCount, modeOf, modes, serviceSpecFromApi } from '../convert/service-spec.ts';
 import { runtimeOf } from '../convert/task-spec-to-api.ts';
+import { dockerRedeploy, isRedeploy } from '../docker-redeploy.ts';
 import { withoutShownOrder, withShownOrder } from '../docker-update-order.ts';
 import { generatedName } from '../generated-name.ts';
 import { requireManager } from '../guards.ts';
@@ -95,6 +100,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const { create, notes } = await readCreation(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).createService(create));
+    annotate(request, { Detail: handoverDetails(begunHandovers(undefined, service)).join(', ') });
     return reply.code(201).send({ ID: service.id, Warnings: answered(manager, service, notes) });
   });
 
@@ -102,7 +108,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const { update, current, notes } = await readUpdate(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).updateService(update));
-    annotate(request, { Detail: serviceChanges(current.spec, service.spec ?? update.spec) });
+    annotate(request, { Detail: updateDetail(current, service) });
     const kept = update.rollback ? keptRuleWarnings(current.previousSpec, service.spec) : [];
     return {
       Warnings: answered(manager, service, { ...notes, warnings: [...notes.warnings, ...kept] }),
@@ -175,7 +181,7 @@ async function readCreation(
     ...ownerWarnings(manager, spec),
     ...bodyWarnings('POST /services/create', json),
   ];
-  return { create: { spec: complete }, notes: { inUse, warnings } };
+  return { create: { spec: complete, ...takesRoutes(request) }, notes: { inUse, warnings } };
 }
 
 async function readUpdate(
@@ -191,7 +197,9 @@ async function readUpdate(
   const current = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
   checkPortCount(json, current.spec);
   const given = withoutShownOrder(request, serviceSpecFromApi(json), current.spec);
-  const spec = await resolve(node, manager, given);
+  const recordsLabels = manager.readLocal((tx) => supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL));
+  const redeploy = recordsLabels && !rollback ? dockerRedeploy(json, given, current) : undefined;
+  const spec = await resolve(node, manager, redeploy?.spec ?? given);
   const registryAuth = registryAuthHeader(request);
   const credentialsFrom = registryAuth
     ? undefined
@@ -221,6 +229,7 @@ async function readUpdate(
   const warnings = [
     ...ownerWarnings(manager, spec),
     ...bodyWarnings('POST /services/{id}/update', json),
+    ...(redeploy?.warnings ?? []),
   ];
   const update = {
     serviceId: current.id,
@@ -228,10 +237,15 @@ async function readUpdate(
     spec: complete,
     rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
     ...(query.flag('restoreAccess') && { restoresAccess: true }),
-    // A spec that was read has a runtime, which `docker stack deploy` does not send.
-    isRedeploy: !json.object('TaskTemplate')?.has('Runtime'),
+    isRedeploy: isRedeploy(json),
+    ...(redeploy && { literalLabels: { ids: redeploy.literal } }),
+    ...takesRoutes(request),
   };
   return { update, current, notes: { inUse, warnings } };
+}
+
+function takesRoutes(request: FastifyRequest): { takesRoutes?: true } {
+  return new Query(request).flag('takeRoutes') ? { takesRoutes: true } : {};
 }
 
 /** The header has the credentials for the registry of the main container. */

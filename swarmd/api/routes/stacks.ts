@@ -5,6 +5,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import {
   contentOf,
   findStack,
+  handoverDetails,
   sharedObjectWarnings,
   stackNames,
   stackVolumes,
@@ -20,6 +21,7 @@ import {
   deployedWorkloads,
   restoredWorkloads,
 } from '../access/unreported-volumes.ts';
+import { annotate } from '../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { stackChangeToApi, stackDataToApi, withNewSpecs } from '../convert/stack-changes.ts';
@@ -108,6 +110,8 @@ export const stackRoutes: RouteGroup = (app, components) => {
       deployedWorkloads(decoded),
     );
     const plan = await control.deployStack(decoded);
+    const taken = plan.changes.flatMap((change) => change.taken?.routes ?? []);
+    if (taken.length > 0) annotate(request, { Detail: handoverDetails(taken).join(', ') });
     if (!decoded.options?.dryRun) return planToApi(components, plan);
     const changes = withNewSpecs(plan.changes, decoded.model?.services ?? []);
     return planToApi(components, { ...plan, changes });

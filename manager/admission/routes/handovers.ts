@@ -1,0 +1,85 @@
+// Begins the handover of routes in a write, and keeps what it leaves behind from causing an outage.
+import { isDeepStrictEqual } from 'node:util';
+import { failedPrecondition } from '../../../common/errors.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
+import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
+import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
+import { changesTasks } from '../../model/dirty.ts';
+import {
+  claimsOf,
+  claimsOfRoute,
+  droppedTakenRoutes,
+  isAnswered,
+  isWaiting,
+  shadowsRoute,
+} from '../../model/routes/handovers.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { nameOf } from '../../model/specs.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { requireLevel } from '../feature-gate.ts';
+import { withRouting } from './derive.ts';
+
+/** Which of its new routes a write may take from other services. */
+export interface Taking {
+  readonly takes: (name: string) => boolean;
+  readonly awaitsDeploy: boolean;
+}
+
+export function requireHandovers(tx: ReadTx): void {
+  const level = ROUTE_LIFETIMES_FEATURE_LEVEL;
+  requireLevel(tx, { name: 'taking a route from another service', level, scope: 'managers' });
+}
+
+/** Marks the new routes that must wait for the service's tasks. `tx` still has the stored service. */
+export function withWaitingClaims(
+  tx: WriteTx,
+  service: Service,
+  { takes, awaitsDeploy }: Taking,
+  now: number,
+): Service {
+  if (!service.routeClaims) return service;
+  const known = new Set(routesOf(tx.get('service', service.id)?.spec).map(routeName));
+  const routes = new Map(routesOf(service.spec).map((route) => [routeName(route), route]));
+  const claims = claimsOf(service).map((claim): RouteClaim => {
+    const route = routes.get(claim.route);
+    if (!route || known.has(claim.route)) return claim;
+    const [holder] = claimsOfRoute(tx, route);
+    if (holder) {
+      if (!takes(claim.route)) return claim;
+      requireHandovers(tx);
+      const takenFrom = nameOf(holder.service.spec);
+      return { ...claim, isTaking: true, takenFrom, ...(awaitsDeploy && { awaitsDeploy }) };
+    }
+    const hasStandIn =
+      shadowsRoute(tx, route) &&
+      !isAnswered(tx, { route, service }, now) &&
+      supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+    return hasStandIn ? { ...claim, hasStandIn } : claim;
+  });
+  if (claims.some(isWaiting)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  return { ...service, routeClaims: { ...service.routeClaims, claims } };
+}
+
+/** The former holder no longer has the route, so nothing would serve it after such a rollback. */
+export function refuseDroppingTakenRoutes(service: Service, kept: ReadonlySet<string>): void {
+  const [dropped] = droppedTakenRoutes(service, kept);
+  if (!dropped) return;
+  const { route, holder } = dropped;
+  const name = nameOf(service.spec);
+  throw failedPrecondition(
+    `the rollback would leave route ${route} without a service: ${name} took it from service ${holder}`,
+    `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, run "swarmctl service update --route-rm ${route} ${name}".`,
+  );
+}
+
+/** Tasks keep the port of a route that was taken from their service, until something else replaces them. */
+export function withSparePorts(spec: ServiceSpec, stored: ServiceSpec | undefined): ServiceSpec {
+  const routed = stored?.endpoint?.routed;
+  const wanted = spec.endpoint?.routed;
+  if (!stored || !routed || isDeepStrictEqual(routed, wanted)) return spec;
+  const needed = withRouting(stored, routesOf(stored)).endpoint?.routed;
+  if (!isDeepStrictEqual(needed, wanted)) return spec;
+  const endpoint = { ...(spec.endpoint ?? EndpointSpec.fromPartial({})), routed };
+  return changesTasks(stored, { ...spec, endpoint }) ? spec : { ...spec, endpoint };
+}

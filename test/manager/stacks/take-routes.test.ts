@@ -1,0 +1,192 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { withStandIns } from '../../../manager/dispatcher/routes/stand-ins.ts';
+import { virtualHostOf } from '../../../manager/dispatcher/routes/virtual-host.ts';
+import { claimsOfHost, routesOf } from '../../../manager/model/routes/hosts.ts';
+import { nameOf } from '../../../manager/model/specs.ts';
+import { isRunnable, isRunning } from '../../../manager/model/tasks.ts';
+import { findStack, isUnderWay } from '../../../manager/stacks/revisions.ts';
+import { findByName } from '../../../manager/stacks/specs.ts';
+import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { RequestOrigin } from '../../../proto/gen/swarm/origin.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { stackChangeToApi } from '../../../swarmd/api/convert/stack-changes.ts';
+import { deployer } from '../stack-limits/fixture.ts';
+import { StackBench } from './bench.ts';
+import { type DeployInit, deployOf, service } from './models.ts';
+
+const X = 'x.test:80,tls=off';
+const TAKE = { takesRoutes: true };
+
+function web(stack: string, label: string, image = 'web', key = 'web') {
+  const labels = label ? { [ROUTES_LABEL]: label } : {};
+  const annotations = { name: `${stack}_${key}`, labels };
+  return service(key, { image, networks: [], spec: { annotations } });
+}
+
+/** Stack `old` serves `label`. `gaps` counts the commits after which a route of x.test had no running task. */
+async function start(t: TestContext, label = X) {
+  const bench = await StackBench.start(t, 1);
+  const { plane } = bench;
+  const { store, control } = plane;
+  const stored = (name: string) => store.view((tx) => findByName(tx, 'service', name)) as Service;
+  const tasksOf = (serviceId: string) =>
+    store
+      .view((tx) => tx.find('task', { serviceId }))
+      .filter((task) => isRunnable(task) && isRunning(task));
+  const table = () =>
+    store.view((tx) => {
+      const message = virtualHostOf(tx, 'x.test');
+      return message ? withStandIns(tx, message).routes : [];
+    });
+  const idle = async () => {
+    const end = plane.clock.now() + 30_000;
+    await bench.until(() => plane.clock.now() > end);
+  };
+  const settled = async (name: string) => {
+    await bench.until(() => !store.view((tx) => isUnderWay(findStack(tx, name))));
+    await idle();
+  };
+  const submit = (
+    name: string,
+    services: ReturnType<typeof web>[],
+    init: DeployInit = {},
+    origin?: RequestOrigin,
+  ) => {
+    const request = deployOf(services, { name, model: { networks: [] }, ...init });
+    return plane.during(control.deployStack(request, origin));
+  };
+  const deploy = async (...args: Parameters<typeof submit>) => {
+    const plan = await submit(...args);
+    await settled(args[0]);
+    return plan;
+  };
+  await deploy('old', [web('old', label, 'v1')]);
+  await deploy('old', [web('old', label)]);
+  const world = {
+    gaps: 0,
+    plane,
+    stored,
+    table,
+    idle,
+    submit,
+    deploy,
+    taskIds: (name: string) => tasksOf(stored(name).id).map(({ id }) => id),
+    served: () => table().map(({ route, serviceName }) => `${route?.path} ${serviceName}`),
+    claimants: () =>
+      store.view((tx) => claimsOfHost(tx, 'x.test')).map((one) => nameOf(one.service.spec)),
+    async rollBack(name: string, origin?: RequestOrigin) {
+      const plan = await plane.during(control.rollbackStack({ name }, origin));
+      await settled(name);
+      return plan;
+    },
+    async update(name: string, spec: ServiceSpec | 'rollback', more = {}) {
+      const { id: serviceId, meta, spec: current } = stored(name);
+      const change =
+        spec === 'rollback'
+          ? { spec: current, rollback: Rollback.PREVIOUS }
+          : { spec, rollback: Rollback.NONE };
+      await plane.during(
+        control.updateService({ serviceId, version: meta?.version, ...change, ...more }),
+      );
+      await idle();
+    },
+  };
+  store.subscribe(() => {
+    const isServed = table().every(({ serviceId }) => tasksOf(serviceId).length > 0);
+    if (!isServed || (label.startsWith('x') && table().length === 0)) world.gaps++;
+  });
+  return world;
+}
+
+test('a stack takes a route without a gap, and the former holder keeps its tasks', async (t) => {
+  const world = await start(t);
+  const tasks = world.taskIds('old_web');
+  await assert.rejects(world.submit('new', [web('new', X)]), {
+    message: /in use by service old_web/,
+    hint: /--take-routes/,
+  });
+  const plan = await world.deploy('new', [web('new', X)], TAKE);
+  assert.deepEqual(plan.changes.map(stackChangeToApi)[0]?.Fields?.at(-1), {
+    Path: 'Route[x.test].Service',
+    From: 'old_web',
+    To: 'new_web',
+  });
+  assert.deepEqual(world.claimants(), ['new_web']);
+  await assert.rejects(world.submit('old', [web('old', X)]), /new_web, which took it from old_web/);
+  await world.update('old_web', world.stored('old_web').spec as ServiceSpec);
+  assert.deepEqual((await world.deploy('old', [web('old', '')])).changes, []);
+  assert.deepEqual([world.taskIds('old_web'), world.gaps], [tasks, 0]);
+});
+
+test("the former holder's rollbacks succeed, and leave the route where it is", async (t) => {
+  const world = await start(t);
+  await world.deploy('new', [web('new', X)], TAKE);
+  await world.update('old_web', 'rollback');
+  const { warnings } = await world.rollBack('old', deployer('old'));
+  assert.match(warnings.join(), /route x.test stays with service new_web/);
+  assert.deepEqual(routesOf(world.stored('old_web').spec), []);
+  assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
+});
+
+test('the holder serves while any service of the new stack fails', async (t) => {
+  const world = await start(t);
+  const broken = [web('new', X), web('new', '', 'crash', 'worker')];
+  await world.deploy('new', broken, TAKE);
+  assert.deepEqual(world.served(), ['/ old_web']);
+  await world.deploy('new', [web('new', X)], { prune: true });
+  assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
+});
+
+test('a rollback of the successor is refused until the route is handed back', async (t) => {
+  const world = await start(t);
+  await world.deploy('new', [web('new', '')]);
+  await world.deploy('new', [web('new', X)], TAKE);
+  const refusal =
+    /would leave route x.test without a service: new_web took it from service old_web/;
+  await assert.rejects(world.rollBack('new'), refusal);
+  await assert.rejects(world.update('new_web', 'rollback'), refusal);
+  const spec = world.stored('old_web').spec as ServiceSpec;
+  const labels = { ...spec.annotations?.labels, [ROUTES_LABEL]: X };
+  await world.update('old_web', { ...spec, annotations: { ...spec.annotations!, labels } }, TAKE);
+  await world.rollBack('new');
+  assert.deepEqual([world.claimants(), world.gaps], [['old_web'], 0]);
+});
+
+test('a deployer needs both stacks, and no domain grant', async (t) => {
+  const world = await start(t);
+  const take = (origin: RequestOrigin) => world.deploy('new', [web('new', X)], TAKE, origin);
+  await assert.rejects(take(deployer('new')), /host x.test belongs to stack old/);
+  await take(deployer('new', 'old'));
+  assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
+});
+
+test('a route passes from a service that stays in the stack, and back with a rollback', async (t) => {
+  const world = await start(t);
+  await world.deploy('old', [web('old', X, 'web', 'next')], TAKE);
+  assert.deepEqual(world.claimants(), ['old_next']);
+  await world.rollBack('old');
+  assert.deepEqual([world.claimants(), world.gaps], [['old_web'], 0]);
+});
+
+test('a shorter prefix serves a new route until it is ready, to the clients that both admit', async (t) => {
+  const world = await start(t, `${X},allow=10.0.0.0/8,allow=192.0.2.0/24`);
+  const api = 'x.test/api:80,tls=off,allow=10.1.0.0/16,allow=198.51.100.0/24';
+  await world.submit('new', [web('new', api)]);
+  await world.plane.clock.until(() => world.table().length === 2, 10_000, 10);
+  assert.deepEqual(world.served(), ['/ old_web', '/api old_web']);
+  assert.deepEqual(world.table()[1]?.route?.allow, ['10.1.0.0/16']);
+  await world.idle();
+  assert.deepEqual([world.served(), world.gaps], [['/ old_web', '/api new_web'], 0]);
+});
+
+test('all routes of a wildcard serve a new host until it is ready', async (t) => {
+  const world = await start(t, '*.test:80,tls=off *.test/docs:80,tls=off,strip-prefix');
+  await world.submit('new', [web('new', X)]);
+  await world.plane.clock.until(() => world.table().length > 0, 10_000, 10);
+  assert.deepEqual(world.served(), ['/ old_web', '/docs old_web']);
+  await world.idle();
+  assert.deepEqual([world.served(), world.gaps], [['/ new_web'], 0]);
+});
