@@ -16,7 +16,7 @@ import { ROUTES_LABEL } from '../../common/routes/route.ts';
 import { truncatedList } from '../../common/text.ts';
 import { containerOf, withContainer } from '../../manager/index.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
-import { type Mount, Mount_VolumeOptions, type ServiceSpec } from '../../proto/gen/swarm/specs.ts';
+import { type Mount, type ServiceSpec, VolumeOptions } from '../../proto/gen/swarm/specs.ts';
 
 type Labels = Readonly<Record<string, string>>;
 type Keep = (place: LabelPlace, sent: Labels | undefined, stored: Labels | undefined) => Labels;
@@ -98,7 +98,7 @@ function withMountLabels(mount: Mount, stored: readonly Mount[], keep: Keep): Mo
   const old =
     same.find(({ target }) => target === mount.target) ?? (mount.source ? same[0] : undefined);
   if (!old?.volumeOptions) return mount;
-  const options = mount.volumeOptions ?? Mount_VolumeOptions.fromPartial({});
+  const options = mount.volumeOptions ?? VolumeOptions.fromPartial({});
   const labels = keep(onMount(old.target), options.labels, old.volumeOptions.labels);
   return Object.keys(labels).length > 0
     ? { ...mount, volumeOptions: { ...options, labels } }

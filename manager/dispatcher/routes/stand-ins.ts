@@ -58,7 +58,9 @@ function standInOf(
 }
 
 function stripsPrefix({ route, versions }: HostRoute): boolean {
-  return Boolean(route?.stripPrefix || versions?.earlier.some(({ target }) => target?.strippedPrefix));
+  return Boolean(
+    route?.stripPrefix || versions?.earlier.some(({ target }) => target?.strippedPrefix),
+  );
 }
 
 function isOpen(entry: HostRoute | undefined): boolean {
