@@ -105,6 +105,7 @@ export type FindingKind =
   | 'no-entry-node'
   | 'certificate-pending'
   | 'certificate-failed'
+  | 'certificate-chain'
   | 'certificate-expiring'
   | 'certificate-expired'
   | 'no-route'

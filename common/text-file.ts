@@ -52,6 +52,12 @@ export function decodeText(bytes: Buffer, { comment }: TextFormat = {}): string 
   return text;
 }
 
+/** Like `decodeText`, for a format whose parser refuses the characters that matter. */
+export function decodeLossy(bytes: Buffer): string {
+  const order = utf16Order(bytes);
+  return order ? decodeUtf16(bytes, order) : bytes.toString('utf8');
+}
+
 /** Without a BOM, the NUL half of a leading ASCII character gives UTF-16 away. */
 function utf16Order([first, second]: Buffer): 'LE' | 'BE' | undefined {
   if ((first === 0xff && second === 0xfe) || (first && second === 0)) return 'LE';

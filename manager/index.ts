@@ -156,10 +156,10 @@ export { certificateStatus } from './model/routes/certificate-status.ts';
 export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
 export { entryStatus } from './model/routes/entry-status.ts';
 export { begunHandovers, handoverDetails } from './model/routes/handovers.ts';
+export { hostSourceOf } from './model/routes/host-certificate.ts';
 export {
   claimOf,
   claimsOfHost,
-  hostTlsOf,
   routedHosts,
   routesOf,
   routesOfHost,

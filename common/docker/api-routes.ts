@@ -21,6 +21,8 @@ export interface ApiRoute {
   readonly Message: string;
   /** It is `failing` only by the responses that clients have been getting. */
   readonly RequestsFail?: boolean;
+  /** It is `serving` with a certificate from the host's previous source: the state of the next one. */
+  readonly NextCertificate?: 'pending' | 'failing';
   /** Only with `?nodes=1`, which queries the entry nodes. `State` then reflects their answers. */
   readonly Nodes?: readonly ApiRouteNode[];
 }
@@ -111,6 +113,17 @@ export interface ApiCertificate {
   /** `failing` may still have a valid certificate, whose renewal fails. */
   readonly State: 'valid' | 'pending' | 'failing' | 'expiring' | 'expired';
   readonly Message: string;
+  /** Set while the served certificate, which the fields below describe, is not from `Source`. */
+  readonly ServedSource?: string;
+  /** The source is that of a route that has gone. */
+  readonly IsKept?: boolean;
+  /** Why clients refuse, or may refuse, the chain of a secret. */
+  readonly Flaw?:
+    | 'not-for-servers'
+    | 'issuer-not-ca'
+    | 'missing-intermediate'
+    | 'unknown-issuer'
+    | 'no-alt-name';
   readonly Serial?: string;
   readonly NotBefore?: string;
   readonly NotAfter?: string;

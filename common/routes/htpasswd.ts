@@ -18,6 +18,7 @@ const HASHES = [
   /^\$6\$(rounds=[1-9]\d{3,8}\$)?[./A-Za-z\d]{1,16}\$[./A-Za-z\d]{86}$/,
   /^\$y\$j9T\$[./A-Za-z\d]{1,86}\$[./A-Za-z\d]{43}$/,
 ];
+const ONE_ENCODING = 'Save the whole file as UTF-8.';
 const REMEDY = 'Create each line with "htpasswd -nB USER", or its hash with "openssl passwd -6".';
 
 /** Skips empty lines and comments. Throws SWM_INVALID_ARGUMENT. */
@@ -49,6 +50,8 @@ export function hashCostMs(hash: string): number {
 
 function parseLine(line: string, where: string): HtpasswdEntry {
   const [user, hash] = line.split(':');
+  if (`${user}${hash}`.includes('\0'))
+    throw invalid(`${where} has NUL bytes, as if it were in another encoding`, ONE_ENCODING);
   if (!user || !hash) throw invalid(`${where} is not USER:HASH`, REMEDY);
   checkLimit(ROUTE_LIMITS.user, where, user.length);
   if (!USER.test(user))

@@ -6,6 +6,7 @@ import { invalid } from '../errors.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { ROUTE_LIMITS } from '../limits/routes.ts';
 import { elide } from '../text.ts';
+import { isIssuedBy } from './chain.ts';
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^-]*)(-----END \1-----)?/g;
 const ENCRYPTED = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: *4,ENCRYPTED/;
@@ -15,13 +16,16 @@ const ONE_FILE = 'Put the chain and its key in one PEM file: cat fullchain.pem p
 const STRONG_KEY = `Use RSA with at least ${RSA_BITS_MIN} bits, or ECDSA with P-256 or P-384.`;
 
 /** The key and its chain, leaf first, without unrelated certificates. Throws SWM_INVALID_ARGUMENT. */
-export function readKeyPair(pem: string): KeyPair {
-  checkLimit(ROUTE_LIMITS.pemBytes, 'PEM', Buffer.byteLength(pem));
-  const certificates = readCertificates(pem);
+export function readKeyPair(file: string): KeyPair {
+  checkLimit(ROUTE_LIMITS.pemBytes, 'PEM', Buffer.byteLength(file));
+  refuseOtherFormats(file);
+  // PEM is ASCII, so this decodes UTF-16, even if only some of the concatenated files use it.
+  const pem = file.replaceAll('\0', '');
+  const certificates = readCertificates(pem).sort(
+    (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
+  );
   const key = readKey(pem);
-  const [leaf] = certificates
-    .filter((certificate) => certificate.checkPrivateKey(key))
-    .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+  const [leaf] = certificates.filter((certificate) => certificate.checkPrivateKey(key));
   if (!leaf) {
     const hint = 'Use the key that the certificate was issued for.';
     throw invalid('the private key does not match the certificate', hint);
@@ -34,22 +38,53 @@ export function readKeyPair(pem: string): KeyPair {
   return pair;
 }
 
+export function coversHost(leaf: X509Certificate, host: string): boolean {
+  const options = { wildcards: !host.startsWith('*'), partialWildcards: false };
+  return leaf.checkHost(host, options) !== undefined;
+}
+
 /** Throws SWM_INVALID_ARGUMENT unless clients of `host`, which may be a wildcard, accept `leaf` at `now`. */
 export function checkCertificate(leaf: X509Certificate, host: string, now: number): void {
-  if (!leaf.checkHost(host, { wildcards: !host.startsWith('*'), partialWildcards: false })) {
+  if (!coversHost(leaf, host)) {
     const names = leaf.subjectAltName?.replaceAll('DNS:', '') ?? leaf.subject ?? 'no name';
     throw invalid(
       `the certificate is for ${elide(names.replaceAll('\n', ', '), 200)}, not for ${host}`,
       'Use a certificate that names the host. A wildcard stands for exactly one label.',
     );
   }
-  const [from, to] = [new Date(leaf.validFrom), new Date(leaf.validTo)];
+  checkValidity(leaf, 'certificate', now);
+}
+
+/** Throws SWM_INVALID_ARGUMENT. */
+export function checkValidity(
+  { validFrom, validTo }: X509Certificate,
+  subject: string,
+  now: number,
+): void {
+  const [from, to] = [new Date(validFrom), new Date(validTo)];
   if (now > to.getTime())
-    throw invalid(`the certificate expired on ${to.toISOString()}`, 'Use a renewed certificate.');
+    throw invalid(`the ${subject} expired on ${to.toISOString()}`, `Use a renewed ${subject}.`);
   if (now < from.getTime()) {
     const hint = "Wait until then, or correct the managers' clocks.";
-    throw invalid(`the certificate is not valid before ${from.toISOString()}`, hint);
+    throw invalid(`the ${subject} is not valid before ${from.toISOString()}`, hint);
   }
+}
+
+function refuseOtherFormats(file: string): void {
+  if (file.includes('BEGIN CERTIFICATE')) return;
+  const refuse = (format: string, command: string): never => {
+    throw invalid(`the file is ${format}`, `Convert it with "openssl ${command}". ${ONE_FILE}`);
+  };
+  if (file.includes('BEGIN PKCS7'))
+    refuse('a PKCS #7 bundle (.p7b)', 'pkcs7 -print_certs -in FILE');
+  // An ASN.1 sequence, whose length is not valid UTF-8. That of PKCS #12 starts with version 3.
+  if (!file.startsWith('0\uFFFD')) return;
+  if (file.slice(0, 8).includes('\x02\x01\x03'))
+    throw invalid(
+      'the file is a PKCS #12 archive (.pfx, .p12), not PEM',
+      'Convert it with "openssl pkcs12 -nodes -in FILE".',
+    );
+  refuse('binary DER, not PEM', 'x509 -inform der -in FILE');
 }
 
 /** The blocks whose label ends with `type`, without the white space that editors add. */
@@ -102,7 +137,7 @@ function refuseWeakKey({ asymmetricKeyType: type, asymmetricKeyDetails }: KeyObj
 function chainOf(leaf: X509Certificate, all: readonly X509Certificate[]): X509Certificate[] {
   const chain = new Set([leaf]);
   for (const certificate of chain) {
-    for (const issuer of all) if (certificate.checkIssued(issuer)) chain.add(issuer);
+    for (const issuer of all) if (isIssuedBy(certificate, issuer)) chain.add(issuer);
   }
   return [...chain];
 }

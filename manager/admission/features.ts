@@ -167,6 +167,13 @@ export const FEATURES: readonly Feature[] = [
     ({ spec }) => Boolean(spec?.listeners?.overridePublishedPorts),
   ),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'certificate', 'a certificate of a route', () => true),
+  feature(
+    ROUTE_LIFETIMES_FEATURE_LEVEL,
+    'managers',
+    'certificate',
+    'a certificate that its host keeps',
+    ({ owners }) => owners.length > 0,
+  ),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
   feature(

@@ -1,6 +1,9 @@
 import { Mutex } from '../../common/async/semaphore.ts';
-import type { HostCertificate } from '../../proto/gen/swarm/routes.ts';
+import { levelOf } from '../../common/feature-level.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, wildcardOf } from '../../common/routes/route.ts';
+import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
+import { mayLead, raiseRequiredLevel } from '../model/cluster-level.ts';
 import {
   acmeBlocker,
   certificateSourceOf,
@@ -11,10 +14,12 @@ import {
   timeOf,
 } from '../model/routes/certificate-schedule.ts';
 import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
-import type { ReadTx, StoreChange } from '../store/types.ts';
+import { sourceOfSecret } from '../model/routes/secret-certificate.ts';
+import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
 import type { AcmeIssuer } from './acme/issuer.ts';
+import { recordChange, recordLifetimeMs } from './host-record.ts';
 import { issueInternal } from './internal-ca.ts';
-import { isLeavingAcme } from './planned-source.ts';
+import { isChangingSource } from './planned-source.ts';
 import type { AcmeNetwork, IssuerComponents, Pki } from './ports.ts';
 import { patchCertificate } from './records.ts';
 import { x509Pki } from './x509-pki.ts';
@@ -30,7 +35,7 @@ export interface CertificatePorts {
   readonly loadAcme?: (() => Promise<{ AcmeIssuer: typeof AcmeIssuer }>) | undefined;
 }
 
-/** Obtains and renews the certificates of the hosts with `tls=acme` or `tls=internal`. */
+/** Reconciles each host's record with its routes, and obtains the certificates of `tls=acme` and `tls=internal`. */
 export class CertificateController implements Controller {
   readonly name = 'certificates';
   readonly #components: IssuerComponents & CertificatePorts;
@@ -38,6 +43,7 @@ export class CertificateController implements Controller {
   readonly #signatures = new Mutex();
   /** The inputs of each running attempt, by host. */
   readonly #running = new Map<string, string>();
+  readonly #issuing = new Set<string>();
   #acme: AcmeIssuer | undefined;
 
   constructor(components: Omit<IssuerComponents, 'pki'> & CertificatePorts) {
@@ -49,14 +55,22 @@ export class CertificateController implements Controller {
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {
-    return keysFor(
-      'certificate',
-      change.kind === 'routeConfig' ? routedHosts(tx) : changedHosts(change),
-    );
+    if (change.kind === 'secret' && change.type !== 'remove') {
+      const source = sourceOfSecret(change.object);
+      const users = [...tx.all('certificate')].filter(({ issued }) => issued?.source === source);
+      return keysFor('certificate', users);
+    }
+    const affectsAll = change.kind === 'routeConfig' || mayRaiseLevel(change);
+    return keysFor('certificate', affectsAll ? routedHosts(tx) : changedHosts(change));
   }
 
   isSuperseded({ id }: Key): boolean {
-    return this.#running.get(id) !== this.#inputsOf(id);
+    const { store, clock } = this.#components;
+    if (this.#running.get(id) !== this.#inputsOf(id)) return true;
+    // An order takes minutes at worst, and resumes after the record is written.
+    return (
+      this.#issuing.has(id) && store.view((tx) => recordChange(tx, id, clock.now())) !== undefined
+    );
   }
 
   async reconcile({ id: host }: Key, attempt: Attempt): Promise<void> {
@@ -64,13 +78,18 @@ export class CertificateController implements Controller {
     this.#running.set(host, this.#inputsOf(host));
     try {
       const source = store.view((tx) => certificateSourceOf(tx, host));
-      const record = store.view((tx) => tx.get('certificate', host));
-      const fields = record && retentionChange(record, source, clock.now());
       if (!source) this.#acme?.forget(host);
       // Every write of the record enqueues the host again.
-      if (fields) await store.update((tx) => patchCertificate(tx, host, fields));
-      else if (source) await this.#maintain(host, source, attempt);
+      if (store.view((tx) => recordChange(tx, host, clock.now()))) {
+        const hosts = [...store.view((tx) => heirsOf(tx, host)), host];
+        return await store.batch(hosts, (tx, name) => writeRecord(tx, name, clock.now()));
+      }
+      const lifetimeMs = store.view((tx) => recordLifetimeMs(tx, host, clock.now()));
+      if (lifetimeMs < Infinity) attempt.wakeIn(Math.min(lifetimeMs, HOUR_MS));
+      this.#issuing.add(host);
+      if (source) await this.#maintain(host, source, attempt);
     } finally {
+      this.#issuing.delete(host);
       this.#running.delete(host);
     }
   }
@@ -81,12 +100,13 @@ export class CertificateController implements Controller {
     if (!isInternal && store.view((tx) => acmeBlocker(tx, host))) return;
     const waitMs =
       store.view((tx) => nextAttemptTime(tx, source, tx.get('certificate', host))) - clock.now();
-    if (!isInternal && waitMs <= 0 && store.view((tx) => isLeavingAcme(tx, host)))
+    const issued = store.view((tx) => tx.get('certificate', host)?.issued);
+    const isHarmless = isInternal && (issued?.source ?? source) === source;
+    if (!isHarmless && waitMs <= 0 && store.view((tx) => isChangingSource(tx, host)))
       return attempt.wakeIn(ROLLOUT_POLL_MS);
     // Timers are monotonic, and miss a suspend or a step of the wall clock.
     attempt.wakeIn(Math.min(waitMs, HOUR_MS));
     if (isInternal) {
-      const issued = store.view((tx) => tx.get('certificate', host)?.issued);
       // A leader whose clock was ahead has issued a certificate that is not valid yet.
       if (waitMs <= 0 || timeOf(issued?.notBefore) > clock.now())
         await this.#signatures.run(() => issueInternal(this.#components, host, attempt.signal));
@@ -111,18 +131,25 @@ export class CertificateController implements Controller {
   }
 }
 
-/** Marks a record as unused, or takes a retained certificate back into use. */
-function retentionChange(
-  { issued, previous, unusedSince }: HostCertificate,
-  source: string | undefined,
-  now: number,
-): Partial<HostCertificate> | undefined {
-  if (!source) return unusedSince ? undefined : { unusedSince: new Date(now) };
-  if (unusedSince)
-    return {
-      unusedSince: undefined,
-      ...(timeOf(issued?.notAfter) <= now && { issued: undefined }),
-    };
-  if (previous?.source !== source || timeOf(previous.notAfter) <= now) return undefined;
-  return { issued: previous, previous: issued, renewalRequested: false };
+function writeRecord(tx: WriteTx, host: string, now: number): void {
+  const fields = recordChange(tx, host, now);
+  if (!fields) return;
+  if (fields.owners?.length) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  patchCertificate(tx, host, fields);
+}
+
+/** The hosts that may replace a removed wildcard, and must read its record before it is released. */
+function heirsOf(tx: ReadTx, host: string): string[] {
+  if (!host.startsWith('*') || tx.find('service', { routeHost: host }).length > 0) return [];
+  return [...routedHosts(tx)].filter((other) => wildcardOf(other) === host);
+}
+
+/** The last older manager may have been upgraded, demoted or removed. */
+function mayRaiseLevel(change: StoreChange): boolean {
+  if (change.kind !== 'node' || change.type === 'create') return false;
+  const isOld = (node: Node): boolean =>
+    mayLead(node) && (levelOf(node.description) ?? Infinity) < ROUTE_LIFETIMES_FEATURE_LEVEL;
+  return change.type === 'remove'
+    ? isOld(change.object)
+    : isOld(change.old) && !isOld(change.object);
 }

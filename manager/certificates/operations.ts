@@ -18,7 +18,8 @@ import {
   rejectionLimitEnd,
   retryAfterOf,
 } from '../model/routes/certificate-schedule.ts';
-import { hostTlsOf, routesOfHost } from '../model/routes/hosts.ts';
+import { hostSourceOf, servedCertificate } from '../model/routes/host-certificate.ts';
+import { routesOfHost } from '../model/routes/hosts.ts';
 import type { ReadTx } from '../store/types.ts';
 import { internalCa } from './internal-ca.ts';
 import { patchCertificate } from './records.ts';
@@ -92,8 +93,13 @@ function notRenewable(tx: ReadTx, host: string): SwarmError {
     return new SwarmError('SWM_NOT_FOUND', `no route has the host ${host}`, {
       hint: 'List the hosts with `swarmctl cert ls`.',
     });
-  const { cert } = hostTlsOf(routes);
-  if (!cert) return failedPrecondition(`${host} has no certificate: its routes have tls=off`);
+  const { cert, isKept } = hostSourceOf(tx, host, routes);
+  if (isKept)
+    return failedPrecondition(
+      `${host} keeps the certificate of secret ${servedCertificate(tx, host)?.secret?.name}, which no route names`,
+      `Add cert=SECRET or tls=acme to a route of ${host}.`,
+    );
+  if (!cert) return failedPrecondition(`${host} gets no certificate: its routes have tls=off`);
   return failedPrecondition(
     `the certificate of ${host} comes from secret ${cert.name}`,
     'Rotate the secret to replace it.',

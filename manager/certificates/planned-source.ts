@@ -1,13 +1,16 @@
+import { hostSourceOf, namesSource } from '../model/routes/host-certificate.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { contentOf, findStack, isUnderWay } from '../stacks/revisions.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 
 /**
- * Whether a rollout is about to give the host another source than ACME. Its services are written one by
- * one, and an order in between would publish the name in Certificate Transparency logs.
+ * Whether a rollout is about to give the host another source. Its services are written one by one. In
+ * between, an order would publish the name in Certificate Transparency logs, and a certificate from
+ * the default source would displace the one that clients trust.
  */
-export function isLeavingAcme(tx: ReadTx, host: string): boolean {
+export function isChangingSource(tx: ReadTx, host: string): boolean {
+  const { mode } = hostSourceOf(tx, host);
   const services = tx.find('service', { routeHost: host });
   return [...new Set(services.flatMap((service) => stackOf('service', service) ?? []))]
     .map((name) => findStack(tx, name))
@@ -15,7 +18,7 @@ export function isLeavingAcme(tx: ReadTx, host: string): boolean {
     .flatMap((stack) => contentOf(tx, stack?.revisions.at(-1)).entries)
     .some(({ service }) =>
       routesOf(service?.spec).some(
-        (route) => route.host === host && ['internal', 'secret'].includes(route.tls),
+        (route) => route.host === host && namesSource(route) && route.tls !== mode,
       ),
     );
 }

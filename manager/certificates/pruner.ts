@@ -50,7 +50,7 @@ export class CertificatePruner implements Controller {
     );
     const kept = new Set(
       unused
-        .filter((record) => leftMs(record) > 0)
+        .filter((record) => leftMs(record) > 0 && (record.issued || hasAcmeState(record)))
         .sort(
           (a, b) =>
             Number(hasAcmeState(b)) - Number(hasAcmeState(a)) ||
@@ -61,7 +61,8 @@ export class CertificatePruner implements Controller {
     await store.batch(
       unused.filter((record) => !kept.has(record)),
       (tx, { id }) => {
-        if (tx.get('certificate', id) && !certificateSourceOf(tx, id)) tx.remove('certificate', id);
+        if (tx.get('certificate', id)?.unusedSince && !certificateSourceOf(tx, id))
+          tx.remove('certificate', id);
       },
     );
     if (store.view((tx) => tx.serviceTotals().routes) === 0) return;
@@ -71,5 +72,7 @@ export class CertificatePruner implements Controller {
 
 /** Such a record protects rate limits, whereas an internal certificate is free to replace. */
 function hasAcmeState({ issued, previous, failure, order }: HostCertificate): boolean {
-  return issued?.source !== INTERNAL_SOURCE || Boolean(previous ?? failure ?? order);
+  return (
+    (issued?.source ?? INTERNAL_SOURCE) !== INTERNAL_SOURCE || Boolean(previous ?? failure ?? order)
+  );
 }

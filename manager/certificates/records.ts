@@ -1,9 +1,23 @@
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { HostCertificate, type IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
-import { INTERNAL_SOURCE } from '../model/routes/certificate-schedule.ts';
+import { certificateSourceOf, INTERNAL_SOURCE } from '../model/routes/certificate-schedule.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { IssuerComponents, Leaf } from './ports.ts';
 import { defaultRenewalTime, isEarlyRenewal } from './renewal.ts';
+
+export type Certificates = Pick<HostCertificate, 'issued' | 'previous'>;
+
+/** Keeps one certificate of another CA for a rollback. An internal one is free to issue again. */
+export function replaced(
+  { issued, previous }: Certificates,
+  next: IssuedCertificate,
+): Certificates {
+  const others = [issued, previous].filter(
+    (other) => other && !other.secret && other.source !== next.source,
+  );
+  const acme = others.find((other) => other?.source !== INTERNAL_SOURCE);
+  return { issued: next, previous: acme ?? others[0] };
+}
 
 export function patchCertificate(
   tx: WriteTx,
@@ -26,9 +40,10 @@ export async function storeLeaf(
   const issued: IssuedCertificate = { ...leaf, source, obtainedAt, renewAt };
   await store.update((tx) => {
     const record = tx.get('certificate', host);
+    // The source may have changed while this write was queued.
+    const isSuperseded = record?.issued && certificateSourceOf(tx, host) !== source;
     patchCertificate(tx, host, {
-      issued,
-      previous: record?.issued?.source === source ? record.previous : record?.issued,
+      ...(isSuperseded ? { previous: issued } : replaced(record ?? {}, issued)),
       renewalRequested: false,
       // A detour over tls=internal must not reset the backoff.
       ...(source !== INTERNAL_SOURCE && {

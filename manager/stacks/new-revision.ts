@@ -47,7 +47,7 @@ import {
   serviceOf,
   splitContent,
 } from './revisions.ts';
-import { checkHosts, retainsRoutes, stackAcmeWarnings } from './routes.ts';
+import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
 import { findByName } from './specs.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 
@@ -217,7 +217,7 @@ function* rehearsal(
   yield* checkHosts(planning.tx, tx, rollout.stack);
   if (!isRollback) yield* checkPolicies(planning.tx, tx, rollout.stack);
   // Only now, because a route may follow the certificate source of a service that is written later.
-  warnings.push(...(yield* stackAcmeWarnings(tx, rollout.stack)));
+  warnings.push(...(yield* stackCertificateWarnings(tx, rollout.stack)));
   const dataPlan = yield* planData(planning, tx);
   return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
 }

@@ -51,7 +51,7 @@ import {
   serviceOf,
   stackState,
 } from './revisions.ts';
-import { stackAcmeWarnings } from './routes.ts';
+import { stackCertificateWarnings } from './routes.ts';
 import { findByName } from './specs.ts';
 import { checkedModel } from './validate.ts';
 
@@ -96,7 +96,7 @@ export function deployStack(
       stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
     const { data, warnings } = await slices.run(planData(planning, planning.tx));
-    const acme = await slices.run(stackAcmeWarnings(planning.tx, name));
+    const acme = await slices.run(stackCertificateWarnings(planning.tx, name));
     return { ...unchanged(stack), data, warnings: [...plan.warnings, ...acme, ...warnings] };
   });
 }

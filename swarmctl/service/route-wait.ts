@@ -67,6 +67,10 @@ function reportProblems(context: Context, routes: readonly ApiRoute[], wait: Rou
   const failed = unserved.filter((route) => wait.isRequired(route) && !route.RequestsFail);
   for (const problem of problemsOf(unserved.filter((route) => !failed.includes(route))))
     context.err.write(`WARNING: ${problem}\n`);
+  const bridged = routes.filter(
+    ({ State, NextCertificate }) => State === 'serving' && NextCertificate,
+  );
+  for (const problem of problemsOf(bridged)) context.err.write(`WARNING: ${problem}\n`);
   if (!failed[0]) return;
   const step = failed.some(({ State }) => State === 'failing') ? 'Fix the cause' : 'Wait';
   const remedy = `${wait.outcome} ${step}, then check with "swarmctl why ${failed[0].Host}".`;
@@ -81,10 +85,16 @@ async function settledRoutes(context: Context, wait: RouteWait): Promise<readonl
     const { value: routes = [] } = await answers.next();
     const elapsedMs = performance.now() - began;
     const awaited = routes.find((route) => {
+      if (
+        route.NextCertificate === 'pending' &&
+        wait.isRequired(route) &&
+        elapsedMs < PENDING_TIMEOUT_MS
+      )
+        return true;
       const isExpected = route.State === 'pending' && wait.isRequired(route);
       return isUnserved(route, wait) && elapsedMs < (isExpected ? PENDING_TIMEOUT_MS : GRACE_MS);
     });
-    screen.show(awaited?.State === 'pending' ? problemsOf([awaited]) : []);
+    screen.show(awaited && awaited.State !== 'failing' ? problemsOf([awaited]) : []);
     if (!awaited) return routes;
   }
 }

@@ -1,7 +1,12 @@
 // The files that users store as the secrets of routes.
 import 'reflect-metadata';
 import { KeyObject, webcrypto } from 'node:crypto';
-import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
+import {
+  BasicConstraintsExtension,
+  type Extension,
+  SubjectAlternativeNameExtension,
+  X509CertificateGenerator,
+} from '@peculiar/x509';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256' };
 
@@ -20,6 +25,8 @@ interface Options {
   readonly from?: number;
   readonly to?: number;
   readonly hash?: string;
+  readonly isCa?: boolean;
+  readonly extensions?: readonly Extension[];
 }
 
 /** By default self-signed, and valid on both virtual and real clocks. */
@@ -35,7 +42,11 @@ export async function issue(name: string, options: Options = {}): Promise<Issued
       publicKey: keys.publicKey,
       signingKey: (issuer?.keys ?? keys).privateKey,
       signingAlgorithm: { ...ALGORITHM, hash },
-      extensions: [new SubjectAlternativeNameExtension([{ type: 'dns', value: name }])],
+      extensions: [
+        new SubjectAlternativeNameExtension([{ type: 'dns', value: name }]),
+        ...(options.isCa ? [new BasicConstraintsExtension(true)] : []),
+        ...(options.extensions ?? []),
+      ],
     },
     webcrypto,
   );

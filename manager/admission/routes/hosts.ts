@@ -3,7 +3,8 @@ import { invalid, SwarmError } from '../../../common/errors.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { versionIn } from '../../model/file-versions.ts';
-import { hostTlsOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { hostSourceOf } from '../../model/routes/host-certificate.ts';
+import type { ServiceRoute } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { amountOver, type Violations, violation } from '../violations.ts';
@@ -23,7 +24,7 @@ export function* hostViolations(
     sizes.reduce((sum, size) => sum + size, 0),
   );
   yield* sourceViolations(tx, host, routes);
-  if (host.startsWith('*') && hostTlsOf(routes).mode === 'acme') {
+  if (host.startsWith('*') && hostSourceOf(tx, host, routes).mode === 'acme') {
     const message = `the wildcard host ${host} cannot use tls=acme: HTTP-01 validates only exact names`;
     yield violation(invalid(message, 'Add cert=SECRET, tls=internal or tls=off to the route.'));
   }

@@ -1,11 +1,27 @@
 // Validates the content of the secrets that routes use. Each function throws SWM_INVALID_ARGUMENT.
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { invalid } from '../../../common/errors.ts';
+import {
+  type Chain,
+  certificatesOf,
+  FLAWS,
+  type Flaw,
+  flawOf,
+  intermediateOf,
+  parseChain,
+} from '../../../common/routes/chain.ts';
 import { parseHtpasswd } from '../../../common/routes/htpasswd.ts';
-import { checkCertificate, readKeyPair } from '../../../common/routes/pem.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
+import { checkCertificate, checkValidity, readKeyPair } from '../../../common/routes/pem.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  type Route,
+  routeName,
+} from '../../../common/routes/route.ts';
+import { decodeLossy } from '../../../common/text-file.ts';
 import type { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { supportsLevel } from '../../model/cluster-level.ts';
 import { storedVersions, versionIn } from '../../model/file-versions.ts';
+import { servedCertificate } from '../../model/routes/host-certificate.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -14,8 +30,16 @@ import { about } from '../about.ts';
 const USES = ['cert', 'basicAuth'] as const;
 type Use = (typeof USES)[number];
 
+interface ParsedChain {
+  readonly chain: Chain;
+  readonly intermediate: X509Certificate | undefined;
+  readonly flaw: Flaw | undefined;
+  /** Served chains that do not contain the leaf's issuer as an intermediate. */
+  readonly compared: Set<string>;
+}
+
 /** Parsing takes milliseconds, and one secret may serve a thousand routes. */
-const leaves = new WeakMap<SecretSpec, X509Certificate>();
+const chains = new WeakMap<SecretSpec, ParsedChain>();
 const validHtpasswds = new WeakSet<SecretSpec>();
 
 /** Skips the secrets that `held` routes use in the same way: an expiry must not block other changes. */
@@ -35,7 +59,9 @@ export function checkRouteSecrets(
         throw invalid(`route ${routeName(route)}: secret not found: ${name}`, hint);
       }
       if (held.some((other) => other.host === route.host && other[use]?.id === id)) continue;
-      about(`route ${routeName(route)}: secret ${name}`, () => checkUse(secret, use, route, now));
+      about(`route ${routeName(route)}: secret ${name}`, () =>
+        checkUse(tx, secret, use, route, now),
+      );
     }
   }
 }
@@ -49,22 +75,57 @@ export function checkRotation(tx: ReadTx, spec: SecretSpec, now: number): void {
     for (const use of USES) {
       for (const route of routes.filter((one) => one[use]?.id === id))
         about(`route ${routeName(route)} cannot use the new version of secret ${base}`, () =>
-          checkUse(spec, use, route, now),
+          checkUse(tx, spec, use, route, now),
         );
     }
   }
 }
 
-function checkUse(secret: SecretSpec, use: Use, { host }: Route, now: number): void {
+function checkUse(tx: ReadTx, secret: SecretSpec, use: Use, { host }: Route, now: number): void {
   if (secret.driver?.name || secret.templating?.name)
     throw invalid('it has a driver or a template, which only tasks can use', 'Use a plain secret.');
-  if (use === 'cert') {
-    const leaf =
-      leaves.get(secret) ?? new X509Certificate(readKeyPair(secret.data.toString()).chainPem);
-    leaves.set(secret, leaf);
-    checkCertificate(leaf, host, now);
-  } else if (!validHtpasswds.has(secret)) {
-    parseHtpasswd(secret.data.toString());
+  if (use === 'cert') checkChain(tx, parsedChain(secret), host, now);
+  else if (!validHtpasswds.has(secret)) {
+    parseHtpasswd(decodeLossy(secret.data));
     validHtpasswds.add(secret);
   }
+  if (secret.data.subarray(0, 4).includes(0) && !supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL))
+    throw invalid('it is in UTF-16, which older managers cannot read', 'Save it as UTF-8.');
+}
+
+function parsedChain(secret: SecretSpec): ParsedChain {
+  const cached = chains.get(secret);
+  if (cached) return cached;
+  const chain = parseChain(readKeyPair(secret.data.toString()));
+  const parsed = {
+    chain,
+    intermediate: intermediateOf(chain),
+    flaw: flawOf(chain),
+    compared: new Set<string>(),
+  };
+  chains.set(secret, parsed);
+  return parsed;
+}
+
+function checkChain(tx: ReadTx, parsed: ParsedChain, host: string, now: number): void {
+  const { chain, intermediate } = parsed;
+  checkCertificate(chain[0], host, now);
+  if (intermediate) checkValidity(intermediate, 'intermediate certificate', now);
+  const flaw = lacksServedIntermediate(tx, parsed, host) ? 'missing-intermediate' : parsed.flaw;
+  if (flaw && FLAWS[flaw].isFatal) throw invalid(FLAWS[flaw].problem, FLAWS[flaw].remedy);
+}
+
+/** A private CA's leaf does not tell whether its issuer is a root, but the host's current chain may. */
+function lacksServedIntermediate(
+  tx: ReadTx,
+  { chain, flaw, compared }: ParsedChain,
+  host: string,
+): boolean {
+  if (flaw !== 'unknown-issuer' || chain.length > 1) return false;
+  const served = servedCertificate(tx, host)?.pair?.chainPem ?? '';
+  const issuers = served.slice(Math.max(served.indexOf('-----END'), 0));
+  if (compared.has(issuers)) return false;
+  if (intermediateOf([chain[0], ...certificatesOf(issuers)])) return true;
+  compared.add(issuers);
+  return false;
 }

@@ -1,9 +1,12 @@
+import { FLAWS, type Flaw } from '../../../common/routes/chain.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import { truncatedList } from '../../../common/text.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';
-import { hostTlsOf, routesOf, routesOfHost } from '../../model/routes/hosts.ts';
+import { hostSourceOf } from '../../model/routes/host-certificate.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { certificateIn } from '../../model/routes/secret-certificate.ts';
 import { containerOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { routesLabelOf } from './derive.ts';
@@ -24,10 +27,21 @@ export function* routeLabelWarnings(spec: ServiceSpec | undefined): Iterable<str
     yield `The container label ${misplaced} is ignored: set ${ROUTES_LABEL} as a service label (deploy.labels in Compose)`;
 }
 
-export function acmeWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  if (!spec?.routing) return [];
+export function certificateWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
+  return spec?.routing ? [...acmeWarnings(tx, spec), ...chainWarnings(tx, spec)] : [];
+}
+
+function* chainWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
+  const secrets = new Map(routesOf(spec).flatMap(({ cert }) => (cert ? [[cert.id, cert]] : [])));
+  for (const cert of secrets.values()) {
+    const flaw = FLAWS[certificateIn(tx, cert).copy?.flaw as Flaw];
+    if (flaw) yield `Secret ${cert.name}: ${flaw.problem}. ${flaw.remedy.replace(/\.$/, '')}`;
+  }
+}
+
+function acmeWarnings(tx: ReadTx, spec: ServiceSpec): string[] {
   const secure = new Set(routesOf(spec).flatMap(({ host, tls }) => (tls === 'off' ? [] : host)));
-  const hosts = [...secure].filter((host) => hostTlsOf(routesOfHost(tx, host)).mode === 'acme');
+  const hosts = [...secure].filter((host) => hostSourceOf(tx, host).mode === 'acme');
   const { directory, termsAgreed } = acmeSpecOf(tx);
   // Another directory may be a private CA.
   const refused = hosts.filter(

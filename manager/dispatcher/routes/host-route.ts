@@ -1,3 +1,4 @@
+import { decodeLossy } from '../../../common/text-file.ts';
 import { CanaryStatus_Phase, type TrafficSplit } from '../../../proto/gen/swarm/canary.ts';
 import type { Secret, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
@@ -44,5 +45,5 @@ function promotionOf({ canaryStatus }: Service): TrafficSplit | undefined {
 }
 
 function textOf(secret: Secret | undefined): string {
-  return Buffer.from(secret?.spec?.data ?? []).toString('utf8');
+  return decodeLossy(Buffer.from(secret?.spec?.data ?? []));
 }

@@ -55,13 +55,18 @@ export function certificateCheck(
   const secure = (selected.length > 0 ? selected : all).find(({ route }) => route.tls !== 'off');
   const certificate = secure && certificateStatus(tx, secure.route.host, new Date(now));
   if (!certificate) return skipped('tls=off');
-  const { TLS, State, NotAfter } = certificate;
+  const { TLS, State, NotAfter, ServedSource, IsKept, Source } = certificate;
   const validity = NotAfter
     ? `${State === 'expired' ? 'expired at' : 'valid until'} ${NotAfter.replace(/\.\d+/, '')}`
     : 'not issued';
   const trust = TLS === 'internal' ? '; clients must trust "swarmctl cert root"' : '';
+  const kept = IsKept && TLS === 'secret' ? ` (${Source}, which no route names)` : '';
+  const bridge = ServedSource === undefined ? '' : `still from ${ServedSource}, `;
   const finding = hostCertificateFinding(tx, certificate, object);
-  return { summary: `tls=${TLS}, ${validity}${trust}`, findings: finding ? [finding] : [] };
+  return {
+    summary: `tls=${TLS}${kept}, ${bridge}${validity}${trust}`,
+    findings: finding ? [finding] : [],
+  };
 }
 
 /** `live` are the routes as the entry nodes report them. */

@@ -2,6 +2,7 @@
 
 import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
 import type { Finding, FindingKind, ObjectRef } from '../../../common/findings.ts';
+import { FLAWS } from '../../../common/routes/chain.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { shellWord } from '../../../common/text.ts';
 import type { Node, Service } from '../../../proto/gen/swarm/objects.ts';
@@ -23,6 +24,14 @@ import type { Serving } from '../../model/serving.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Context } from '../context.ts';
 import { nodeRef, serviceRef, timestamp } from '../describe.ts';
+
+const CERTIFICATE_KINDS: Readonly<Record<ApiCertificate['State'], FindingKind>> = {
+  valid: 'certificate-chain',
+  pending: 'certificate-pending',
+  failing: 'certificate-failed',
+  expiring: 'certificate-expiring',
+  expired: 'certificate-expired',
+};
 
 /** The findings that a service's tasks do not explain. One with `serving: false` stops a route. */
 export function routeFindings({ tx, now }: Context, service: Service, serving: Serving): Finding[] {
@@ -108,14 +117,16 @@ export function hostCertificateFinding(
   certificate: ApiCertificate,
   object: ObjectRef,
 ): Finding | undefined {
-  const { Host, State, Message, RenewAt } = certificate;
-  if (State === 'valid') return undefined;
-  const kind = State === 'failing' ? 'certificate-failed' : (`certificate-${State}` as const);
+  const { Host, TLS, State, Message, RenewAt, ServedSource, Flaw } = certificate;
+  if (State === 'valid' && !Flaw) return undefined;
+  const kind = CERTIFICATE_KINDS[State];
   const prefix = object.type === 'host' ? '' : `${Host}: `;
-  const fault = certificateFault(tx, certificate);
-  const summary = `${prefix}${State === 'failing' ? 'the certificate cannot be renewed: ' : ''}${Message}`;
+  const fault = certificateFault(certificate);
+  const cause = `the certificate cannot be ${ServedSource === undefined ? 'renewed' : 'issued'}: `;
+  const summary = `${prefix}${State === 'failing' && TLS !== 'secret' ? cause : ''}${Message}`;
   const severity = State === 'pending' ? 'info' : 'warning';
-  const failure = State === 'failing' ? tx.get('certificate', Host)?.failure : undefined;
+  const failure =
+    State === 'failing' && TLS === 'acme' ? tx.get('certificate', Host)?.failure : undefined;
   return {
     ...(fault ? faultFinding(kind, object, fault, prefix) : { kind, severity, object, summary }),
     since: timestamp(failure?.since?.getTime()),
@@ -124,10 +135,16 @@ export function hostCertificateFinding(
   };
 }
 
-function certificateAdvice(tx: ReadTx, { Host, TLS, Source }: ApiCertificate): string {
+function certificateAdvice(
+  tx: ReadTx,
+  { Host, TLS, Source, IsKept, Flaw }: ApiCertificate,
+): string {
   if (TLS === 'secret') {
     const series = Source.replace(/\.v\d+$/, '');
-    return `Put a new certificate and its key in a PEM file: "swarmctl secret rotate ${series} FILE".`;
+    const replace = IsKept
+      ? `Add cert=SECRET or tls=acme to a route of ${Host}, with "swarmctl service update --route-add".`
+      : `Put a new certificate and its key in a PEM file: "swarmctl secret rotate ${series} FILE".`;
+    return Flaw ? `${FLAWS[Flaw].remedy} ${replace}` : replace;
   }
   const renew = `"swarmctl cert renew ${shellWord(Host)}"`;
   if (TLS === 'internal') return `Run ${renew}.`;

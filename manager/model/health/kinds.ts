@@ -131,6 +131,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'certificate-pending': { ...platform, isTransient: true },
   // Outlasts a brief outage of the CA.
   'certificate-failed': { ...platform, ...alert('certificate-failed', 120) },
+  'certificate-chain': spec,
   'certificate-expiring': { ...platform, ...alert('certificate-expiring', 0) },
   'certificate-expired': { ...platform, ...alert('certificate-expiring', 0) },
   'no-route': spec,

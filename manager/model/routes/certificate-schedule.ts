@@ -9,7 +9,7 @@ import {
 } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { acmeSpecOf, routeConfigOf } from './config.ts';
-import { hostTlsOf, routesOfHost } from './hosts.ts';
+import { hostSourceOf } from './host-certificate.ts';
 
 export const INTERNAL_SOURCE = 'internal';
 export const HOUR_MS = 3_600_000;
@@ -23,7 +23,7 @@ export function timeOf(date: Date | undefined): number {
 
 /** `internal` or an ACME directory; undefined if the managers obtain no certificate for the host. */
 export function certificateSourceOf(tx: ReadTx, host: string): string | undefined {
-  const { mode } = hostTlsOf(routesOfHost(tx, host));
+  const { mode } = hostSourceOf(tx, host);
   if (mode === 'acme') return acmeSpecOf(tx).directory;
   return mode === 'internal' ? INTERNAL_SOURCE : undefined;
 }

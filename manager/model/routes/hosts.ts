@@ -66,7 +66,7 @@ export function routesOfHost(tx: ReadTx, host: string): ServiceRoute[] {
   return [...byPath.values()].sort((a, b) => (a.route.path < b.route.path ? -1 : 1));
 }
 
-/** `routes` are those of one host, sorted by path. The first that names a source decides. */
+/** What the routes of one host, sorted by path, ask for. `hostSourceOf` also knows what the host keeps. */
 export function hostTlsOf(routes: readonly ServiceRoute[]): HostTls {
   const secure = routes.map(({ route }) => route).filter(({ tls }) => tls !== 'off');
   const explicit = secure.find(({ tls }) => tls !== '');

@@ -1,34 +1,55 @@
-import { X509Certificate } from 'node:crypto';
 import { errorMessage } from '../../../common/errors.ts';
+import { type Chain, flawOf, intermediateOf, parseChain } from '../../../common/routes/chain.ts';
 import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
-import type { IssuedCertificate } from '../../../proto/gen/swarm/routes.ts';
+import { IssuedCertificate, type RouteSecret } from '../../../proto/gen/swarm/routes.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { versionIn } from '../file-versions.ts';
+import { nameOf } from '../specs.ts';
 
-export type Validity = Pick<IssuedCertificate, 'serial' | 'notBefore' | 'notAfter'>;
+const SOURCE_PREFIX = 'secret:';
 
+/** A secret's certificate, in the form that a host keeps it. */
 export type SecretCertificate =
-  | (Validity & Pick<IssuedCertificate, 'pair'>)
-  | { readonly pair?: undefined; readonly error: string };
+  | { readonly copy: IssuedCertificate; readonly chain: Chain; readonly error?: undefined }
+  | { readonly copy?: undefined; readonly chain?: undefined; readonly error: string };
 
 /** Parsing takes milliseconds, and many hosts may share a secret. */
 const parsed = new WeakMap<Secret, SecretCertificate>();
 
-export function certificateIn(secret: Secret): SecretCertificate {
+export function certificateIn(tx: ReadTx, { id }: Pick<RouteSecret, 'id'>): SecretCertificate {
+  const secret = tx.get('secret', id);
+  if (!secret) return { error: 'it does not exist' };
   const certificate = parsed.get(secret) ?? parse(secret);
   parsed.set(secret, certificate);
   return certificate;
 }
 
-function parse({ spec }: Secret): SecretCertificate {
+export function sourceOfSecret(secret: Secret): string {
+  return SOURCE_PREFIX + versionIn(secret).base;
+}
+
+export function seriesOfCopy({ source }: IssuedCertificate): string {
+  return source.slice(SOURCE_PREFIX.length);
+}
+
+function parse(secret: Secret): SecretCertificate {
   try {
-    const pair = readKeyPair(Buffer.from(spec?.data ?? []).toString());
-    const leaf = new X509Certificate(pair.chainPem);
-    return {
+    const pair = readKeyPair(Buffer.from(secret.spec?.data ?? []).toString());
+    const chain = parseChain(pair);
+    const [leaf] = chain;
+    const intermediate = intermediateOf(chain) ?? leaf;
+    const copy = IssuedCertificate.fromPartial({
       pair,
+      source: sourceOfSecret(secret),
+      secret: { id: secret.id, name: nameOf(secret.spec) },
       serial: leaf.serialNumber.toLowerCase(),
       notBefore: new Date(leaf.validFrom),
-      notAfter: new Date(leaf.validTo),
-    };
+      notAfter: new Date(Math.min(Date.parse(leaf.validTo), Date.parse(intermediate.validTo))),
+      obtainedAt: secret.meta?.createdAt,
+      flaw: flawOf(chain),
+    });
+    return { copy, chain };
   } catch (error) {
     return { error: errorMessage(error) };
   }

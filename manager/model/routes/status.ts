@@ -12,7 +12,8 @@ import { INTERNAL_SOURCE } from './certificate-schedule.ts';
 import { certificateStatus } from './certificate-status.ts';
 import { type EntryStatus, entryStatus, refusalFault } from './entry-status.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
-import type { ServiceRoute } from './hosts.ts';
+import { isPlain } from './host-certificate.ts';
+import { routesOfHost, type ServiceRoute } from './hosts.ts';
 import { requestFailures } from './request-failures.ts';
 
 /** For many routes, pass one `entry`: computing it visits every node. */
@@ -21,13 +22,13 @@ export function routeStatus(
   target: ServiceRoute,
   now: Date,
   entry: EntryStatus = entryStatus(tx),
-): Pick<ApiRoute, 'State' | 'Message' | 'ReadyTasks' | 'RequestsFail'> {
+): Pick<ApiRoute, 'State' | 'Message' | 'ReadyTasks' | 'RequestsFail' | 'NextCertificate'> {
   const { route, service } = target;
   const certificate = route.tls === 'off' ? undefined : certificateStatus(tx, route.host, now);
   const backends = backendsOf(tx, target, servingOf(tx, service), now.getTime());
   const faults = [
     entry.fault,
-    certificate && certificateFault(tx, certificate),
+    certificate && (certificateFault(certificate) ?? redirectFault(tx, target, certificate)),
     refusalFault(tx, entry, route),
     backends.fault,
   ];
@@ -35,7 +36,13 @@ export function routeStatus(
   const outage = failures?.isDown ? failures : undefined;
   const fault = faults.find((one) => one && !one.isPending) ?? faults.find(Boolean) ?? outage;
   const note = route.redirect ? '' : (failures?.problem ?? trafficNote(service));
-  if (!fault) return { State: 'serving', Message: note, ReadyTasks: backends.ready };
+  if (!fault)
+    return {
+      State: 'serving',
+      Message: note,
+      ReadyTasks: backends.ready,
+      ...bridgeNote(certificate),
+    };
   const { isPending, problem, advice } = fault;
   const Message = advice ? `${problem.replace(/\.$/, '')}. ${advice}` : problem;
   const State = isPending ? 'pending' : 'failing';
@@ -47,6 +54,25 @@ export function routeStatus(
   };
 }
 
+function bridgeNote(certificate: ApiCertificate | undefined): Partial<ApiRoute> | undefined {
+  if (certificate?.ServedSource === undefined) return undefined;
+  const { State, Message } = certificate;
+  return { Message, NextCertificate: State === 'pending' ? 'pending' : 'failing' };
+}
+
+/** The route has dropped `tls=off`, and still does not redirect to HTTPS. */
+export function redirectFault(
+  tx: ReadTx,
+  { route }: ServiceRoute,
+  { State, Message, ServedSource }: ApiCertificate,
+): RouteFault | undefined {
+  if (!isPlain(tx, route, routesOfHost(tx, route.host))) return undefined;
+  const isBridged = ServedSource !== undefined;
+  if (isBridged && State !== 'pending' && !tx.get('certificate', route.host)?.issued?.secret)
+    return failing(Message);
+  return pending('plain HTTP is served until the entry nodes have the certificate');
+}
+
 function trafficNote(service: Service): string {
   if (isSleeping(service)) return 'sleeping: a request starts a task';
   const split = trafficSplitOf(service);
@@ -54,12 +80,11 @@ function trafficNote(service: Service): string {
 }
 
 /** Undefined while clients get a valid certificate, even if its renewal fails. */
-export function certificateFault(tx: ReadTx, certificate: ApiCertificate): RouteFault | undefined {
-  const { Host, TLS, State, Message, NotAfter } = certificate;
+export function certificateFault(certificate: ApiCertificate): RouteFault | undefined {
+  const { TLS, State, Message, NotAfter, ServedSource } = certificate;
   // After a change to tls=acme, clients do not trust the internal certificate that is still served.
-  const isUntrusted =
-    TLS === 'acme' && tx.get('certificate', Host)?.issued?.source === INTERNAL_SOURCE;
+  const isUntrusted = TLS === 'acme' && ServedSource === INTERNAL_SOURCE;
   if (NotAfter && State !== 'expired' && !isUntrusted) return undefined;
   if (State === 'pending') return pending(Message);
-  return failing(State === 'failing' ? `no certificate: ${Message}` : Message);
+  return failing(State === 'failing' && !NotAfter ? `no certificate: ${Message}` : Message);
 }

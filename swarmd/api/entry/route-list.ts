@@ -8,7 +8,7 @@ import {
   claimsOfHost,
   entryListenersOf,
   entryStatus,
-  hostTlsOf,
+  hostSourceOf,
   owningStack,
   type ReadTx,
   routedHosts,
@@ -29,7 +29,7 @@ export function* listRoutes(
   const list: ApiRoute[] = [];
   for (const host of [...routedHosts(tx)].sort()) {
     const routes = routesOfHost(tx, host);
-    const tls = hostTlsOf(routes);
+    const tls = hostSourceOf(tx, host, routes);
     const holderOf = ({ route }: ServiceRoute) =>
       routes.find((one) => one.route.path === route.path)?.service;
     const successors = (withSuccessors ? claimsOfHost(tx, host) : []).filter(

@@ -29,8 +29,10 @@ export function certificateEvents(
       timeMs,
     },
   ];
-  if (change.type === 'remove') return event('remove');
-  if (issued && issued.serial !== old.issued?.serial) {
+  if (change.type === 'remove') return (issued ?? failure) ? event('remove') : [];
+  // Neither a copy of a secret, nor the return to a retained certificate after it, is issued.
+  const known = [old.issued, old.issued?.secret && old.previous].map((one) => one?.serial);
+  if (issued && !issued.secret && !known.includes(issued.serial)) {
     const { source, serial, notAfter } = issued;
     return event('issue', { source, serial, expires: notAfter?.toISOString() ?? '' });
   }

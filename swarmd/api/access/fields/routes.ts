@@ -10,7 +10,7 @@ import { fieldsOf, STACK } from './table.ts';
 export const ROUTE_FIELDS = {
   route: fieldsOf<ApiRoute>()({
     [STACK]: ({ Stack }: ApiRoute) => Stack || undefined,
-    $: 'Name Host Path Port URL TLS Spec ServiceID ServiceName Stack ReadyTasks State RequestsFail',
+    $: 'Name Host Path Port URL TLS Spec ServiceID ServiceName Stack ReadyTasks State RequestsFail NextCertificate',
     Message: message,
     Nodes: { $: 'NodeID NodeName Backends Requests Responses LatencyMs', Error: message },
   }),
@@ -23,7 +23,7 @@ export const ROUTE_FIELDS = {
     ACMEEABHMACKey: omit,
   }),
   certificate: fieldsOf<ApiCertificate>()({
-    $: 'Host TLS Source State Serial NotBefore NotAfter RenewAt',
+    $: 'Host TLS Source ServedSource IsKept Flaw State Serial NotBefore NotAfter RenewAt',
     Message: message,
   }),
   certificateRoot: fieldsOf<ApiCertificateRoot>()('PEM'),
