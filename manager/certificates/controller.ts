@@ -1,7 +1,9 @@
+import { unlessAborted } from '../../common/async/abort.ts';
 import { Mutex } from '../../common/async/semaphore.ts';
 import { levelOf } from '../../common/feature-level.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, wildcardOf } from '../../common/routes/route.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
+import type { IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
 import { mayLead, raiseRequiredLevel } from '../model/cluster-level.ts';
 import {
@@ -17,7 +19,7 @@ import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
 import { sourceOfSecret } from '../model/routes/secret-certificate.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
 import type { AcmeIssuer } from './acme/issuer.ts';
-import { recordChange, recordLifetimeMs } from './host-record.ts';
+import { recordChange, redirectCertificate, withdrawalTime } from './host-record.ts';
 import { issueInternal } from './internal-ca.ts';
 import { isChangingSource } from './planned-source.ts';
 import type { AcmeNetwork, IssuerComponents, Pki } from './ports.ts';
@@ -31,6 +33,7 @@ export interface CertificatePorts {
   /** Without it, this manager obtains no ACME certificates. */
   readonly acmeNetwork?: AcmeNetwork | undefined;
   readonly pki?: Pki | undefined;
+  readonly loadBarrier?: { untilLoaded(): Promise<unknown> } | undefined;
   /** Replaces the dynamic import, which does not run on virtual time. */
   readonly loadAcme?: (() => Promise<{ AcmeIssuer: typeof AcmeIssuer }>) | undefined;
 }
@@ -43,7 +46,8 @@ export class CertificateController implements Controller {
   readonly #signatures = new Mutex();
   /** The inputs of each running attempt, by host. */
   readonly #running = new Map<string, string>();
-  readonly #issuing = new Set<string>();
+  /** The hosts that wait for a CA or for the entry nodes. */
+  readonly #waiting = new Set<string>();
   #acme: AcmeIssuer | undefined;
 
   constructor(components: Omit<IssuerComponents, 'pki'> & CertificatePorts) {
@@ -69,7 +73,7 @@ export class CertificateController implements Controller {
     if (this.#running.get(id) !== this.#inputsOf(id)) return true;
     // An order takes minutes at worst, and resumes after the record is written.
     return (
-      this.#issuing.has(id) && store.view((tx) => recordChange(tx, id, clock.now())) !== undefined
+      this.#waiting.has(id) && store.view((tx) => recordChange(tx, id, clock.now())) !== undefined
     );
   }
 
@@ -84,14 +88,27 @@ export class CertificateController implements Controller {
         const hosts = [...store.view((tx) => heirsOf(tx, host)), host];
         return await store.batch(hosts, (tx, name) => writeRecord(tx, name, clock.now()));
       }
-      const lifetimeMs = store.view((tx) => recordLifetimeMs(tx, host, clock.now()));
-      if (lifetimeMs < Infinity) attempt.wakeIn(Math.min(lifetimeMs, HOUR_MS));
-      this.#issuing.add(host);
-      if (source) await this.#maintain(host, source, attempt);
+      const leftMs = store.view((tx) => withdrawalTime(tx, host)) - clock.now();
+      if (leftMs < Infinity) attempt.wakeIn(Math.min(leftMs, HOUR_MS));
+      this.#waiting.add(host);
+      const awaited = store.view((tx) => redirectCertificate(tx, host, clock.now()));
+      if (awaited) await this.#startRedirects(host, awaited, attempt.signal);
+      else if (source) await this.#maintain(host, source, attempt);
     } finally {
-      this.#issuing.delete(host);
+      this.#waiting.delete(host);
       this.#running.delete(host);
     }
+  }
+
+  /** A redirect must not overtake the certificate on its way to another entry node. */
+  async #startRedirects(
+    host: string,
+    issued: IssuedCertificate,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, clock, loadBarrier } = this.#components;
+    if (loadBarrier) await unlessAborted(loadBarrier.untilLoaded(), signal);
+    await store.update((tx) => writeRecord(tx, host, clock.now(), issued));
   }
 
   async #maintain(host: string, source: string, attempt: Attempt): Promise<void> {
@@ -131,8 +148,8 @@ export class CertificateController implements Controller {
   }
 }
 
-function writeRecord(tx: WriteTx, host: string, now: number): void {
-  const fields = recordChange(tx, host, now);
+function writeRecord(tx: WriteTx, host: string, now: number, loaded?: IssuedCertificate): void {
+  const fields = recordChange(tx, host, now, loaded);
   if (!fields) return;
   if (fields.owners?.length) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   patchCertificate(tx, host, fields);

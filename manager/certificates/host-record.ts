@@ -23,9 +23,6 @@ import type { ReadTx } from '../store/types.ts';
 import { isChangingSource } from './planned-source.ts';
 import { type Certificates, replaced } from './records.ts';
 
-/** A redirect must not overtake the certificate on its way to the other entry nodes. */
-export const REDIRECT_DELAY_MS = 3_000;
-
 type Fields = Partial<HostCertificate>;
 
 interface Host {
@@ -36,15 +33,20 @@ interface Host {
   readonly now: number;
 }
 
-/** The fields to write; undefined if the record is up to date. */
-export function recordChange(tx: ReadTx, name: string, now: number): Fields | undefined {
+/** The fields to write; undefined if the record is up to date. All entry nodes serve `loaded`. */
+export function recordChange(
+  tx: ReadTx,
+  name: string,
+  now: number,
+  loaded?: IssuedCertificate,
+): Fields | undefined {
   const stored = tx.get('certificate', name);
   const record = stored ?? HostCertificate.fromPartial({ id: name });
   const routes = routesOfHost(tx, name);
   const host = { tx, name, routes, source: hostSourceOf(tx, name, routes), now };
   let fields: Fields;
   if (routes.length > 0 && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL))
-    fields = ownedFields(host, record);
+    fields = ownedFields(host, record, loaded);
   else if (!stored) return undefined;
   else if (certificateSourceOf(tx, name))
     fields = { ...withSuccessor(host, retained(record, now)), unusedSince: undefined };
@@ -57,13 +59,24 @@ export function recordChange(tx: ReadTx, name: string, now: number): Fields | un
   return isReplaced && !record.unusedSince ? { ...fields, renewalRequested: false } : fields;
 }
 
-/** How long an up-to-date record stays so, unless the store changes. */
-export function recordLifetimeMs(tx: ReadTx, name: string, now: number): number {
+/** The valid certificate with which routes that have dropped `tls=off` can start to redirect. */
+export function redirectCertificate(
+  tx: ReadTx,
+  name: string,
+  now: number,
+): IssuedCertificate | undefined {
   const { issued, owners = [] } = tx.get('certificate', name) ?? {};
-  if (!issued || owners.length === 0) return Infinity;
-  if (owners.every(({ tls }) => tls === 'off')) return timeOf(issued.notAfter) - now;
-  const isHeld = owners.some(({ tls, isPlain }) => isPlain && tls !== 'off');
-  return isHeld && allowsRedirect(tx, name, issued, now) ? REDIRECT_DELAY_MS : Infinity;
+  if (!owners.some(({ tls, isPlain }) => isPlain && tls !== 'off') || !isValid(issued, now))
+    return undefined;
+  // Clients may not trust a certificate from a CA that the host has left.
+  return issued.secret || issued.source === certificateSourceOf(tx, name) ? issued : undefined;
+}
+
+/** When the certificate of a host with `tls=off` is withdrawn. */
+export function withdrawalTime(tx: ReadTx, name: string): number {
+  const { issued, owners = [] } = tx.get('certificate', name) ?? {};
+  const isOff = owners.length > 0 && owners.every(({ tls }) => tls === 'off');
+  return issued && isOff ? timeOf(issued.notAfter) : Infinity;
 }
 
 /** A user's key goes with the host's last route. */
@@ -72,7 +85,11 @@ function releasedFields(record: HostCertificate, now: number): Fields {
   return { ...withoutSecret(record), owners: [], keptTls: undefined, unusedSince };
 }
 
-function ownedFields(host: Host, record: HostCertificate): Fields {
+function ownedFields(
+  host: Host,
+  record: HostCertificate,
+  loaded: IssuedCertificate | undefined,
+): Fields {
   const { tx, name, routes, source, now } = host;
   const owned = ownedRecord(tx, name, routes);
   const served = servedCertificate(tx, name, routes);
@@ -86,10 +103,7 @@ function ownedFields(host: Host, record: HostCertificate): Fields {
     served?.secret !== undefined &&
     served === wildcardRecord(tx, name, routes)?.issued;
   const { issued, previous } = followsWildcard ? current : withSuccessor(host, current);
-  const redirects =
-    issued === owned?.issued &&
-    allowsRedirect(tx, name, issued, now) &&
-    Math.abs(now - timeOf(record.meta?.updatedAt)) >= REDIRECT_DELAY_MS;
+  const redirects = loaded !== undefined && issued?.serial === loaded.serial;
   return {
     issued: source.mode === 'off' && !isValid(issued, now) ? undefined : issued,
     previous,
@@ -156,17 +170,6 @@ function keptTlsOf(
   if (source.mode === 'off') return owned?.keptTls;
   const wanted = certificateSourceOf(tx, name);
   return wanted && issued?.source !== wanted ? owned?.keptTls : undefined;
-}
-
-/** Clients may not trust a certificate from a CA that the host has left. */
-function allowsRedirect(
-  tx: ReadTx,
-  name: string,
-  issued: IssuedCertificate | undefined,
-  now: number,
-): boolean {
-  if (!isValid(issued, now)) return false;
-  return issued.secret !== undefined || issued.source === certificateSourceOf(tx, name);
 }
 
 function isValid(

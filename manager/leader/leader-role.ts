@@ -55,7 +55,7 @@ export class LeaderRole implements Startable {
     this.dispatcher = new Dispatcher({ ...named('dispatcher'), ...edge, membership }, { nodeId });
     this.logBroker = new LogBroker(named('logs'));
     this.#runners = CONTROLLERS.map(([Controller, module]) => {
-      const own = named(module);
+      const own = { ...named(module), loadBarrier: this.dispatcher.loadBarrier };
       return new ControllerRunner(own, new Controller(own));
     });
     this.#parts = [

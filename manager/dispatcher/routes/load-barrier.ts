@@ -69,12 +69,12 @@ export class LoadBarrier {
 
   /**
    * Waits until the entry nodes have loaded the changes so far to the routes of `owner`: see `RouteTable.onRefresh`.
-   * Resolves with the connected nodes that have not done so in time.
+   * Without an owner, it waits for the whole table. Resolves with the connected nodes that have not done so in time.
    */
-  async untilLoaded(owner: string): Promise<string[]> {
+  async untilLoaded(owner?: string): Promise<string[]> {
     const { clock, routeTable, store } = this.#components;
     await this.#until(() => !routeTable.isStale);
-    const serial = this.#changedIn.get(owner) ?? 0;
+    const serial = owner === undefined ? this.#serial : (this.#changedIn.get(owner) ?? 0);
     await endsWithin(
       clock,
       LOAD_TIMEOUT_MS,

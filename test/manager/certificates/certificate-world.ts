@@ -1,4 +1,5 @@
 import type { TestContext } from 'node:test';
+import { sleep } from '../../../common/async/clock.ts';
 import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
 import { parseRoutes } from '../../../common/routes/parse.ts';
 import { CertificateController } from '../../../manager/certificates/controller.ts';
@@ -14,6 +15,8 @@ import { runnerOf } from '../../support/run-controller.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { World } from '../findings/world.ts';
 
+/** How long the entry nodes take to load a table. */
+const LOAD_MS = 2_000;
 export const HOST = 'shop.example.com';
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;
@@ -26,6 +29,7 @@ export class CertificateWorld extends World {
     store: this.store,
     clock: this.clock,
     random: seededRandom(1),
+    loadBarrier: { untilLoaded: () => sleep(this.clock, LOAD_MS) },
     ...this.ca.portsFor(this.clock),
   };
   readonly control = leaderControl(this.#components as unknown as OperationContext);

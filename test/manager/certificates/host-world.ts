@@ -62,7 +62,10 @@ export async function hostWorld(t: TestContext, host = HOST) {
       secrets.set(cert, name);
       const labels = {
         ...(stack && { [STACK_LABEL]: stack }),
-        ...(name.includes('.v') && { [VERSION_OF_LABEL]: name.split('.')[0], [VERSION_LABEL]: name.slice(-1) }),
+        ...(name.includes('.v') && {
+          [VERSION_OF_LABEL]: name.split('.')[0],
+          [VERSION_LABEL]: name.slice(-1),
+        }),
       };
       const spec = { annotations: { name, labels }, data: Buffer.from(cert + key) };
       await world.store.update((tx) => tx.create('secret', Secret.fromPartial({ id: name, spec })));
