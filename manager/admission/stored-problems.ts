@@ -60,7 +60,11 @@ const warningsBySpec = new WeakMap<ServiceSpec, Set<string>>();
 
 /** What a user must know of a stored service: settings without effect, and rules that it breaks. */
 export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  return [...specWarnings(tx, spec), ...certificateWarnings(tx, spec), ...overrideWarnings(tx, spec)];
+  return [
+    ...specWarnings(tx, spec),
+    ...certificateWarnings(tx, spec),
+    ...overrideWarnings(tx, spec),
+  ];
 }
 
 /** The warnings that do not depend on other services. */
