@@ -78,7 +78,7 @@ function refuseOtherFormats(file: string): void {
   if (file.includes('BEGIN PKCS7'))
     refuse('a PKCS #7 bundle (.p7b)', 'pkcs7 -print_certs -in FILE');
   // An ASN.1 sequence, whose length is not valid UTF-8. That of PKCS #12 starts with version 3.
-  if (!file.startsWith('0\uFFFD')) return;
+  if (!file.startsWith('0\uFFFD') && !(file[0] === '0' && file[2] === '\x02')) return;
   if (file.slice(0, 8).includes('\x02\x01\x03'))
     throw invalid(
       'the file is a PKCS #12 archive (.pfx, .p12), not PEM',

@@ -60,6 +60,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
   'routes-acme': ['pebble', 'pebble-challtestsrv'],
   'routes-cutover': ['traefik', 'pebble', 'pebble-challtestsrv'],
+  'routes-certificates': ['pebble', 'pebble-challtestsrv'],
   'routes-changes': ['pebble', 'pebble-challtestsrv'],
 };
 /** Their recorded state has IPv4 addresses. */
