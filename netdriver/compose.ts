@@ -27,6 +27,7 @@ import { RouteReport } from './drift/route-report.ts';
 import type { GossipApi } from './gossip/types.ts';
 import { IngressGate } from './ingress/ingress-gate.ts';
 import { IngressRoutedTasks } from './ingress/routed-tasks.ts';
+import { WakeTable } from './ingress/wake-table.ts';
 import { hostHasIpv6 } from './kernel/ipv6.ts';
 import type { Kernel } from './kernel/types.ts';
 import { AttachmentsFile } from './overlay/attachments-file.ts';
@@ -97,6 +98,7 @@ export interface Parts {
   readonly ports: PortPublisher;
   readonly gate: IngressGate;
   readonly routedTasks: IngressRoutedTasks;
+  readonly wakes: WakeTable;
   readonly proxy: OnDemandProxy;
   readonly esp: Esp;
   readonly wireguard: Wireguard;
@@ -161,6 +163,7 @@ export function compose(
     engine: (options) => new BalancerEngine({ kernel }, { ...options, byIpvs }),
   });
   const routedTasks = new IngressRoutedTasks({ kernel, overlays, records });
+  const wakes = new WakeTable({ gossip: components.gossip, overlays });
   const names = new NameDirectory({
     standby: components.standby,
     records,
@@ -200,9 +203,10 @@ export function compose(
     ports,
     gate,
     routedTasks,
+    wakes,
     proxy: new OnDemandProxy(
-      { ...components, routedTasks, portOverride },
-      { runDir: init.runDir ?? init.stateDir },
+      { ...components, routedTasks, portOverride, wakes },
+      { runDir: init.runDir ?? init.stateDir, stateDir: init.stateDir },
     ),
     esp,
     wireguard,

@@ -17,7 +17,7 @@ import { removeLeftovers } from './drift/leftovers.ts';
 import { hostWarnings } from './host-warnings.ts';
 import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
-import type { EntryProxy } from './proxy/types.ts';
+import type { EntryProxy, WakeSignals } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { openRequests, requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
@@ -419,6 +419,10 @@ export class NetDriver implements NetDriverApi {
 
   get proxy(): EntryProxy {
     return this.#parts.proxy;
+  }
+
+  get wakes(): WakeSignals {
+    return this.#parts.wakes;
   }
 
   get directTraffic(): DirectTrafficApi {

@@ -7,7 +7,7 @@ import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnostics/types.ts';
 import type { Listener } from './kernel/types.ts';
-import type { EntryProxy } from './proxy/types.ts';
+import type { EntryProxy, WakeSignals } from './proxy/types.ts';
 
 export type { NetworkDriverName, NodePair, PortBinding, TracedNetwork };
 
@@ -370,6 +370,7 @@ export interface NetDriverApi {
   /** The packet tracer behind `network trace`. */
   readonly tracer: TracerApi;
   readonly proxy: EntryProxy;
+  readonly wakes: WakeSignals;
   readonly directTraffic: DirectTrafficApi;
   /** Nodes as gossip sees them. */
   members(): readonly { nodeId: string; alive: boolean }[];

@@ -3,6 +3,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isAllocated, isIngress } from '../model/networks.ts';
 import { exhaustedNetworkOf, isPreempted } from '../model/task-addresses.ts';
 import { hasEnded, isRunnable, stateOf } from '../model/tasks.ts';
+import { reserveNodesOf } from '../model/wake-reserve.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { positionedNetworks } from './position.ts';
 
@@ -100,6 +101,7 @@ export class Backlog {
       case 'service':
         this.#retry = true;
         if (change.type !== 'remove') this.#services.add(id);
+        for (const nodeId of reserveNodesOf(change)) this.#nodes.add(nodeId);
         break;
       case 'task':
         this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);

@@ -2,6 +2,7 @@ import type { Network, Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { findIngress, isAllocated, isIngress, isOverlay } from '../model/networks.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
+import { activeReserveOf } from '../model/wake-reserve.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { takeAddresses } from './addresses.ts';
 import { attachmentTo } from './task.ts';
@@ -9,7 +10,8 @@ import { attachmentTo } from './task.ts';
 /**
  * Gives a node's load balancer an address on every overlay that it needs one on, and takes away
  * the others: the ingress always, any other while a task is there that has its addresses and has
- * not ended, or is about to be (`coming`). Writes the node if that changes anything.
+ * not ended, or is about to be (`coming`), or while it has a sleeping service's reserve.
+ * Writes the node if that changes anything.
  * Throws AddressesExhausted; then the node is unchanged.
  */
 export function attachNode(tx: WriteTx, nodeId: string, coming: readonly Task[] = []): void {
@@ -50,6 +52,12 @@ function neededNetworks(tx: ReadTx, nodeId: string, coming: readonly Task[]): Ma
       if (!network || !isOverlay(network) || isIngress(network)) continue;
       const current = tx.get('network', network.id);
       if (current) needed.set(current.id, current);
+    }
+  }
+  for (const service of tx.find('service', { nodeId })) {
+    for (const { networkId } of activeReserveOf(service)?.networks ?? []) {
+      const network = tx.get('network', networkId);
+      if (network && !isIngress(network)) needed.set(network.id, network);
     }
   }
   return needed;

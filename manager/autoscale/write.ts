@@ -7,6 +7,7 @@ import { replicasOf } from '../model/modes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { ceilingOf, hasOneOffJob, mayScaleDown } from './bounds.ts';
 import type { Recommendation } from './recommender.ts';
+import { takeReserve } from './reserve.ts';
 
 export interface ScaleWrite {
   /** As it was evaluated. */
@@ -22,7 +23,7 @@ export interface ScaleWrite {
 export function applyScale(tx: WriteTx, write: ScaleWrite, wallTime: number): void {
   const service = tx.get('service', write.service.id);
   if (!service?.spec || service.meta?.version?.index !== write.service.meta?.version?.index) return;
-  const { decisions = [], limit: stored } = service.autoscaleStatus ?? {};
+  const { decisions = [], limit: stored, reserve } = service.autoscaleStatus ?? {};
   const decision = write.wanted && decide(tx, service, write.wanted, wallTime);
   if (!decision && write.limit?.cause === stored?.cause) return;
   const limit = write.limit && {
@@ -34,6 +35,7 @@ export function applyScale(tx: WriteTx, write: ScaleWrite, wallTime: number): vo
   const autoscaleStatus = {
     decisions: decisions.concat(decision ?? []).slice(-LIMITS.scaleDecisions.max),
     limit,
+    reserve: decision?.to === 0 ? takeReserve(tx, service) : reserve,
   };
   tx.update('service', { ...scaled, autoscaleStatus }, { keepsSpecVersion: true });
 }

@@ -10,6 +10,7 @@ import { ResourceType } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
+import { reserveTaskOf } from './reserve-task.ts';
 
 type DependencyKind = 'secret' | 'config';
 
@@ -41,7 +42,7 @@ export class AssignmentSet {
   reconcile(tx: ReadTx, taskIds: Iterable<string>): AssignmentChange[] {
     const changes: AssignmentChange[] = [];
     for (const taskId of taskIds) {
-      const task = tx.get('task', taskId);
+      const task = tx.get('task', taskId) ?? reserveTaskOf(tx, taskId);
       if (task && belongsTo(this.#nodeId, task)) this.#assign(tx, task, changes);
       else this.#withdraw(taskId, changes);
     }

@@ -52,7 +52,10 @@ export async function* assignmentStream(
   let sequence = 0;
   await pacer.admit();
   let changes = store.view((tx) => {
-    const taskIds = tx.find('task', { nodeId }).map(({ id }) => id);
+    // A service stands for its reserve task.
+    const taskIds = [...tx.find('task', { nodeId }), ...tx.find('service', { nodeId })].map(
+      ({ id }) => id,
+    );
     return [
       ...stampChanges(tx.find('claim', { nodeId })),
       ...set.reconcile(tx, taskIds),

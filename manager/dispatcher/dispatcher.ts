@@ -24,6 +24,7 @@ import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { forgetVolume } from '../model/volumes/claim-lifecycle.ts';
+import { reserveNodesOf } from '../model/wake-reserve.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { judgeClaim } from './address-claims.ts';
@@ -435,6 +436,8 @@ export class Dispatcher implements Startable {
     for (const nodeId of nodesToResample(this.#components.store, change))
       this.#sessions.get(nodeId)?.assignmentsChanged.fire();
     if (change.kind === 'task') this.#onTask(change);
+    for (const nodeId of reserveNodesOf(change))
+      this.#sessions.get(nodeId)?.noteTask(change.object.id);
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);
     if (affectsAllSessions(change)) this.#refreshLater(addsPeer(change));
     if (change.kind === 'routeConfig') this.loadBarrier.noteNodes();
@@ -442,6 +445,10 @@ export class Dispatcher implements Startable {
     this.loadBarrier.noteNodes([change.object.id]);
     const session = this.#sessions.get(change.object.id);
     session?.contentChanged.fire();
+    const reserved = this.#components.store.view((tx) =>
+      tx.find('service', { nodeId: change.object.id }),
+    );
+    for (const { id } of reserved) session?.noteTask(id);
     // Its labels and role decide whether it is an entry node.
     if (this.#routeTable.snapshot?.hosts.size) session?.assignmentsChanged.fire();
     this.#onNode(change);

@@ -110,5 +110,6 @@ export function withCurrentScaleStatus(service: Service, stored: Service | undef
   if (!autoscaleStatus) return service;
   if (!spec?.autoscale) return { ...service, autoscaleStatus: undefined };
   if (!stopped && isDeepStrictEqual(spec.autoscale, stored?.spec?.autoscale)) return service;
-  return { ...service, autoscaleStatus: { ...autoscaleStatus, limit: undefined } };
+  const reserve = scalesToZero(spec) ? autoscaleStatus.reserve : undefined;
+  return { ...service, autoscaleStatus: { ...autoscaleStatus, limit: undefined, reserve } };
 }

@@ -192,6 +192,10 @@ function* taskKeys(task: Task): Iterable<string> {
 function* serviceKeys(service: Service): Iterable<string> {
   yield* specKeys(service);
   for (const { host } of service.spec?.routing?.routes ?? []) yield* ['/', `u${host}`];
+  const reserve = service.autoscaleStatus?.reserve;
+  if (reserve) yield `h${reserve.nodeId}`;
+  for (const { networkId, addresses } of reserve?.networks ?? [])
+    for (const address of addresses) yield addressKey(networkId, address);
   // A canary's stable version still starts tasks, and must be able to return.
   const { previousSpec, stableEndpoint } = service;
   if (stableEndpoint) yield* specKeys({ ...service, spec: previousSpec, endpoint: stableEndpoint });

@@ -63,7 +63,7 @@ export type Selector =
   | { readonly versionOf: string } // secrets and configs: the versions with a suffixed name
   | { readonly idPrefix: string }
   | { readonly serviceId: string } // tasks
-  | { readonly nodeId: string } // tasks, claims, holds, and moves from or to it
+  | { readonly nodeId: string } // tasks, claims, holds, moves from or to it, services with a reserve
   | { readonly volume: string } // claims, holds, moves and backup runs
   | { readonly dataId: string } // claims, by their reported or desired stamp
   | { readonly keptOf: string } // claims, by the volume of which they are a kept copy

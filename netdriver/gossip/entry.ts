@@ -17,7 +17,7 @@ export interface Entry {
   readonly sealed: Buffer;
 }
 
-const TABLES: readonly string[] = ['endpoints', 'peers'] satisfies GossipTable[];
+const TABLES: readonly string[] = ['endpoints', 'peers', 'wakes'] satisfies GossipTable[];
 
 export function sealEntry(keyring: Keyring, row: Omit<Entry, 'sealed'>): Entry {
   const content = GossipRow.encode({ ...row, value: Buffer.from(row.value) }).finish();

@@ -1,7 +1,8 @@
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../types.ts';
 
-export type GossipTable = 'endpoints' | 'peers';
+export type RecordTable = 'endpoints' | 'peers';
+export type GossipTable = RecordTable | 'wakes';
 
 export interface GossipTableEntry {
   /** Unique among the rows of one owner. */

@@ -1,4 +1,5 @@
 import { Listeners } from '../../common/async/listeners.ts';
+import { encryptionOf } from '../../common/docker/network-options.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { DirtyKeys } from '../base/dirty-keys.ts';
 import type { Kernel } from '../kernel/types.ts';
@@ -38,6 +39,10 @@ export class IngressRoutedTasks implements RoutedTasks {
     const { kernel, overlays } = this.#components;
     const balancer = overlays.ingress?.balancer;
     return balancer && kernel.netnsPath(balancer.sandbox.netns);
+  }
+
+  needsLeaderKeys(): boolean {
+    return encryptionOf(this.#components.overlays.ingress?.network.options ?? {}) === 'esp';
   }
 
   isComplete(): boolean {

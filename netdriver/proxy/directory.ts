@@ -21,6 +21,8 @@ const MNT_DETACH = 2;
 const EXIT_POLL_MS = 10;
 const WORKER_FILES = ['pid', 'sock', 'json'] as const;
 
+export const TABLE_FILE = 'table';
+
 /** In the chroot: a symlink to the current worker's relay socket. */
 export const CURRENT_RELAY = 'current';
 
@@ -64,6 +66,11 @@ export class ProxyDirectory {
 
   exists(): boolean {
     return existsSync(this.#root);
+  }
+
+  /** False after a reboot. */
+  hasTable(): boolean {
+    return existsSync(this.path(TABLE_FILE));
   }
 
   mount(): void {

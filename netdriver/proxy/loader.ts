@@ -147,7 +147,9 @@ export class Loader {
     const { listeners, portOverride } = this.#components;
     portOverride.vacate(settings.listeners);
     const { httpPort, httpsPort } = settings.listeners ?? EntryListeners.create();
-    return [listeners.open(httpPort, 'http'), listeners.open(httpsPort, 'https')];
+    const http = listeners.open(httpPort, 'http');
+    // A client that is refused tries the host's next address, but not one that gets a wrong certificate.
+    return settings.isKeyless ? [http] : [http, listeners.open(httpsPort, 'https')];
   }
 
   async #load(table: RouteTable, namespace: string): Promise<void> {
@@ -202,7 +204,8 @@ export class Loader {
       listeners: sockets.map(({ port, inode }) => ({ port, inode })),
       certificates: certificateDigests(config.hosts),
     };
-    const fds = [...sockets.map(({ fd }) => fd), log.open()];
+    // The log stands in for a missing HTTPS listener, so that it keeps its own number.
+    const fds = [...[0, 1].map((index) => sockets[index]?.fd ?? log.open()), log.open()];
     await pool.add(record, (id) => haproxy.launch(config, id, namespace, fds));
     this.#reloadedAt = clock.monotonic();
   }

@@ -5,11 +5,13 @@ import { errorMessage } from '../../common/errors.ts';
 import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { ProxyDirectory } from './directory.ts';
+import { StoredTable } from './stored-table.ts';
 import type { Supervisor, SupervisorComponents } from './supervisor.ts';
 import type {
   AccessLogEntry,
   AccessLogQuery,
   EntryProxy,
+  LeaderState,
   ProxyStatus,
   RouteStats,
   RouteTable,
@@ -23,6 +25,10 @@ export class OnDemandProxy implements EntryProxy {
   readonly #directory: ProxyDirectory;
   readonly #started = new Listeners();
   readonly #held = new Listeners();
+  readonly #stored: StoredTable;
+  /** The last write of `#stored`. */
+  #storing = Promise.resolve();
+  #leaderState: LeaderState = 'connected';
   #loop: TriggerLoop | undefined;
   /** `saved` is the table of the previous run, if it left one. */
   #table: RouteTable | 'saved' | undefined = 'saved';
@@ -30,9 +36,13 @@ export class OnDemandProxy implements EntryProxy {
   #supervisor: Supervisor | undefined;
   #error: string | undefined;
 
-  constructor(components: SupervisorComponents, init: { readonly runDir: string }) {
+  constructor(
+    components: SupervisorComponents,
+    init: { readonly runDir: string; readonly stateDir: string },
+  ) {
     this.#components = components;
     this.#directory = new ProxyDirectory(init.runDir);
+    this.#stored = new StoredTable(components, init.stateDir);
   }
 
   /** Call before adopting published ports, which the HAProxy of a previous run may override. */
@@ -62,19 +72,28 @@ export class OnDemandProxy implements EntryProxy {
   async stop(): Promise<void> {
     await this.#loop?.stop();
     await this.#detach();
+    await this.#storing;
   }
 
   /** Like `setRoutes(undefined)`, but resolves when HAProxy has exited. */
   async clear(): Promise<void> {
     this.#table = undefined;
+    await this.#stored.save(undefined);
     await this.#loop?.stop();
     await this.#reconcile().finally(() => this.start());
   }
 
   setRoutes(table: RouteTable | undefined, onLoaded?: () => void): void {
+    if (table !== this.#table) this.#storing = this.#stored.save(table);
     this.#table = table;
     this.#onLoaded = onLoaded;
     this.#loop?.fire();
+  }
+
+  setLeaderState(state: LeaderState): void {
+    this.#leaderState = state;
+    this.#supervisor?.holds.setLeaderState(state);
+    if (state === 'lost' && this.#table === 'saved') this.#loop?.fire();
   }
 
   failHealthChecks(): void {
@@ -131,6 +150,7 @@ export class OnDemandProxy implements EntryProxy {
   }
 
   async #reconcile(): Promise<void> {
+    await this.#restore();
     const [table, onLoaded] = [this.#table, this.#onLoaded];
     if (!table) {
       await this.#supervisor?.drain();
@@ -141,9 +161,21 @@ export class OnDemandProxy implements EntryProxy {
     } else if (table !== 'saved' || this.#directory.exists()) {
       this.#supervisor ??= await this.#attach();
       if (table !== 'saved') this.#supervisor.setRoutes(table, onLoaded);
+      this.#supervisor.holds.setLeaderState(this.#leaderState);
       this.#started.emit();
     }
     this.#error = undefined;
+  }
+
+  /** Only as a last resort, because the access rules on disk may be out of date. */
+  async #restore(): Promise<void> {
+    const { logger, routedTasks } = this.#components;
+    const isNeeded = () => this.#table === 'saved' && this.#leaderState === 'lost';
+    if (!isNeeded() || this.#directory.hasTable() || routedTasks.needsLeaderKeys?.()) return;
+    const table = await this.#stored.load();
+    if (!table || !isNeeded()) return;
+    logger.warn('no leader is reachable: serving the stored routes, without HTTPS and basic-auth');
+    this.#table = table;
   }
 
   async #attach(): Promise<Supervisor> {

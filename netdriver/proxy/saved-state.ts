@@ -5,7 +5,7 @@ import { StoredFormat } from '../../common/storage/stored-format.ts';
 import { ignoreMissing } from '../../common/system-errors.ts';
 import { EntrySettings, VirtualHost } from '../../proto/gen/swarm/routes.ts';
 import { StateFile } from '../base/state-file.ts';
-import type { ProxyDirectory } from './directory.ts';
+import { type ProxyDirectory, TABLE_FILE } from './directory.ts';
 import type { RouteTable } from './types.ts';
 
 /** What the next daemon needs to adopt a worker. */
@@ -32,7 +32,6 @@ export function workerFile(directory: ProxyDirectory, id: string): StateFile<Wor
   return new StateFile(directory.workerFile(id, 'json'), WORKER_FORMAT);
 }
 
-const TABLE_FILE = 'table';
 const LENGTH_BYTES = 4;
 
 /** Writes the settings and then each host, as length-prefixed protobuf messages. */

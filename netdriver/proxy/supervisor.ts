@@ -21,6 +21,7 @@ import { judgeNewLines } from './responses/log-follower.ts';
 import { ResponseWatch } from './responses/watch.ts';
 import { loadTable } from './saved-state.ts';
 import { HeldSignal } from './traffic/held-signal.ts';
+import { LeaderlessHolds } from './traffic/leaderless-holds.ts';
 import { TrafficSampler } from './traffic/sampler.ts';
 import { Tally } from './traffic/tally.ts';
 import type {
@@ -30,6 +31,7 @@ import type {
   RoutedTasks,
   RouteStats,
   RouteTable,
+  WakeSignals,
 } from './types.ts';
 import { UpgradeWatch } from './upgrade-watch.ts';
 import { WorkerPool } from './worker-pool.ts';
@@ -47,6 +49,7 @@ export interface SupervisorComponents extends Pacing {
   readonly logger: Logger;
   readonly routedTasks: RoutedTasks;
   readonly portOverride: PortOverride;
+  readonly wakes: WakeSignals;
   /** Where to look for HAProxy. Default: PATH, then the sbin directories. */
   readonly searchPath?: string;
 }
@@ -54,6 +57,7 @@ export interface SupervisorComponents extends Pacing {
 /** Keeps HAProxy running with the assigned routes. See docs/internals/entry-proxy.md. */
 export class Supervisor {
   error: string | undefined;
+  readonly holds: LeaderlessHolds;
   readonly #components: SupervisorComponents;
   readonly #directory: ProxyDirectory;
   readonly #pool: WorkerPool;
@@ -94,7 +98,22 @@ export class Supervisor {
     this.#listeners = new HostListeners(clock);
     this.#log = new LogFile(clock, directory.path('log/access'));
     this.#sampler = new TrafficSampler({ ...shared, pool: this.#pool });
-    this.#held = new HeldSignal({ clock, logger, onHeld }, `${directory.config}/${FILES.held}`);
+    this.holds = new LeaderlessHolds(
+      {
+        ...components,
+        backends: () => this.#loader.loaded?.backends ?? [],
+        takeTraffic: () => this.takeTraffic(),
+      },
+      `${directory.config}/${FILES.unwakeable}`,
+    );
+    const noteHeld = (): void => {
+      this.holds.noteHeld();
+      onHeld();
+    };
+    this.#held = new HeldSignal(
+      { clock, logger, onHeld: noteHeld },
+      `${directory.config}/${FILES.held}`,
+    );
     this.#responses = new ResponseWatch({ ...shared, onReadmitted: (ids) => this.#refresh(ids) });
     this.#loader = new Loader({
       ...shared,
@@ -135,6 +154,7 @@ export class Supervisor {
     }
     await this.#reconciling.start();
     await this.#collecting.start();
+    await this.holds.start();
   }
 
   /** Closes the ports, and waits briefly for active requests. Call `stop` afterwards. */
@@ -282,7 +302,7 @@ export class Supervisor {
   }
 
   async #stopLoops(): Promise<void> {
-    await Promise.all([this.#reconciling.stop(), this.#collecting.stop()]);
+    await Promise.all([this.#reconciling.stop(), this.#collecting.stop(), this.holds.stop()]);
     this.#listeners.closeExcept([]);
   }
 

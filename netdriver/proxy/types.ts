@@ -39,6 +39,8 @@ export interface RoutedTask {
 export interface RoutedTasks {
   /** The path of `ingress_sbox`, while it is wired. */
   namespace(): string | undefined;
+  /** Whether its traffic is encrypted with keys that do not survive a reboot. */
+  needsLeaderKeys?(): boolean;
   /** False after a daemon restart until gossip has synced: `of` may still lack running tasks. */
   isComplete(): boolean;
   of(serviceId: string): readonly RoutedTask[];
@@ -83,10 +85,28 @@ export interface AccessLogQuery {
   readonly follow: boolean;
 }
 
+/** How long the node has had no session: `late` may be an election, `lost` is not. */
+export type LeaderState = 'connected' | 'late' | 'lost';
+
+/** An entry node has `requested` a sleeping service, and the node with its reserve has `started` it. */
+export type WakeSignal = 'requested' | 'started';
+
+/** How nodes without a leader wake services. See docs/internals/without-leader.md. */
+export interface WakeSignals {
+  /** Replaces this node's services. */
+  publish(signal: WakeSignal, serviceIds: ReadonlySet<string>): void;
+  /** The services of all live nodes. */
+  read(signal: WakeSignal): ReadonlySet<string>;
+  /** Returns the unsubscribe function. */
+  onChange(listener: () => void): () => void;
+}
+
 /** The node's HTTP proxy. Until the first `setRoutes`, one from a previous run keeps its routes. */
 export interface EntryProxy {
   /** Undefined stops the proxy. Calls `onLoaded` once `table` applies, unless a later table overtakes it. */
   setRoutes(table: RouteTable | undefined, onLoaded?: () => void): void;
+  /** Once the leader is `lost`, a node without a table serves the one on its disk. */
+  setLeaderState(state: LeaderState): void;
   /** For a host shutdown: the health path answers 503 from now on, and routes keep serving. */
   failHealthChecks(): void;
   /** Why the node does not serve its routes, with the remedy. */

@@ -1,5 +1,5 @@
 import { DirtyKeys } from '../base/dirty-keys.ts';
-import type { GossipChange, GossipTable, GossipTableEntry } from '../gossip/types.ts';
+import type { GossipChange, GossipTableEntry, RecordTable } from '../gossip/types.ts';
 import type { Endpoint, EndpointEntry, PeerEntry } from './endpoint.ts';
 import { AddressIndex, GroupIndex, groupOf } from './indexes.ts';
 import {
@@ -11,11 +11,11 @@ import {
   type RoutedEntry,
 } from './new-connections.ts';
 
-export const TABLES: readonly GossipTable[] = ['endpoints', 'peers'];
+export const TABLES: readonly RecordTable[] = ['endpoints', 'peers'];
 
 /** A gossip entry, and what is indexed for it. */
 export interface StoredEntry {
-  readonly table: GossipTable;
+  readonly table: RecordTable;
   readonly owner: string;
   readonly key: string;
   value: Uint8Array;
@@ -39,12 +39,12 @@ export interface NodeStates {
 export class NetworkRecords {
   readonly #nodes: NodeStates;
   /** By owner, then key. */
-  readonly #stored: Record<GossipTable, Map<string, Map<string, StoredEntry>>> = {
+  readonly #stored: Record<RecordTable, Map<string, Map<string, StoredEntry>>> = {
     endpoints: new Map(),
     peers: new Map(),
   };
   readonly #indexes = { endpoints: new GroupIndex(), peers: new AddressIndex() };
-  readonly #watchers: Record<GossipTable, DirtyKeys[]> = { endpoints: [], peers: [] };
+  readonly #watchers: Record<RecordTable, DirtyKeys[]> = { endpoints: [], peers: [] };
   /** Withdrawn since the last `settle`, when the state of their owners may not have been known yet. */
   readonly #withdrawn = new Set<StoredEntry>();
   #silent: ReadonlySet<string> = new Set();
@@ -60,6 +60,7 @@ export class NetworkRecords {
   /** Returns the entries whose values are to be verified, and then passed to `admit`. */
   change(changes: readonly GossipChange[]): StoredEntry[] {
     return changes.flatMap(({ table, owner, key, value }) => {
+      if (table === 'wakes') return [];
       if (value) return [this.#store(table, { owner, key, value })];
       const stored = this.#stored[table].get(owner)?.get(key);
       if (stored) this.#withdraw(stored);
@@ -68,7 +69,7 @@ export class NetworkRecords {
   }
 
   /** Like `change`, for all that gossip shows of a table. Returns every entry. */
-  replace(table: GossipTable, shown: readonly GossipTableEntry[]): StoredEntry[] {
+  replace(table: RecordTable, shown: readonly GossipTableEntry[]): StoredEntry[] {
     const all = () => [...this.#stored[table].values()].flatMap((some) => [...some.values()]);
     for (const stored of all()) stored.isWithdrawn = true;
     for (const entry of shown) this.#store(table, entry);
@@ -89,14 +90,14 @@ export class NetworkRecords {
    * Collects the groups (of `endpoints`) or addresses (of `peers`) that change, starting with all. Call
    * `settle` before taking them.
    */
-  watch(table: GossipTable): DirtyKeys {
+  watch(table: RecordTable): DirtyKeys {
     const dirty = new DirtyKeys();
     dirty.add(this.keys(table));
     this.#watchers[table].push(dirty);
     return dirty;
   }
 
-  keys(table: GossipTable): Iterable<string> {
+  keys(table: RecordTable): Iterable<string> {
     return this.#indexes[table].keys();
   }
 
@@ -179,7 +180,7 @@ export class NetworkRecords {
     return this.#nodeAddresses;
   }
 
-  #store(table: GossipTable, { owner, key, value }: GossipTableEntry): StoredEntry {
+  #store(table: RecordTable, { owner, key, value }: GossipTableEntry): StoredEntry {
     const entries = this.#stored[table].get(owner) ?? new Map<string, StoredEntry>();
     const stored = entries.get(key) ?? { table, owner, key, value, isWithdrawn: false };
     stored.value = value;
@@ -220,7 +221,7 @@ export class NetworkRecords {
     else this.#nodeGroups.delete(group);
   }
 
-  #touch(table: GossipTable, keys: readonly string[]): void {
+  #touch(table: RecordTable, keys: readonly string[]): void {
     for (const dirty of this.#watchers[table]) dirty.add(keys);
     const isNode = table === 'endpoints' && keys.some((group) => this.#nodeGroups.has(group));
     if (isNode) this.#nodeAddresses = undefined;
@@ -252,7 +253,7 @@ export class NetworkRecords {
     }
   }
 
-  #ownedBy(table: GossipTable, owner: string): StoredEntry[] {
+  #ownedBy(table: RecordTable, owner: string): StoredEntry[] {
     return [...(this.#stored[table].get(owner)?.values() ?? [])];
   }
 }

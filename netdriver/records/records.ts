@@ -8,7 +8,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { type EndpointGrant, EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
-import type { GossipApi, GossipChange, GossipTable } from '../gossip/types.ts';
+import type { GossipApi, GossipChange, RecordTable } from '../gossip/types.ts';
 import { type Endpoint, type EndpointEntry, endpointOf, type PeerEntry } from './endpoint.ts';
 import { NetworkRecords, type StoredEntry, TABLES } from './network-records.ts';
 
@@ -175,7 +175,7 @@ export class Records {
     }
   }
 
-  #takeOwn(table: GossipTable, value: Uint8Array): void {
+  #takeOwn(table: RecordTable, value: Uint8Array): void {
     try {
       const record = recordOf(table, value);
       this.#remember(value, record, readGrant(record.grant));
@@ -192,7 +192,7 @@ export class Records {
 }
 
 /** The value of a row in `peers` is the grant alone. */
-function recordOf(table: GossipTable, value: Uint8Array): EndpointRecord {
+function recordOf(table: RecordTable, value: Uint8Array): EndpointRecord {
   return table === 'endpoints'
     ? EndpointRecord.decode(value)
     : EndpointRecord.fromPartial({ grant: Buffer.from(value) });

@@ -375,6 +375,7 @@ export class Membership {
         random,
         logger: logger.child({ module: 'agent' }),
         sampleSources: nodeSampleSources(engine, netdriver),
+        leaderless: netdriver,
         dial: grpcDial(() => this.securityConfig.clientCredentials(NodeRole.MANAGER)),
         db: await LevelTaskDb.open(tasksDir(this.#init.stateDir), { logger }),
       },

@@ -35,7 +35,9 @@ export function startable(
       refusedRoutes: () => [],
       failingRoutes: () => [],
       onHeld: () => () => {},
+      setLeaderState: () => {},
     },
+    wakes: { onChange: () => () => {} },
     ...more,
   };
   const netdriver = new Proxy(parts as unknown as NetDriverApi, {

@@ -34,6 +34,7 @@ import { controllerFor } from './controller-for.ts';
 import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
+import { Leaderless, type LeaderlessNetwork } from './leaderless.ts';
 import { announceLeave } from './leave.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { type Attempt, ManagerDialer } from './manager-dialer.ts';
@@ -68,6 +69,8 @@ export interface AgentComponents {
     readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes' | 'failingRoutes'>;
   };
   readonly sampleSources?: SampleSources;
+  /** Absent for an agent without a data plane. */
+  readonly leaderless?: LeaderlessNetwork;
   readonly dial: Dial;
   /** Closed by the agent when it stops. */
   readonly db: TaskDb;
@@ -143,6 +146,7 @@ export class Agent implements AgentApi {
   });
   readonly #sampler: Sampler;
   readonly #grantRenewal: GrantRenewal;
+  readonly #leaderless: Leaderless | undefined;
   #loop: Promise<void> = Promise.resolve();
 
   constructor(components: AgentComponents, init: AgentInit) {
@@ -197,9 +201,11 @@ export class Agent implements AgentApi {
     this.#grantRenewal = new GrantRenewal({
       clock,
       random,
-      liveTasks: () => this.#worker.liveTasks(),
+      liveTasks: () => [...this.#worker.liveTasks(), ...this.#worker.assigned.reserves.values()],
       reconnect: () => this.#redescribe.abort(new Redescribed()),
     });
+    const network = components.leaderless;
+    this.#leaderless = network && new Leaderless({ clock, logger, network, worker: this.#worker });
     this.#logs = new LogPublisher(
       { engine, tasks: this.#worker, clock, logger },
       { nodeId: init.nodeId },
@@ -254,6 +260,7 @@ export class Agent implements AgentApi {
     await this.#worker.start();
     // The containers were connected with the first ones, whose keys may be forgotten.
     for (const task of this.#worker.tasks()) this.#renewGrants(task);
+    await this.#leaderless?.start();
     this.#loop = this.#keepSession();
   }
 
@@ -267,6 +274,7 @@ export class Agent implements AgentApi {
     this.#volumeReporter.stop();
     this.attacher.stop();
     await this.#loop;
+    await this.#leaderless?.stop();
     this.#dialer.closeIdle();
     if (leave) await this.#worker.removeAll();
     else await this.#worker.stop();
@@ -332,7 +340,10 @@ export class Agent implements AgentApi {
         if (attempt) this.#dialer.failed(attempt, error);
         if (isSwarmError(error, 'SWM_PERMISSION_DENIED')) this.#init.onRefused?.(error.message);
         // Cut off from gossip, the proxy would answer 503, and hold the keys of all hosts.
-        if (isRemovedFromSwarm(errorMessage(error))) this.#routes.clear();
+        if (isRemovedFromSwarm(errorMessage(error))) {
+          this.#routes.clear();
+          this.#worker.assigned.reserves.clear();
+        }
         this.#connectionError = `${attempt ? `${attempt.addr}: ` : ''}${errorMessage(error)}`;
         this.#init.onSessionFailed?.();
         logger.info({ manager: attempt?.addr, err: errorMessage(error) }, 'session ended');
@@ -396,6 +407,7 @@ export class Agent implements AgentApi {
       return await runSession({ connection, clock, registrationTimeout, handlers }, init, signal);
     } finally {
       if (this.#connection === connection) this.#connection = undefined;
+      this.#leaderless?.disconnected();
     }
   }
 
@@ -405,6 +417,7 @@ export class Agent implements AgentApi {
     this.#connection = connection;
     this.#connectionError = '';
     this.#dialer.succeeded(attempt);
+    this.#leaderless?.connected();
     this.#init.onRefused?.(undefined);
     this.#components.logger.info({ manager: addr }, 'session established');
     for (const waiter of this.#waiters.splice(0)) waiter(connection);

@@ -15,10 +15,12 @@ export interface TaskAssignments {
   readonly complete: boolean;
 }
 
-/** The secrets and configs of this node, in memory only, and the order of the messages. */
+/** The secrets, configs and reserve tasks of this node, in memory only, and the order of the messages. */
 export class Assigned implements Dependencies {
   readonly secrets = new Map<string, Secret>();
   readonly configs = new Map<string, Config>();
+  /** By ID, which is that of their sleeping service. */
+  readonly reserves = new Map<string, Task>();
   complete = false;
   #sequence = '';
 
@@ -38,6 +40,7 @@ export class Assigned implements Dependencies {
     if (complete) {
       this.secrets.clear();
       this.configs.clear();
+      this.reserves.clear();
       this.complete = true;
     }
     const run: Task[] = [];
@@ -55,7 +58,10 @@ export class Assigned implements Dependencies {
     const remove = action === Action.REMOVE;
     switch (item?.$case) {
       case 'task':
-        return item.task;
+        if (remove) this.reserves.delete(item.task.id);
+        if (remove || !item.task.isReserve) return item.task;
+        this.reserves.set(item.task.id, item.task);
+        return undefined;
       case 'secret':
         if (remove) this.secrets.delete(item.secret.id);
         else this.secrets.set(item.secret.id, item.secret);

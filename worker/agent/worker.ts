@@ -139,6 +139,15 @@ export class Worker {
     if (complete) this.#sweep();
   }
 
+  /** Starts a reserve task, or first removes its ended run. The next complete assignments remove it. */
+  async startReserve(task: Task): Promise<void> {
+    this.#remove(task.id);
+    if (this.#removals.has(task.id) || this.#isShuttingDown) return;
+    // At once, so that assignments that arrive meanwhile find it.
+    this.#lead(task, task.status ?? TaskStatus.fromPartial({}));
+    await this.#run(task);
+  }
+
   /** The managers may lack a status from before a restart, or have been restored from a backup. */
   #reportIfMissed({ id, status: stored }: Task): void {
     const status = this.#managers.get(id)?.status;
@@ -191,7 +200,7 @@ export class Worker {
 
   #report(taskId: string, status: TaskStatus): void {
     const { db, report, logger } = this.#components;
-    report(taskId, status);
+    if (!this.task(taskId)?.isReserve) report(taskId, status);
     // Until it runs, a task that is begun anew finds what it has: its container tells how far it is.
     if (status.state < TaskState.RUNNING) return;
     db.putStatus(taskId, status).catch((error) => {

@@ -26,13 +26,14 @@ export function hostRouteOf(tx: ReadTx, { route, service }: ServiceRoute): HostR
 
 function policiesOf(
   service: Service,
-): Pick<HostRoute, 'isSampled' | 'holdsRequests' | 'canaryHeader' | 'split'> {
+): Pick<HostRoute, 'isSampled' | 'holdsRequests' | 'hasReserve' | 'canaryHeader' | 'split'> {
   const { spec, stopped } = service;
   const canary = activeCanary(service)?.policy ?? spec?.canary;
   if (!canary && !spec?.autoscale) return {};
   return {
     isSampled: true,
     holdsRequests: scalesToZero(spec) && !stopped,
+    ...(service.autoscaleStatus?.reserve && { hasReserve: true }),
     canaryHeader: canary?.header,
     split: trafficSplitOf(service) ?? promotionOf(service),
   };

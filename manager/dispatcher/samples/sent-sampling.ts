@@ -32,7 +32,8 @@ export class SentSampling {
   reconcile(tx: ReadTx, tasks: Iterable<Task>): AssignmentChange[] {
     const wanted = new Map<string, TaskSampling>();
     for (const task of tasks) {
-      const sampling = !hasEnded(task) && samplingOf(tx.get('service', task.serviceId));
+      const sampling =
+        !hasEnded(task) && !task.isReserve && samplingOf(tx.get('service', task.serviceId));
       if (sampling) wanted.set(task.serviceId, sampling);
     }
     const changes: AssignmentChange[] = [];

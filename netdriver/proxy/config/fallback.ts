@@ -31,6 +31,19 @@ function hasTask(backendName: string): string {
 export function holdScript(directory: string): string {
   return `local signal = assert(io.open("${directory}/${FILES.held}", "r+"))
 local signalled = {}
+local unwakeable = assert(io.open("${directory}/${FILES.unwakeable}", "r"))
+unwakeable:setvbuf("no")
+local listed, read_at = "", 0
+
+-- The daemon lists the routes whose service nothing will start, for lack of a leader.
+local function is_unwakeable(txn, backends)
+  local now = txn.f:date(0, "ms")
+  if math.abs(now - read_at) >= 100 then
+    unwakeable:seek("set")
+    listed, read_at = unwakeable:read("a") or "", now
+  end
+  return listed:find(backends:match("[^,]+"), 1, true)
+end
 
 local function has_task(txn, backends)
   for name in backends:gmatch("[^,]+") do
@@ -62,7 +75,7 @@ core.register_action("hold", { "http-req" }, function(txn, backends)
         return
       end
     end
-  until waited >= ${HOLD_MS}
+  until waited >= ${HOLD_MS} or is_unwakeable(txn, backends)
 end, 1)
 `;
 }

@@ -64,7 +64,10 @@ export function frontendSections(
   return [
     section('frontend entry', [
       `bind ${word(httpBind)}`,
-      `bind ${word(httpsBind)} ssl crt-list ${directory}/${FILES.certificates} alpn h2,http/1.1`,
+      ...when(
+        !settings.isKeyless,
+        `bind ${word(httpsBind)} ssl crt-list ${directory}/${FILES.certificates} alpn h2,http/1.1`,
+      ),
       ...connectionRules(listeners),
       ...RELAY_RULES,
       ...shared,

@@ -98,6 +98,7 @@ export function renderConfig(
     [FILES.unanswered, UNANSWERED_SCRIPT],
     [FILES.hold, holdScript(environment.directory)],
     [FILES.held, ''],
+    [FILES.unwakeable, ''],
     [FILES.splits, fileOf(splits)],
     [FILES.turns, ''],
     [FILES.buckets, fileOf(BUCKET_LINES)],

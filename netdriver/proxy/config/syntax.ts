@@ -19,6 +19,7 @@ export const FILES = {
   unanswered: 'unanswered.lua',
   hold: 'hold.lua',
   held: 'held',
+  unwakeable: 'unwakeable',
   splits: 'splits.map',
   turns: 'turns.map',
   buckets: 'buckets.map',

@@ -22,7 +22,12 @@ import { syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { ProxyDirectory } from '../../../netdriver/proxy/directory.ts';
 import { OnDemandProxy } from '../../../netdriver/proxy/on-demand.ts';
 import { RuntimeApi } from '../../../netdriver/proxy/runtime-api.ts';
-import type { RoutedTask, RouteTable } from '../../../netdriver/proxy/types.ts';
+import type {
+  RoutedTask,
+  RouteTable,
+  WakeSignal,
+  WakeSignals,
+} from '../../../netdriver/proxy/types.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
 
@@ -45,12 +50,16 @@ export class EntryNode {
   proxy: OnDemandProxy;
   namespace = `/proc/${process.pid}/ns/net`;
   isComplete = true;
+  readonly wakes: Record<WakeSignal, ReadonlySet<string>> = {
+    requested: new Set(),
+    started: new Set(),
+  };
   private tasks: readonly RoutedTask[] = [];
   private readonly changes = new Listeners();
 
   private constructor(
     private readonly t: TestContext,
-    private readonly runDir: string,
+    readonly runDir: string,
     private readonly program: string,
   ) {
     this.directory = new ProxyDirectory(runDir);
@@ -85,6 +94,12 @@ export class EntryNode {
     await this.proxy.stop();
     this.proxy = this.createProxy();
     await this.proxy.start();
+  }
+
+  async reboot(): Promise<void> {
+    await this.proxy.stop();
+    await this.directory.remove();
+    await this.restartDaemon();
   }
 
   /** Answers with its ID. The response to `/stream` never ends. */
@@ -181,6 +196,13 @@ export class EntryNode {
       of: (serviceId: string) => (serviceId === 'a' ? this.tasks : []),
       onChange: (listener: () => void) => this.changes.add(listener),
     };
+    const wakes: WakeSignals = {
+      publish: (signal, serviceIds) => {
+        this.wakes[signal] = serviceIds;
+      },
+      read: (signal) => this.wakes[signal],
+      onChange: () => () => {},
+    };
     const { runDir } = this;
     const portOverride = new PortOverride({
       clock: fastClock,
@@ -188,8 +210,15 @@ export class EntryNode {
       firewall: { setOverriddenPorts: async () => {} },
     });
     return new OnDemandProxy(
-      { clock: fastClock, logger: silentLogger, routedTasks, portOverride, searchPath: runDir },
-      { runDir },
+      {
+        clock: fastClock,
+        logger: silentLogger,
+        routedTasks,
+        portOverride,
+        wakes,
+        searchPath: runDir,
+      },
+      { runDir, stateDir: runDir },
     );
   }
 }

@@ -72,6 +72,56 @@ export function lifecycleCases(program: string): void {
     assert.equal(stream.destroyed, false);
   });
 
+  it('serves what needs no key after a reboot without a leader, until it is assigned no routes', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const routes = [X, route('x.test/admin:80,basic-auth=users'), route('y.test:80,tls=internal')];
+    const certificate = fallbackCertificate();
+    await node.serve(tableOf(routes, { hosts: { 'y.test': { certificate } } }));
+    await node.reboot();
+    const file = join(node.runDir, 'routes.json');
+    const messages = readFileSync(file, 'utf8').match(/[\w+/]{20,}/g) ?? [];
+    const stored = messages.map((text) => Buffer.from(text, 'base64').toString()).join();
+    assert.match(stored, /y\.test/);
+    assert.doesNotMatch(stored, /PRIVATE KEY|\$5\$/);
+    node.proxy.setLeaderState('lost');
+    await eventually(async () => assert.equal(await node.get('x.test'), 'one'));
+    await node.restartDaemon();
+    assert.equal(await node.get('x.test', { path: '/admin', auth: 'ann:secret' }), 503);
+    assert.equal(await node.get('y.test'), 308);
+    assert.equal(await node.get('x.test', { path: '/.well-known/swarm-health' }), 503);
+    await assert.rejects(node.certificate('y.test'), /ECONNREFUSED/);
+    await node.serve(tableOf(routes, { hosts: { 'y.test': { certificate } } }));
+    assert.equal((await node.certificate('y.test')).trim(), certificate.chainPem.trim());
+    node.proxy.setRoutes(undefined);
+    await eventually(() => assert.equal(existsSync(file), false));
+  });
+
+  it('holds requests without a leader only while a node starts the service', async (t) => {
+    const node = await EntryNode.start(t, program);
+    const asleep = { isSampled: true, holdsRequests: true };
+    node.setTasks();
+    await node.serve(
+      tableOf([
+        { ...X, ...asleep, hasReserve: true },
+        { ...route('y.test:80', 'b'), ...asleep },
+        { ...route('z.test:80', 'c'), ...asleep, hasReserve: true },
+      ]),
+    );
+    node.wakes.started = new Set(['a']);
+    const woken = node.get('x.test');
+    const refused = ['y.test', 'z.test'].map((host) => node.request(host));
+    node.proxy.setLeaderState('late');
+    await eventually(() => assert.deepEqual([...node.wakes.requested].sort(), ['a', 'c']));
+    node.proxy.setLeaderState('lost');
+    for (const { statusCode, headers } of await Promise.all(refused))
+      assert.deepEqual([statusCode, headers['retry-after']], [503, '10']);
+    node.setTasks(await node.task('two'));
+    assert.equal(await woken, 'two');
+    node.proxy.setLeaderState('connected');
+    await eventually(() => assert.equal(node.wakes.requested.size, 0));
+    assert.equal(readFileSync(`${node.directory.config}/unwakeable`, 'utf8'), '');
+  });
+
   it('fails health checks during a shutdown, and keeps serving', async (t) => {
     const node = await EntryNode.start(t, program);
     const health = () => node.get('10.0.0.1', { path: '/.well-known/swarm-health' });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { it } from 'node:test';
 import tls from 'node:tls';
-import { parseAccessLog } from '../../../../netdriver/proxy/config/index.ts';
+import { CONFIG_FILE, parseAccessLog } from '../../../../netdriver/proxy/config/index.ts';
 import { supports } from '../../../../netdriver/proxy/config/version.ts';
 import type { AccessLogEntry } from '../../../../netdriver/proxy/types.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -93,6 +93,22 @@ export function edgeCases(open: OpenSite): void {
       assert.match(await logged(site, request), /^x.test (malformed-or|headers)-too-large$/);
     if (supports(site.proxy.environment.version, 'errorLogFormat'))
       assert.equal(await logged(site, plain(site.proxy.httpsPort)), ' tls-handshake');
+  });
+
+  it('logs a header timeout and a missing PROXY header', async (t) => {
+    const site = await open(t);
+    const listeners = { trustedProxies: [`${BALANCER}/32`], proxyProtocol: true };
+    const config = site.render([route('x.test:80')], { listeners });
+    const shortened = config.files.get(CONFIG_FILE)?.replace('http-request 30s', 'http-request 1s');
+    await site.proxy.load({
+      ...config,
+      files: new Map(config.files).set(CONFIG_FILE, shortened ?? ''),
+    });
+    const unfinished = () => exchange(secure(site), 'GET / HTTP/1.1\r\nHo');
+    assert.equal(await logged(site, unfinished), 'x.test request-timeout');
+    if (!supports(site.proxy.environment.version, 'errorLogFormat')) return;
+    await assert.rejects(site.http('x.test', '/', { localAddress: BALANCER }));
+    await eventually(() => assert.equal(entriesOf(site).at(-1)?.Reason, 'proxy-protocol'));
   });
 
   it('applies the header size and the keep-alive timeout', async (t) => {
