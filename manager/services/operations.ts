@@ -16,7 +16,7 @@ import { restrictedCaller } from '../admission/origin.ts';
 import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
 import { withWaitingClaims } from '../admission/routes/handovers.ts';
-import { refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
+import { refuseRestartForPort, refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
 import { withCurrentRules } from '../admission/routes/rollback.ts';
 import { admitService, type ServiceWrite, takingOf } from '../admission/service/admit.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
@@ -171,6 +171,8 @@ export function putService(
   service = withRouteClaims(tx, service, new Date(now));
   service = withWaitingClaims(tx, service, takingOf(write), now);
   if (stored) refuseUnservedRoutes(tx, stored, service);
+  if (stored && write.source === 'client' && write.readVersion !== undefined)
+    refuseRestartForPort(tx, stored, service, now);
   if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   const complete = fitted(allocateService(tx, service));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);

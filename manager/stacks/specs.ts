@@ -11,7 +11,7 @@ import {
   TaskSpec,
 } from '../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
-import { withSparePorts } from '../admission/routes/handovers.ts';
+import { withSparePorts } from '../admission/routes/old-tasks.ts';
 import { awake, withKeptCount } from '../model/autoscale.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
 import { routesOf } from '../model/routes/hosts.ts';

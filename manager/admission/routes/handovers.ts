@@ -1,11 +1,7 @@
-// Begins the handover of routes in a write, and keeps what it leaves behind from causing an outage.
-import { isDeepStrictEqual } from 'node:util';
 import { failedPrecondition } from '../../../common/errors.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
-import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
-import { changesTasks } from '../../model/dirty.ts';
 import {
   claimsOf,
   claimsOfRoute,
@@ -18,7 +14,6 @@ import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requireLevel } from '../feature-gate.ts';
-import { withRouting } from './derive.ts';
 
 /** Which of its new routes a write may take from other services. */
 export interface Taking {
@@ -71,15 +66,4 @@ export function refuseDroppingTakenRoutes(service: Service, kept: ReadonlySet<st
     `the rollback would leave route ${route} without a service: ${name} took it from service ${holder}`,
     `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, run "swarmctl service update --route-rm ${route} ${name}".`,
   );
-}
-
-/** Tasks keep the port of a route that was taken from their service, until something else replaces them. */
-export function withSparePorts(spec: ServiceSpec, stored: ServiceSpec | undefined): ServiceSpec {
-  const routed = stored?.endpoint?.routed;
-  const wanted = spec.endpoint?.routed;
-  if (!stored || !routed || isDeepStrictEqual(routed, wanted)) return spec;
-  const needed = withRouting(stored, routesOf(stored)).endpoint?.routed;
-  if (!isDeepStrictEqual(needed, wanted)) return spec;
-  const endpoint = { ...(spec.endpoint ?? EndpointSpec.fromPartial({})), routed };
-  return changesTasks(stored, { ...spec, endpoint }) ? spec : { ...spec, endpoint };
 }

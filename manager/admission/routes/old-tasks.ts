@@ -1,9 +1,16 @@
-// Refuses a change of routes that the tasks of an old version could not serve while they remain.
+// What a change of routes means for the tasks that already run.
 
-import { invalid } from '../../../common/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { failedPrecondition, invalid } from '../../../common/errors.ts';
+import { routedPortsOf } from '../../../common/net/routed-ports.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
+import { matchingRoute } from '../../../common/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { UpdateConfig_UpdateOrder as UpdateOrder } from '../../../proto/gen/swarm/types.ts';
 import { activeCanary, splitsRequests, stableVersionOf } from '../../model/canary.ts';
+import { changesTasks } from '../../model/dirty.ts';
+import { backendsOf } from '../../model/routes/backends.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import {
   exposesOldPort,
@@ -11,7 +18,56 @@ import {
   oldVersionsOf,
   targetOfTask,
 } from '../../model/routes/task-targets.ts';
+import { servingOf } from '../../model/serving.ts';
+import { nameOf } from '../../model/specs.ts';
+import { configOf } from '../../model/update-config.ts';
+import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { withRouting } from './derive.ts';
+
+/** Tasks keep a port that no route needs any longer, until something else replaces them. */
+export function withSparePorts(spec: ServiceSpec, stored: ServiceSpec | undefined): ServiceSpec {
+  const routed = stored?.endpoint?.routed;
+  const wanted = spec.endpoint?.routed;
+  if (!stored || !routed || isDeepStrictEqual(routed, wanted)) return spec;
+  // A canary may be the one that added the port, and must end with it.
+  const isSubset = !stored.canary && wanted?.ports.every((port) => routed.ports.includes(port));
+  const needed = withRouting(stored, routesOf(stored)).endpoint?.routed;
+  if (!isSubset && !isDeepStrictEqual(needed, wanted)) return spec;
+  const endpoint = { ...(spec.endpoint ?? EndpointSpec.fromPartial({})), routed };
+  return changesTasks(stored, { ...spec, endpoint }) ? spec : { ...spec, endpoint };
+}
+
+/** An edit of routes alone does not announce the outage that a restart of all tasks is. */
+export function refuseRestartForPort(
+  tx: ReadTx,
+  stored: Service,
+  service: Service,
+  now: number,
+): void {
+  const ports = routedPortsOf(stored.spec?.endpoint);
+  const port = routedPortsOf(service.spec?.endpoint).find((one) => !ports.includes(one));
+  if (!port || ports.length === 0 || !service.spec) return;
+  const endpoint = service.spec.endpoint && {
+    ...service.spec.endpoint,
+    routed: { ports: [...ports] },
+  };
+  if (changesTasks(stored.spec, { ...service.spec, endpoint })) return;
+  const { order, parallelism } = configOf(service);
+  if (order === UpdateOrder.START_FIRST && !mustStopFirst(service)) return;
+  const serving = servingOf(tx, stored);
+  if (parallelism > 0 && serving.tasks.size > parallelism) return;
+  const live = routesOf(stored.spec).find(
+    (route) =>
+      matchingRoute(routesOf(service.spec), route) &&
+      backendsOf(tx, { route, service: stored }, serving, now).ready > 0,
+  );
+  if (!live) return;
+  throw failedPrecondition(
+    `routing port ${port} replaces the tasks of ${nameOf(service.spec)}, and they stop first: ${routeName(live)} would answer 503 meanwhile`,
+    'To accept that, add --force.',
+  );
+}
 
 /** `service` has its route claims. */
 export function refuseUnservedRoutes(tx: ReadTx, stored: Service, service: Service): void {

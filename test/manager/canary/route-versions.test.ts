@@ -9,6 +9,7 @@ import { targetOfTask } from '../../../netdriver/proxy/config/targets.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import { SecretSpec } from '../../../proto/gen/swarm/specs.ts';
+import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
 import { BCRYPT_HASH } from '../../support/route-secrets.ts';
 import { CanaryBench, MANUAL } from './bench.ts';
 
@@ -136,4 +137,18 @@ test('a failed release with another port is no target of a rollback', async (t) 
   await bench.rollBack();
   await bench.settle();
   assert.deepEqual([bench.running, labelOf(bench)], ['v1 v1', `${API} www.test:80,tls=off`]);
+});
+
+test('an edit of routes stops no task of a stop-first service without --force', async (t) => {
+  const both = `${API} admin.test:81,tls=off`;
+  const spec = { update: { parallelism: 1, order: Order.STOP_FIRST } };
+  const bench = await CanaryBench.start(t, { policy: '', route: both, replicas: 1, spec });
+  const ids = bench.ids();
+  await change(bench, API);
+  await assert.rejects(change(bench, `${API} rpc.test:82`), /web.test\/api would answer 503/);
+  await bench.plane.run(10_000);
+  assert.deepEqual(bench.ids(), ids);
+  await change(bench, `${API} rpc.test:82`, 'v2');
+  await bench.untilRunning('v2');
+  assert.deepEqual(bench.tasks()[0]?.endpoint?.spec?.routed?.ports, [80, 82]);
 });
