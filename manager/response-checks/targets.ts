@@ -9,7 +9,7 @@ import { ResponseCheck_Phase as Phase } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
 import { isIngress } from '../model/networks.ts';
 import { isDown } from '../model/nodes.ts';
-import { routesOf } from '../model/routes/hosts.ts';
+import { routesOf, type ServiceRoute } from '../model/routes/hosts.ts';
 import { targetOfTask } from '../model/routes/task-targets.ts';
 import { byAge, isRunnable, isRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -62,6 +62,13 @@ export function targetComparisons(tx: ReadTx, service: Service): Comparison[] {
 /** A running task that the service's spec does not replace. */
 export function currentTask(tx: ReadTx, service: Service): Task | undefined {
   return runningTasks(tx, service).find((task) => !isOld(tx, service, task));
+}
+
+/** One running task, as the route's clients reach it. */
+export function servingSubject(tx: ReadTx, served: ServiceRoute): Subject | undefined {
+  return runningTasks(tx, served.service)
+    .map((task) => subjectOf(task, served.route, targetOfTask(served, task)))
+    .find(Boolean);
 }
 
 function probedRoutes({ spec }: Service): Route[] {

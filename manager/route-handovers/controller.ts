@@ -1,3 +1,4 @@
+import type { Route } from '../../common/routes/route.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import {
   type Attempt,
@@ -7,17 +8,30 @@ import {
   keysFor,
 } from '../controller/controller.ts';
 import { claimsOf, isWaiting } from '../model/routes/handovers.ts';
+import { claimOf } from '../model/routes/hosts.ts';
+import { newResponseCheck } from '../model/routes/response-check.ts';
 import { nameOf } from '../model/specs.ts';
+import { probe, type SendProbe } from '../response-checks/probe.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
-import { dueRoutes, passRoutes } from './pass.ts';
+import { dueRoutes, noteFailure, passRoutes } from './pass.ts';
+import { comparisonsOf, firstFailure } from './responses.ts';
+
+const PROBE_INTERVAL_MS = 2_000;
+
+interface Components extends ControllerComponents {
+  /** Without it, a successor that listens counts as ready. */
+  readonly sendProbe?: SendProbe | undefined;
+}
 
 /** Gives a service the routes that wait for it, once it is ready. The claims hold all state. */
 export class RouteHandovers implements Controller {
   readonly name = 'route-handovers';
-  readonly #components: ControllerComponents;
+  readonly #components: Components;
   readonly #waiting = new Set<string>();
+  /** By service ID, since when it has been answering with errors. Monotonic. */
+  readonly #failingSince = new Map<string, number>();
 
-  constructor(components: ControllerComponents) {
+  constructor(components: Components) {
     this.#components = components;
   }
 
@@ -34,20 +48,49 @@ export class RouteHandovers implements Controller {
     return waits(service) || this.#waiting.has(service.id) ? keysFor('service', [service]) : [];
   }
 
-  async reconcile({ id }: Key, { wakeIn }: Attempt): Promise<void> {
+  async reconcile({ id }: Key, attempt: Attempt): Promise<void> {
     const { clock, logger, store } = this.#components;
     const service = store.view((tx) => tx.get('service', id));
     if (!service || !waits(service)) {
       this.#waiting.delete(id);
+      this.#failingSince.delete(id);
       return;
     }
     this.#waiting.add(id);
-    const { routes, changesAt } = store.view((tx) => dueRoutes(tx, service, clock.now()));
-    if (changesAt !== undefined) wakeIn(changesAt - clock.now());
+    const { routes: due, changesAt } = store.view((tx) => dueRoutes(tx, service, clock.now()));
+    if (changesAt !== undefined) attempt.wakeIn(changesAt - clock.now());
+    const routes = (await this.#answersWell(service, due, attempt))
+      ? due
+      : due.filter((route) => !claimOf({ route, service }).isTaking);
     if (routes.length === 0) return;
-    const taken = await store.update((tx) => passRoutes(tx, id, clock.now()));
+    const taken = await store.update((tx) => passRoutes(tx, id, routes, clock.now()));
     for (const { route, holder } of taken)
       logger.info({ route, from: holder, to: nameOf(service.spec) }, 'handed a route over');
+  }
+
+  /** Errors are stored only once they outlast the response timeout, since the tasks may still be starting. */
+  async #answersWell(
+    service: Service,
+    due: readonly Route[],
+    { signal, wakeIn }: Attempt,
+  ): Promise<boolean> {
+    const { clock, sendProbe, store } = this.#components;
+    if (!sendProbe) return true;
+    const failure = await firstFailure(
+      (subject) => probe((request) => sendProbe(request, signal), subject),
+      store.view((tx) => comparisonsOf(tx, service, due)),
+    );
+    if (!failure) {
+      this.#failingSince.delete(service.id);
+      return true;
+    }
+    wakeIn(PROBE_INTERVAL_MS);
+    const since = this.#failingSince.get(service.id) ?? clock.monotonic();
+    this.#failingSince.set(service.id, since);
+    const isLasting = clock.monotonic() - since >= (newResponseCheck(service)?.timeoutMs ?? 0);
+    if (isLasting && !claimsOf(service).some(({ handoverFailure }) => handoverFailure))
+      await store.update((tx) => noteFailure(tx, service.id, failure));
+    return false;
   }
 }
 

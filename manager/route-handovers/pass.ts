@@ -36,15 +36,25 @@ export function dueRoutes(tx: ReadTx, service: Service, now: number): Due {
   return { routes: isReady ? [...shadowing, ...taken] : shadowing, changesAt };
 }
 
-/** Gives service `id` its due routes. Returns those that other services lost. */
-export function passRoutes(tx: WriteTx, id: string, now: number): TakenRoute[] {
+/** Gives service `id` those of `routes` that are still due. Returns the ones that other services lost. */
+export function passRoutes(
+  tx: WriteTx,
+  id: string,
+  routes: readonly Route[],
+  now: number,
+): TakenRoute[] {
   const service = tx.get('service', id);
   if (!service) return [];
   const passed = new Map<string, RouteClaim>();
   const taken: TakenRoute[] = [];
   const lost = new Map<Service, Set<string>>();
+  const checked = new Set(routes.map(routeName));
   for (const route of dueRoutes(tx, service, now).routes) {
-    const { isTaking, hasStandIn: _, awaitsDeploy: __, ...claim } = claimOf({ route, service });
+    if (!checked.has(routeName(route))) continue;
+    const { isTaking, hasStandIn, awaitsDeploy, handoverFailure, ...claim } = claimOf({
+      route,
+      service,
+    });
     const holders = claimsOfRoute(tx, route)
       .filter((other) => isTaking && claimOf(other).rank < claim.rank)
       .map((other) => other.service);
@@ -63,6 +73,15 @@ export function passRoutes(tx: WriteTx, id: string, now: number): TakenRoute[] {
   const claims = claimsOf(service).map((claim) => passed.get(claim.route) ?? claim);
   tx.update('service', { ...service, routeClaims: { ...service.routeClaims, claims } });
   return taken;
+}
+
+export function noteFailure(tx: WriteTx, id: string, handoverFailure: string): void {
+  const service = tx.get('service', id);
+  if (!service) return;
+  const claims = claimsOf(service).map((claim) =>
+    claim.isTaking ? { ...claim, handoverFailure } : claim,
+  );
+  tx.update('service', { ...service, routeClaims: { ...service.routeClaims, claims } });
 }
 
 function awaitsStack(tx: ReadTx, service: Service, claims: readonly RouteClaim[]): boolean {

@@ -190,7 +190,10 @@ export class ControlPlane {
       new Scheduler(world),
       runnerOf(Drainer, world),
       runnerOf(StackReconciler, world),
-      runnerOf(RouteHandovers, world),
+      runnerOf(RouteHandovers, {
+        ...world,
+        sendProbe: (request, signal) => this.sendProbe(request, signal),
+      }),
       runnerOf(CronScheduler, world),
       runnerOf(OneOffReaper, world),
       runnerOf(AutoRebalancer, { ...world, control: this.control }),

@@ -38,6 +38,8 @@ export function withWaitingClaims(
   const routes = new Map(routesOf(service.spec).map((route) => [routeName(route), route]));
   const claims = claimsOf(service).map((claim): RouteClaim => {
     const route = routes.get(claim.route);
+    // The new spec may be the remedy.
+    if (claim.handoverFailure) return { ...claim, handoverFailure: undefined };
     if (!route || known.has(claim.route)) return claim;
     const [holder] = claimsOfRoute(tx, route);
     if (holder) {

@@ -50,7 +50,9 @@ export function* listRoutes(
         ServiceID: service.id,
         ServiceName: service.spec?.annotations?.name ?? '',
         Stack: owningStack('service', service) ?? '',
-        ...(successors.includes(target) ? handoverStatus(status, holderOf(target)) : status),
+        ...(successors.includes(target)
+          ? handoverStatus(status, target, holderOf(target))
+          : status),
       });
       yield;
     }
@@ -61,9 +63,16 @@ export function* listRoutes(
 
 function handoverStatus<T extends Pick<ApiRoute, 'State' | 'Message'>>(
   status: T,
+  successor: ServiceRoute,
   holder: ServiceRoute['service'] | undefined,
 ): T {
   const note = `service ${holder?.spec?.annotations?.name} serves it until the handover`;
+  const { handoverFailure } = claimOf(successor);
+  if (handoverFailure) {
+    const advice =
+      'See the logs of the service, or skip this check with --update-response-timeout 0.';
+    return { ...status, State: 'failing', Message: `${note}: ${handoverFailure}. ${advice}` };
+  }
   if (status.State === 'serving') return { ...status, State: 'pending', Message: note };
   return { ...status, Message: `${note}: ${status.Message}` };
 }

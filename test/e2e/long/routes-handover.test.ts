@@ -115,6 +115,25 @@ describe('routes that move', { skip: noLab }, () => {
     await assertServed('new');
   });
 
+  test('service commands take a route, and report a successor that answers with errors', async () => {
+    const route = 'shop.test/api:8000';
+    const create = (flags: string, script: string) => {
+      const line = `service create -q --init --route ${route} ${flags} ${image('busybox')} sh -c`;
+      return lab.trySwarmctl(lab.manager, ...line.split(' '), script);
+    };
+    const serve =
+      'mkdir -p /www/api; echo first > /www/api/index.html; exec httpd -f -p 8000 -h /www';
+    assert.equal((await create('--name first', serve)).code, 0);
+    const flags = '--name second --take-routes --update-response-timeout 2s';
+    const failed = await create(flags, 'exec nc -lk -p 8000 -e echo garbage');
+    assert.match(failed.stderr, /first serves it until the handover: .* got no HTTP/);
+    await assertServed('new', 'first');
+    await swarmctl('service rm second');
+    await swarmctl(`service update --take-routes --route-add ${route} new_web`);
+    await assertServed('new');
+    await swarmctl('service rm first');
+  });
+
   test('docker stack deploy keeps the x- keys, and drops a label that the file drops', async () => {
     const services = (labels: object) => ({
       web: site('new', { ...ROUTED, 'x-canary': { steps: [50] }, deploy: { labels } }, 3),
@@ -128,7 +147,7 @@ describe('routes that move', { skip: noLab }, () => {
     const volumes = { data: { 'x-swarm': { policy: 'any' } } };
     const docker = async (labels: object) => {
       const file = await compose(services(labels), { volumes });
-      const args = ['stack', 'deploy', '--resolve-image=never', '-d', '-c', file, 'new'];
+      const args = ['stack', 'deploy', '-d', '-c', file, 'new'];
       return lab.exec(lab.manager, 'sh', '-c', 'docker "$@" 2>&1', '-', ...args);
     };
     const file = await compose(services({ 'swarm.rebalance': 'auto' }), { volumes });

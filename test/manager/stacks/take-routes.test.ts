@@ -140,6 +140,26 @@ test('the holder serves while any service of the new stack fails', async (t) => 
   assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
 });
 
+test('a successor that answers with errors gets the route once it recovers, from any leader', async (t) => {
+  const world = await start(t);
+  const { plane } = world;
+  const [task] = plane.store
+    .view((tx) => tx.find('task', { serviceId: world.stored('old_web').id }))
+    .filter(isRunnable);
+  const isHolder = (address: string) =>
+    task?.networks.some(({ addresses }) => addresses[0]?.startsWith(`${address}/`));
+  plane.sendProbe = async ({ address }) => ({ status: isHolder(address) ? 200 : 500 });
+  await world.deploy('new', [web('new', X)], TAKE);
+  await world.idle();
+  assert.deepEqual(world.served(), ['/ old_web']);
+  const [claim] = world.stored('new_web').routeClaims?.claims ?? [];
+  assert.equal(claim?.handoverFailure, 'a request for x.test got 500');
+  await plane.newLeader();
+  plane.sendProbe = async () => ({ status: 404 });
+  await world.idle();
+  assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
+});
+
 test('a rollback of the successor is refused until the route is handed back', async (t) => {
   const world = await start(t);
   await world.deploy('new', [web('new', '')]);
