@@ -14,7 +14,7 @@ import { NEIGHBOUR } from '../route-changes/oracle.ts';
 import { CHOICES, FIRST_SITE, HOST, type Option } from '../route-changes/site.ts';
 import { drawSteps, KINDS } from '../route-changes/steps.ts';
 
-const DEFAULTS = { seed: 137, steps: 19 };
+const DEFAULTS = { seed: 213, steps: 19 };
 const SEED = Number(process.env['SWARM_TEST_SEED'] ?? DEFAULTS.seed);
 const STEPS = Number(process.env['SWARM_TEST_STEPS'] ?? DEFAULTS.steps);
 const CHECKOUT = process.env['SWARM_TEST_CHECKOUT'];

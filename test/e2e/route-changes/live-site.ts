@@ -86,11 +86,13 @@ export class LiveSite {
   async #reachInParts(end: Site): Promise<void> {
     const perform = (command: Command, site: Site) =>
       this.#perform({ command, site, after: [site], exitCode: 0, mayBeRefused: false });
-    const { allow, basicAuth, users, cert, owner } = this.#current;
-    const apply: Command = owner.stack
+    const { allow, basicAuth, users, cert, owner, path } = this.#current;
+    const apply: Command = end.owner.stack
       ? { verb: 'apply', tool: 'stack', flag: '--force' }
       : { verb: 'apply', tool: 'service' };
-    await perform(apply, { ...end, allow, basicAuth, users, cert, canary: 'none' });
+    const first = { ...end, allow, basicAuth, users, cert, canary: 'none' };
+    const isHandover = (owner.stack ?? owner.key) !== (end.owner.stack ?? end.owner.key);
+    await (isHandover ? perform({ verb: 'take' }, { ...first, path }) : perform(apply, first));
     await this.#settle();
     await perform(apply, { ...end, users, cert, canary: 'none' });
     if (users !== end.users) await perform({ verb: 'rotate', secret: 'users' }, end);

@@ -29,7 +29,9 @@ function routesOf(site: Site): string[] {
     site.maxBody && `max-body=${site.maxBody}`,
     site.sticky,
   ];
-  const tls = { acme: '', internal: 'tls=internal', secret: 'cert=cert', off: 'tls=off' }[site.tls];
+  const tls = { acme: 'tls=acme', internal: 'tls=internal', secret: 'cert=cert', off: 'tls=off' }[
+    site.tls
+  ];
   return [
     [`${HOST}${site.path}:${site.port}`, tls, site.hsts && site.tls !== 'off' && 'hsts'],
     [`${site.alias}/app:${site.port}`],

@@ -94,7 +94,12 @@ export function admits(site: Site, visitor: Visitor): boolean {
   return hasScheme && !refuses(site, visitor);
 }
 
-/** The only changes that the swarm may refuse. `running` are the versions that have tasks, the newest last. */
+/** A successor with another path takes nothing over, and a host's routes cannot name two certificates. */
+export function mayRefuseHandover(current: Site, next: Site): boolean {
+  return current.path !== next.path && current.tls !== next.tls;
+}
+
+/** The only updates that the swarm may refuse. `running` are the versions that have tasks, the newest last. */
 export function mayBeRefused(running: readonly Site[], next: Site): boolean {
   const current = running.at(-1) as Site;
   const width = ({ allow }: Site) => ['office', 'office and visitor', 'all'].indexOf(allow);

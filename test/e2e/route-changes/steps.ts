@@ -1,7 +1,15 @@
 // Draws changes to a site, and predicts what each leaves. Pure: a seed always gives the same steps.
 import type { Random } from '../../../common/random.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
-import { CHOICES, FIRST_SITE, LAYOUT, mayBeRefused, type Option, type Site } from './site.ts';
+import {
+  CHOICES,
+  FIRST_SITE,
+  LAYOUT,
+  mayBeRefused,
+  mayRefuseHandover,
+  type Option,
+  type Site,
+} from './site.ts';
 
 export type Tool = 'service' | 'stack';
 
@@ -145,8 +153,10 @@ class Script {
   }
 
   #add(command: Command, site: Site, after: readonly Site[], exitCode: 0 | 1 = 0): void {
-    const canRefuse = command.verb === 'apply' || command.verb === 'rollback';
-    const refusable = canRefuse && mayBeRefused(this.#sites, site);
+    const isUpdate = command.verb === 'apply' || command.verb === 'rollback';
+    const refusable = isUpdate
+      ? mayBeRefused(this.#sites, site)
+      : command.verb === 'take' && mayRefuseHandover(this.site, site);
     this.actions.push({ command, site, after, exitCode, mayBeRefused: refusable });
     this.#sites = after;
   }
