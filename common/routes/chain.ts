@@ -63,19 +63,21 @@ export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** The leaf's issuer among `others`, unless that is a root. */
-export function intermediateOf([leaf, ...others]: Chain): X509Certificate | undefined {
-  const issuers = others.filter((other) => isIssuedBy(leaf, other));
-  return issuers.some(isSelfSigned) ? undefined : issuers[0];
+/** The certificates between the leaf and a root. Clients skip a cross-signed copy of a root they have. */
+export function intermediatesOf([certificate, ...others]: Chain): X509Certificate[] {
+  const issuers = others.filter((other) => isIssuedBy(certificate, other));
+  const [issuer] = issuers;
+  if (!issuer || issuers.some(isSelfSigned) || hasPublicRoot(certificate)) return [];
+  return [issuer, ...intermediatesOf([issuer, ...others.filter((other) => other !== issuer)])];
 }
 
 /** The worst flaw that does not depend on the host or the time. */
 export function flawOf(chain: Chain): Flaw | undefined {
   const [leaf] = chain;
-  const intermediate = intermediateOf(chain);
-  if (!allows(leaf, [SERVER_AUTH]) || !allows(intermediate, [SERVER_AUTH, ANY_USAGE]))
-    return 'not-for-servers';
-  if (intermediate && !intermediate.ca) return 'issuer-not-ca';
+  const intermediates = intermediatesOf(chain);
+  const isForServers = intermediates.every((issuer) => allows(issuer, [SERVER_AUTH, ANY_USAGE]));
+  if (!isForServers || !allows(leaf, [SERVER_AUTH])) return 'not-for-servers';
+  if (intermediates.some(({ ca }) => !ca)) return 'issuer-not-ca';
   // A public CA never signs a leaf with its root. A private one may, and clients have that root.
   const isPublic = PUBLIC_MARKS.some((mark) => leaf.raw.includes(mark, 0, 'hex'));
   if (!chain.some(isSelfSigned)) {
@@ -85,9 +87,9 @@ export function flawOf(chain: Chain): Flaw | undefined {
   return leaf.subjectAltName ? undefined : 'no-alt-name';
 }
 
-function allows(certificate: X509Certificate | undefined, usages: readonly string[]): boolean {
+function allows(certificate: X509Certificate, usages: readonly string[]): boolean {
   // Despite its name, Node's `keyUsage` is the extended key usage.
-  return certificate?.keyUsage?.some((usage) => usages.includes(usage)) ?? true;
+  return certificate.keyUsage?.some((usage) => usages.includes(usage)) ?? true;
 }
 
 function isSelfSigned(certificate: X509Certificate): boolean {

@@ -7,7 +7,7 @@ import {
   FLAWS,
   type Flaw,
   flawOf,
-  intermediateOf,
+  intermediatesOf,
   parseChain,
 } from '../../../common/routes/chain.ts';
 import { parseHtpasswd } from '../../../common/routes/htpasswd.ts';
@@ -32,7 +32,7 @@ type Use = (typeof USES)[number];
 
 interface ParsedChain {
   readonly chain: Chain;
-  readonly intermediate: X509Certificate | undefined;
+  readonly intermediates: readonly X509Certificate[];
   readonly flaw: Flaw | undefined;
   /** Served chains that do not contain the leaf's issuer as an intermediate. */
   readonly compared: Set<string>;
@@ -99,7 +99,7 @@ function parsedChain(secret: SecretSpec): ParsedChain {
   const chain = parseChain(readKeyPair(secret.data.toString()));
   const parsed = {
     chain,
-    intermediate: intermediateOf(chain),
+    intermediates: intermediatesOf(chain),
     flaw: flawOf(chain),
     compared: new Set<string>(),
   };
@@ -108,9 +108,9 @@ function parsedChain(secret: SecretSpec): ParsedChain {
 }
 
 function checkChain(tx: ReadTx, parsed: ParsedChain, host: string, now: number): void {
-  const { chain, intermediate } = parsed;
+  const { chain, intermediates } = parsed;
   checkCertificate(chain[0], host, now);
-  if (intermediate) checkValidity(intermediate, 'intermediate certificate', now);
+  for (const issuer of intermediates) checkValidity(issuer, 'intermediate certificate', now);
   const flaw = lacksServedIntermediate(tx, parsed, host) ? 'missing-intermediate' : parsed.flaw;
   if (flaw && FLAWS[flaw].isFatal) throw invalid(FLAWS[flaw].problem, FLAWS[flaw].remedy);
 }
@@ -125,7 +125,7 @@ function lacksServedIntermediate(
   const served = servedCertificate(tx, host)?.pair?.chainPem ?? '';
   const issuers = served.slice(Math.max(served.indexOf('-----END'), 0));
   if (compared.has(issuers)) return false;
-  if (intermediateOf([chain[0], ...certificatesOf(issuers)])) return true;
+  if (intermediatesOf([chain[0], ...certificatesOf(issuers)]).length > 0) return true;
   compared.add(issuers);
   return false;
 }

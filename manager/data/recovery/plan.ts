@@ -23,7 +23,7 @@ import { type Fork, isRollingOut } from './fork-state.ts';
 import { unrestoredVolumes } from './unrestored.ts';
 import type { UsedImage } from './used-images.ts';
 
-const COUNTED = ['stack', 'service', 'secret', 'config', 'user', 'certificate'] as const;
+const COUNTED = ['stack', 'service', 'secret', 'config', 'user'] as const;
 
 /** What a recovery will do with the state `tx`. `images` are those that its backup lacks. */
 export function planRecovery(
@@ -35,7 +35,10 @@ export function planRecovery(
   const rollouts = [...tx.all('stack')].filter(isRollingOut).map(({ spec }) => nameOf(spec));
   const unreadable = listings.filter(({ error }) => error);
   return {
-    Objects: Object.fromEntries(COUNTED.map((kind) => [kind, tx.count(kind)])),
+    Objects: {
+      ...Object.fromEntries(COUNTED.map((kind) => [kind, tx.count(kind)])),
+      certificate: [...tx.all('certificate')].filter(({ issued }) => issued).length,
+    },
     Nodes: Array.from(tx.all('node'), ({ id, role, spec }) => ({
       Hostname: nodeName(tx, id),
       Role: role === NodeRole.MANAGER ? 'manager' : 'worker',

@@ -99,7 +99,7 @@ function acmeProblem(tx: ReadTx, host: string, directory: string, now: number): 
 }
 
 function secretStatus(served: IssuedCertificate, isKept: boolean | undefined, now: number): Status {
-  const kept = 'no route names it any more: add cert=SECRET or tls=acme to a route to replace it';
+  const kept = 'no route names it: add cert=SECRET or tls=acme to a route to replace it';
   const expiry = expiryStatus(served, now, isKept ? kept : `rotate secret ${served.secret?.name}`);
   if (expiry) return expiry;
   if (timeOf(served.notBefore) > now) {

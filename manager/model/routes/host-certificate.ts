@@ -1,6 +1,12 @@
 // A host's certificate and its source. The record lags the routes by one write, so these functions
 // read both. None depends on the time, which only `manager/certificates/host-record.ts` considers.
-import { matchesPath, type Route, type TlsMode, wildcardOf } from '../../../common/routes/route.ts';
+import {
+  defaultTlsMode,
+  matchesPath,
+  type Route,
+  type TlsMode,
+  wildcardOf,
+} from '../../../common/routes/route.ts';
 import type { HostCertificate, IssuedCertificate } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { owningStack } from '../owners.ts';
@@ -119,9 +125,12 @@ function isSuccessor({ owners }: HostCertificate, routes: Routes): boolean {
   );
 }
 
-/** A route that drops its `tls` or `cert` asks for the default. One that goes asks for nothing. */
+/**
+ * A route that drops its `tls` or `cert` asks for the default. One that goes asks for nothing. Nor can
+ * one stack ask the clients of another to trust the internal CA.
+ */
 function keptMode(
-  { owners, keptTls, issued }: HostCertificate,
+  { id, owners, keptTls, issued }: HostCertificate,
   routes: Routes,
 ): TlsMode | undefined {
   const naming = owners.filter(namesSource);
@@ -130,6 +139,8 @@ function keptMode(
       ({ route, service }) => service.id === serviceId && route.path === path && route.tls === '',
     ),
   );
-  const mode = (isDropped ? undefined : naming[0]?.tls) ?? keptTls;
+  const isShared = new Set(routes.map(({ service }) => owningStack('service', service))).size > 1;
+  const isEnded = isDropped && !(isShared && defaultTlsMode(id) === 'internal');
+  const mode = (isEnded ? undefined : naming[0]?.tls) ?? keptTls;
   return mode === 'secret' && !issued?.secret ? undefined : (mode as TlsMode | undefined);
 }

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../../common/errors.ts';
-import { type Chain, flawOf, intermediateOf, parseChain } from '../../../common/routes/chain.ts';
+import { type Chain, flawOf, intermediatesOf, parseChain } from '../../../common/routes/chain.ts';
 import { readKeyPair } from '../../../common/routes/pem.ts';
 import type { Secret } from '../../../proto/gen/swarm/objects.ts';
 import { IssuedCertificate, type RouteSecret } from '../../../proto/gen/swarm/routes.ts';
@@ -38,14 +38,14 @@ function parse(secret: Secret): SecretCertificate {
     const pair = readKeyPair(Buffer.from(secret.spec?.data ?? []).toString());
     const chain = parseChain(pair);
     const [leaf] = chain;
-    const intermediate = intermediateOf(chain) ?? leaf;
+    const ends = [leaf, ...intermediatesOf(chain)].map(({ validTo }) => Date.parse(validTo));
     const copy = IssuedCertificate.fromPartial({
       pair,
       source: sourceOfSecret(secret),
       secret: { id: secret.id, name: nameOf(secret.spec) },
       serial: leaf.serialNumber.toLowerCase(),
       notBefore: new Date(leaf.validFrom),
-      notAfter: new Date(Math.min(Date.parse(leaf.validTo), Date.parse(intermediate.validTo))),
+      notAfter: new Date(Math.min(...ends)),
       obtainedAt: secret.meta?.createdAt,
       flaw: flawOf(chain),
     });

@@ -18,6 +18,7 @@ import { hostWorld } from './host-world.ts';
 
 const root = await issue('root', { isCa: true });
 const issuer = await issue('intermediate', { issuer: root, isCa: true });
+const expired = await issue('upper', { issuer: root, isCa: true, to: 1_000 });
 const clientOnly = [new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth])];
 const domainValidated = [new CertificatePolicyExtension(['2.23.140.1.2.1'])];
 const leaf = await pemFor(HOST, { issuer });
@@ -67,6 +68,7 @@ test('a chain that clients will refuse is refused, and a doubtful one gets a war
     [await chainThrough({ extensions: clientOnly }), /lacks serverAuth/],
     [await chainThrough({ isCa: false }), /is not a CA/],
     [await chainThrough({ to: 1_000 }), /intermediate certificate expired/],
+    [(await chainThrough({ issuer: expired })) + expired.cert, /intermediate certificate expired/],
     [await chainThrough({ from: 9 * DAY }), /intermediate certificate is not valid before/],
     [Buffer.from(root.cert.replace(/-----.*-----/g, ''), 'base64'), /binary DER/],
     [pkcs12, /PKCS #12/],

@@ -40,6 +40,14 @@ test('a host keeps tls=acme against its default, until the route that named it d
   assert.deepEqual(history, ['none', 'acme', 'internal']);
 });
 
+test('a stack that drops cert= does not move another stack to the internal CA', async (t) => {
+  const { history, change, secret } = await hostWorld(t, 'a.test');
+  await secret('tls');
+  await change({ a_api: 'a.test/api:80,cert=tls', b_web: 'a.test:80' });
+  await change({ a_api: 'a.test/api:80' });
+  assert.deepEqual(history, ['tls']);
+});
+
 test('a kept certificate warns before it expires, and survives a failed attempt to replace it', async (t) => {
   const { world, history, change, secret } = await hostWorld(t, 'a.test');
   await secret('tls', { to: 100 * DAY });
