@@ -1,5 +1,5 @@
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
-import { HostCertificate, type IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
+import { HostCertificate, IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
 import { certificateSourceOf, INTERNAL_SOURCE } from '../model/routes/certificate-schedule.ts';
 import type { WriteTx } from '../store/types.ts';
 import type { IssuerComponents, Leaf } from './ports.ts';
@@ -37,7 +37,7 @@ export async function storeLeaf(
 ): Promise<void> {
   const obtainedAt = new Date(clock.now());
   const renewAt = new Date(defaultRenewalTime({ ...leaf, obtainedAt }, random));
-  const issued: IssuedCertificate = { ...leaf, source, obtainedAt, renewAt };
+  const issued = IssuedCertificate.fromPartial({ ...leaf, source, obtainedAt, renewAt });
   await store.update((tx) => {
     const record = tx.get('certificate', host);
     // The source may have changed while this write was queued.
