@@ -117,16 +117,16 @@ describe('routes that move', { skip: noLab }, () => {
 
   test('service commands take a route, and report a successor that answers with errors', async () => {
     const route = 'shop.test/api:8000';
-    const create = (flags: string, script: string) => {
-      const line = `service create -q --init --route ${route} ${flags} ${image('busybox')} sh -c`;
-      return lab.trySwarmctl(lab.manager, ...line.split(' '), script);
-    };
     const serve =
       'mkdir -p /www/api; echo first > /www/api/index.html; exec httpd -f -p 8000 -h /www';
-    assert.equal((await create('--name first', serve)).code, 0);
+    const create = (flags: string, options = '') => {
+      const line = `service create -q --init --route ${route}${options} ${flags} ${image('busybox')} sh -c`;
+      return lab.trySwarmctl(lab.manager, ...line.split(' '), serve);
+    };
+    assert.equal((await create('--name first')).code, 0);
     const flags = '--name second --take-routes --update-response-timeout 2s';
-    const failed = await create(flags, 'exec nc -lk -p 8000 -e echo garbage');
-    assert.match(failed.stderr, /first serves it until the handover: .* got no HTTP/);
+    const failed = await create(flags, ',protocol=h2c');
+    assert.match(failed.stderr, /first serves it until the handover: .* got no /);
     await assertServed('new', 'first');
     await swarmctl('service rm second');
     await swarmctl(`service update --take-routes --route-add ${route} new_web`);
