@@ -41,6 +41,8 @@ export function backendSection(identity: Identity, route: Route, version: Haprox
     ),
     ...httpsRules(route),
     ...(route.basicAuth ? basicAuthRules(source.htpasswd, route.host) : []),
+    // HAProxy 3.2 warns of a tcp-response rule that follows an http-response rule.
+    ...when(!route.redirect, ...unansweredRules(route)),
     ...prefixRules(route.path, target),
     ...(route.redirect ? redirectRules(route.redirect) : proxyRules(identity, route, version)),
   ]);
@@ -105,7 +107,6 @@ function proxyRules(
   return [
     ...timeoutRules(route),
     ...when(source.holdsRequests && role === 'main', holdTimeoutRule(name, longestMs)),
-    ...unansweredRules(route),
     // On a shared HTTP/2 connection, a client that stops reading would block the others.
     ...when(usesHttp2(source), 'http-reuse safe'),
     ...maxBodyRules(route.maxBodyBytes, version),
