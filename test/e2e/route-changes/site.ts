@@ -94,6 +94,17 @@ export function admits(site: Site, visitor: Visitor): boolean {
   return hasScheme && !refuses(site, visitor);
 }
 
+/** `site` without the clients that `other` refuses. */
+export function restrictedBy(site: Site, other: Site): Site {
+  const { allow } = width(other) < width(site) ? other : site;
+  const basicAuth = site.basicAuth || other.basicAuth;
+  return { ...site, allow, basicAuth, users: other.users, cert: other.cert };
+}
+
+function width({ allow }: Site): number {
+  return ['office', 'office and visitor', 'all'].indexOf(allow);
+}
+
 /** A successor with another path takes nothing over, and a host's routes cannot name two certificates. */
 export function mayRefuseHandover(current: Site, next: Site): boolean {
   return current.path !== next.path && current.tls !== next.tls;
@@ -102,7 +113,6 @@ export function mayRefuseHandover(current: Site, next: Site): boolean {
 /** The only updates that the swarm may refuse. `running` are the versions that have tasks, the newest last. */
 export function mayBeRefused(running: readonly Site[], next: Site): boolean {
   const current = running.at(-1) as Site;
-  const width = ({ allow }: Site) => ['office', 'office and visitor', 'all'].indexOf(allow);
   const isWider = width(next) > width(current) || (current.basicAuth && !next.basicAuth);
   const isRenamed = running.some(({ path, alias }) => path !== next.path || alias !== next.alias);
   const changesPort = running.some(({ port }) => port !== next.port);

@@ -8,6 +8,7 @@ import {
   mayBeRefused,
   mayRefuseHandover,
   type Option,
+  restrictedBy,
   type Site,
 } from './site.ts';
 
@@ -42,7 +43,7 @@ const OBSERVED: readonly Option[] = [...LAYOUT, 'tls', 'allow', 'basicAuth'];
 const AUTOMATIC = 'steps=50,interval=5s';
 const MANUAL = ['steps=0,interval=5s,manual', 'steps=50,interval=5s,manual'];
 
-/** What no rollback restores unless it is asked to. */
+/** What applies to all versions at once. */
 function accessOf({ allow, basicAuth, users, cert }: Site): Partial<Site> {
   return { allow, basicAuth, users, cert };
 }
@@ -116,7 +117,12 @@ class Script {
   fail(site: Site, tool: Tool): void {
     const { tls, timeout, idleTimeout, maxBody } = site;
     const end = { ...this.site, ...accessOf(site), tls, timeout, idleTimeout, maxBody };
-    this.#add({ verb: 'apply', tool }, site, [end], 1);
+    const { path, alias, port } = this.site;
+    // A route that gets its name or port back also keeps its old restrictions, and may keep its scheme.
+    const isMoved = site.path !== path || site.alias !== alias || site.port !== port;
+    const guarded = isMoved ? [restrictedBy(this.site, site)] : [];
+    this.#add({ verb: 'apply', tool }, site, [...guarded, end], 1);
+    if (isMoved) this.apply({ ...end, canary: 'none' }, tool);
   }
 
   broken(canary = 'none'): Site {
@@ -124,7 +130,7 @@ class Script {
   }
 
   rollback(to: Site, tool: Tool, restoresAccess = false): void {
-    const site = restoresAccess ? to : { ...to, ...accessOf(this.site) };
+    const site = restoresAccess ? to : restrictedBy(to, this.site);
     this.#add({ verb: 'rollback', tool, restoresAccess }, site, [site]);
   }
 
