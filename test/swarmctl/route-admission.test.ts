@@ -54,7 +54,8 @@ test('`secret rotate` validates a certificate, and updates only the routes that 
   assert.deepEqual([used(), taskSpecs()], [['pem.v2', 'pem.v2'], before]);
   await rotate('a.test');
   assert.equal(await swarmctl('secret ls --format {{.Name}}'), 'pem.v2\npem.v3');
-  await swarmctl('service rollback -d web');
+  await swarmctl('service rollback -d --restore-access web');
+  await swarmctl('service rollback -d api');
   await create('new');
   assert.deepEqual(used(), ['pem.v2', 'pem.v3', 'pem.v3']);
 });
