@@ -11,6 +11,7 @@ import { canaryObstacle } from '../model/canary-obstacle.ts';
 import { isOwnFailure } from '../model/health/reason.ts';
 import { nodeName } from '../model/node-name.ts';
 import { entryStatus } from '../model/routes/entry-status.ts';
+import { changesTargets } from '../model/routes/task-targets.ts';
 import { endedByItself, stateSince } from '../model/tasks.ts';
 import { PROGRESS_DEADLINE_MS } from '../model/update-config.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -179,6 +180,9 @@ export class CanaryMonitor {
     const awaitsStable = tasks.stableReady === 0 && now - this.#phase.since < STABLE_TIMEOUT_MS;
     if (canary.phase === Phase.STARTING && awaitsStable)
       return { message: 'waiting for a task of the old version', isWaiting: true };
+    // A wrong target fails every request, which no client has to show.
+    if (canary.phase === Phase.STARTING && tasks.isProbing && changesTargets(service))
+      return { message: 'waiting for the new tasks to serve the changed route', isWaiting: true };
     const isLate = missing && this.measurement.overtimeMs(now) >= SILENCE_MS;
     const message = isLate ? `waiting: ${missing}` : MEASURING;
     return { phase: Phase.MEASURING, share, message, isWaiting: Boolean(isLate) };

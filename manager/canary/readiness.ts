@@ -2,7 +2,12 @@ import { groupBy } from '../../common/group-by.ts';
 import { isListening } from '../../common/net/listening.ts';
 import { isRouted } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
+import {
+  NodeState,
+  ResponseCheck_Phase as Phase,
+  TaskReason,
+  TaskState,
+} from '../../proto/gen/swarm/types.ts';
 import { canaryReplicas } from '../model/canary.ts';
 import { reasonOf } from '../model/health/reason.ts';
 import { listenStatusOf } from '../model/listen-wait.ts';
@@ -41,6 +46,8 @@ export interface Readiness {
   readonly startWaitMs: number;
   /** A ready task has yet to pass its response check. */
   readonly isUnproven: boolean;
+  /** No ready task has answered a probe well. */
+  readonly isProbing: boolean;
 }
 
 export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Readiness {
@@ -64,6 +71,7 @@ export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Rea
     delay: delayOf(waiting[0]),
     startWaitMs: waiting[0] ? startWaitMs(waiting[0]) : 0,
     isUnproven: ready.some(isUnproven),
+    isProbing: ready.every(({ responseCheck }) => responseCheck?.phase === Phase.PROBING),
   };
 }
 

@@ -52,7 +52,8 @@ export function withCurrentRules(
     const namesake = namesakeOf(route, current);
     const successor = namesake ?? matchingRoute(own, route) ?? renamedTo(route, added);
     const guarded = successor ? withStricterAccess(latest, successor) : latest;
-    if (kind === 'manual') return guarded;
+    if (kind === 'manual')
+      return guarded.tls === route.tls ? guarded : withHostSource(guarded, before);
     return namesake ? withOptionsOf(guarded, namesake) : withHostSource(guarded, current);
   });
   // Without them, a shorter prefix or a wildcard would serve their requests to anybody.
@@ -127,8 +128,12 @@ function renamedTo(route: Route, added: readonly Route[]): Route | undefined {
 }
 
 function withStricterAccess(route: Route, current: Route): Route {
+  // A password that came with HTTPS must not travel in clear.
+  const keepsTls =
+    route.tls === 'off' && route.host === current.host && current.basicAuth && !route.basicAuth;
   return {
     ...route,
+    ...(keepsTls && { tls: current.tls, cert: current.cert }),
     allow: allowsMore(route.allow, current.allow) ? current.allow : route.allow,
     basicAuth: current.basicAuth ?? route.basicAuth,
   };

@@ -98,7 +98,8 @@ export function admits(site: Site, visitor: Visitor): boolean {
 export function restrictedBy(site: Site, other: Site): Site {
   const { allow } = width(other) < width(site) ? other : site;
   const basicAuth = site.basicAuth || other.basicAuth;
-  return { ...site, allow, basicAuth, users: other.users, cert: other.cert };
+  const { tls } = site.tls === 'off' && basicAuth !== site.basicAuth ? other : site;
+  return { ...site, allow, basicAuth, tls, users: other.users, cert: other.cert };
 }
 
 function width({ allow }: Site): number {

@@ -126,7 +126,10 @@ class Script {
   }
 
   broken(canary = 'none'): Site {
-    return this.release({ canary, defect: this.pick(['exits', 'answers 500'] as const) });
+    const site = this.release({ canary, defect: this.pick(['exits', 'answers 500'] as const) });
+    // A canary shows an application's own errors to its share, unless a new target holds that back.
+    const isHeld = canary === 'none' || site.protocol !== this.site.protocol;
+    return isHeld ? site : { ...site, defect: 'exits' };
   }
 
   rollback(to: Site, tool: Tool, restoresAccess = false): void {

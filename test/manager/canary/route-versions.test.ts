@@ -115,6 +115,8 @@ test('a rollback restores a wider rule or an older secret only on request', asyn
   assert.equal(await rolledBack(users(), users('.v3'), true), users('.v2'));
   assert.equal(await rolledBack(API, users()), users('.v3'));
   assert.equal(await rolledBack(users(), API), users('.v3'));
+  const secure = 'web.test/api:80,tls=internal,basic-auth=users.v3';
+  assert.equal(await rolledBack(API, secure.replace('.v3', '')), secure);
   const admin = `web.test/api/admin:80,tls=off,${VPN}`;
   for (const [before, after, kept = after] of [
     [`${API},${OFFICE}`, `${API},${VPN}`],

@@ -140,14 +140,15 @@ test("clients' requests decide whether a 404 for the route's own path matters", 
   }
 });
 
-test('clients get a new protocol only once the tasks speak it, and no task is replaced', async (t) => {
-  const withH2c = (spec: ServiceSpec) => {
-    const labels = {
-      ...spec.annotations?.labels,
-      [ROUTES_LABEL]: 'web.test:80,tls=off,protocol=h2c',
-    };
-    return { ...spec, annotations: { ...spec.annotations!, labels } };
+const withH2c = (spec: ServiceSpec) => {
+  const labels = {
+    ...spec.annotations?.labels,
+    [ROUTES_LABEL]: 'web.test:80,tls=off,protocol=h2c',
   };
+  return { ...spec, annotations: { ...spec.annotations!, labels } };
+};
+
+test('clients get a new protocol only once the tasks speak it, and no task is replaced', async (t) => {
   for (const [speaksH2c, state] of [
     [false, 'ROLLBACK_COMPLETED'],
     [true, 'COMPLETED'],
@@ -267,6 +268,16 @@ test('a canary without traffic that answers 500 is not promoted', async (t) => {
   const site = await siteWith(t, ok, () => 500, { policy: 'steps=10,interval=5s' });
   assert.equal(await site.update(), 'ROLLBACK_COMPLETED');
   assert.match(messageOf(site), /canary failed.*got 500/);
+});
+
+test('a canary gets no share while its tasks do not speak its new protocol', async (t) => {
+  const http: App = ({ h2c }) => (h2c ? 'invalid' : 200);
+  const site = await siteWith(t, http, http, { policy: 'steps=50,interval=5s' });
+  const shares = new Set<number | undefined>();
+  site.plane.store.subscribe(() => shares.add(site.service.canaryStatus?.share));
+  const state = await site.update((spec) => withH2c(withContainer(spec, { image: 'v2' })));
+  assert.deepEqual([state, [...shares]], ['ROLLBACK_COMPLETED', [0]]);
+  assert.match(messageOf(site), /canary failed.*no HTTP\/2 response/);
 });
 
 test('good releases pass amid background errors, a scanner and an outage of the database', async () => {
