@@ -141,7 +141,7 @@ export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
 export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';
-export { isConntrackFull, isDrained } from './model/nodes.ts';
+export { isConntrackFull, isDown, isDrained } from './model/nodes.ts';
 export { ownerEntries } from './model/owner-entries.ts';
 export {
   describeOwner,
@@ -152,10 +152,11 @@ export {
 } from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestart } from './model/restart-policy.ts';
+export { isRestricted } from './model/routes/access.ts';
 export { certificateStatus } from './model/routes/certificate-status.ts';
 export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
 export { entryStatus } from './model/routes/entry-status.ts';
-export { begunHandovers, handoverDetails } from './model/routes/handovers.ts';
+export { begunHandovers, handoverDetails, predecessorOf } from './model/routes/handovers.ts';
 export { hostSourceOf } from './model/routes/host-certificate.ts';
 export {
   claimOf,

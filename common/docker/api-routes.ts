@@ -23,6 +23,8 @@ export interface ApiRoute {
   readonly RequestsFail?: boolean;
   /** It is `serving` with a certificate from the host's previous source: the state of the next one. */
   readonly NextCertificate?: 'pending' | 'failing';
+  /** With `allow` or `basic-auth`: up to ten entry nodes that are down, whose proxies may have older rules. */
+  readonly DownNodes?: readonly string[];
   /** Only with `?nodes=1`, which queries the entry nodes. `State` then reflects their answers. */
   readonly Nodes?: readonly ApiRouteNode[];
 }

@@ -17,7 +17,7 @@ import { networkOverLimits } from './network.ts';
 import { nodeOverLimits } from './node.ts';
 import { protectionWarnings } from './protection/service.ts';
 import { overrideWarnings } from './routes/entry-ports.ts';
-import { certificateWarnings, routeLabelWarnings } from './routes/warnings.ts';
+import { hostWarnings, routeLabelWarnings } from './routes/warnings.ts';
 import { fileOverLimits } from './secret.ts';
 import { autoscaleWarnings } from './service/autoscale.ts';
 import { containerWarnings } from './service/container.ts';
@@ -60,11 +60,7 @@ const warningsBySpec = new WeakMap<ServiceSpec, Set<string>>();
 
 /** What a user must know of a stored service: settings without effect, and rules that it breaks. */
 export function serviceWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  return [
-    ...specWarnings(tx, spec),
-    ...certificateWarnings(tx, spec),
-    ...overrideWarnings(tx, spec),
-  ];
+  return [...specWarnings(tx, spec), ...hostWarnings(tx, spec), ...overrideWarnings(tx, spec)];
 }
 
 /** The warnings that do not depend on other services. */

@@ -27,12 +27,13 @@ import {
   reportsResponses,
 } from '../model/routes/response-check.ts';
 import { hasEnded, isOfThisUpdate, isRunnable, isRunning, stateOf } from '../model/tasks.ts';
+import { PROGRESS_DEADLINE_MS } from '../model/update-config.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { canTellAnswers, lacksAnswers, withAnswers } from './accepted-answers.ts';
 import { type Answer, type Ask, probe, type SendProbe } from './probe.ts';
 import { ProbeCheck } from './probe-check.ts';
-import { isOld, provenTask, targetComparisons, taskComparisons } from './targets.ts';
+import { isOld, listeningTask, provenTask, targetComparisons, taskComparisons } from './targets.ts';
 import { Baseline, sumOf, Trial } from './trial.ts';
 
 export interface ResponseCheckerComponents extends ControllerComponents {
@@ -141,6 +142,9 @@ export class ResponseChecker implements Controller {
     if (!service || (!reportsResponses(service) && !this.#traffic.get(id)?.trials.size))
       this.#traffic.delete(id);
     if (!service || !checksTargets(service)) return;
+    const isStarting = store.view((tx) => !listeningTask(tx, service));
+    const ageMs = this.#components.clock.now() - (service.updateStatus?.startedAt?.getTime() ?? 0);
+    if (isStarting && ageMs < PROGRESS_DEADLINE_MS) return attempt.wakeIn(TICK_MS);
     const memory = this.#memoryOf(id);
     const verdict = await memory.probes.attempt(
       this.#asker(attempt),

@@ -37,6 +37,8 @@ export interface Subject {
   readonly route: Route;
   readonly target: RouteTarget;
   readonly isSecure: boolean;
+  /** A refused connection is an answer. */
+  readonly mustListen?: boolean;
 }
 
 export const GRADES = { fine: 0, missing: 1, broken: 2 } as const;
@@ -67,6 +69,12 @@ export async function probe(
   const cookies = new Map<string, string>();
   for (let hops = 0; hops <= ROUTE_LIMITS.probeRedirects.max; hops++) {
     const response = await send(requestOf(subject, url, [...cookies.values()]));
+    if (response === 'refused' && subject.mustListen)
+      return {
+        grade: GRADES.broken,
+        text: `no connection on port ${target.port}`,
+        isUnavailable: true,
+      };
     if (response === 'unreachable' || response === 'refused') return response;
     if (typeof response === 'string') return failureAnswer(response, target);
     const next = nextUrl(response, url, subject);

@@ -2,6 +2,7 @@ import { targetKey, targetOf } from '../../common/routes/target.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../proto/gen/swarm/types.ts';
 import { logicalNow } from '../canary/transitions.ts';
+import { isSleeping } from '../model/autoscale.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import {
   awaitsTargetCheck,
@@ -21,7 +22,8 @@ export function withTargetCheck(
 ): Service {
   const targetCheck = newResponseCheck(service);
   if (!targetCheck || service.updateStatus || service.stopped) return service;
-  const task = currentTask(tx, service);
+  // The write wakes a sleeping service, whose first task then stands for those it had.
+  const task = currentTask(tx, service) ?? (isSleeping(stored) ? stored : undefined);
   const isRetargeted = routesOf(service.spec).some((route) => {
     const before = route.port > 0 && namesakeOf(route, routesOf(stored.spec));
     const target = task && before && targetOfTask({ route: before, service: stored }, task);

@@ -1,12 +1,14 @@
 // Which tasks a check asks, and how it reaches them.
 
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
-import { dialPortsOf } from '../../common/net/routed-ports.ts';
+import { openedPorts } from '../../common/net/listening.ts';
+import { dialPortsOf, routedPortsOf } from '../../common/net/routed-ports.ts';
 import type { Route } from '../../common/routes/route.ts';
 import { type RouteTarget, targetKey, targetOf } from '../../common/routes/target.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { ResponseCheck_Phase as Phase } from '../../proto/gen/swarm/types.ts';
 import { isDirty } from '../model/dirty.ts';
+import { listenStatusOf } from '../model/listen-wait.ts';
 import { isIngress } from '../model/networks.ts';
 import { isDown } from '../model/nodes.ts';
 import { routesOf, type ServiceRoute } from '../model/routes/hosts.ts';
@@ -37,19 +39,23 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
   );
   const old = olds.find(({ slot }) => slot === task.slot) ?? olds[0];
   const proven = provenTask(tx, service);
+  const oldPorts = routedPortsOf((spec ?? service.spec)?.endpoint);
   return probedRoutes(service)
     .slice(0, ROUTE_LIMITS.probedRoutes.max)
     .map((route) => {
       const asServed = (one: Task | undefined) =>
         one && subjectOf(one, route, targetOfTask({ route, service }, one));
       const controls = [old, proven].flatMap((one) => asServed(one) ?? []);
-      return { route, subject: asServed(task), controls };
+      const subject = asServed(task);
+      // Without a predecessor, no listen timeout would notice a wrong port.
+      const mustListen = !task.listenWait && !old && !oldPorts.includes(route.port);
+      return { route, subject: subject && { ...subject, mustListen }, controls };
     });
 }
 
 /** One task, with each route's new target and with the one that its clients still get. */
 export function targetComparisons(tx: ReadTx, service: Service): Comparison[] {
-  const task = currentTask(tx, service);
+  const task = listeningTask(tx, service);
   const comparisons = probedRoutes(service).flatMap((route) => {
     const [wanted, held] = [targetOf(route), task && targetOfTask({ route, service }, task)];
     if (!task || !held || targetKey(held) === targetKey(wanted)) return [];
@@ -62,6 +68,14 @@ export function targetComparisons(tx: ReadTx, service: Service): Comparison[] {
 /** A running task that the service's spec does not replace. */
 export function currentTask(tx: ReadTx, service: Service): Task | undefined {
   return runningTasks(tx, service).find((task) => !isOld(tx, service, task));
+}
+
+/** Like `currentTask`, but one that has opened a port, unless its agent does not tell. */
+export function listeningTask(tx: ReadTx, service: Service): Task | undefined {
+  return runningTasks(tx, service).find((task) => {
+    const status = listenStatusOf(task);
+    return !isOld(tx, service, task) && (!status || openedPorts(status).length > 0);
+  });
 }
 
 /** One running task, as the route's clients reach it. */

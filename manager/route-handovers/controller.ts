@@ -8,7 +8,6 @@ import {
   keysFor,
 } from '../controller/controller.ts';
 import { claimsOf, isWaiting } from '../model/routes/handovers.ts';
-import { claimOf } from '../model/routes/hosts.ts';
 import { newResponseCheck } from '../model/routes/response-check.ts';
 import { nameOf } from '../model/specs.ts';
 import { probe, type SendProbe } from '../response-checks/probe.ts';
@@ -59,11 +58,8 @@ export class RouteHandovers implements Controller {
     this.#waiting.add(id);
     const { routes: due, changesAt } = store.view((tx) => dueRoutes(tx, service, clock.now()));
     if (changesAt !== undefined) attempt.wakeIn(changesAt - clock.now());
-    const routes = (await this.#answersWell(service, due, attempt))
-      ? due
-      : due.filter((route) => !claimOf({ route, service }).isTaking);
-    if (routes.length === 0) return;
-    const taken = await store.update((tx) => passRoutes(tx, id, routes, clock.now()));
+    if (due.length === 0 || !(await this.#answersWell(service, due, attempt))) return;
+    const taken = await store.update((tx) => passRoutes(tx, id, due, clock.now()));
     for (const { route, holder } of taken)
       logger.info({ route, from: holder, to: nameOf(service.spec) }, 'handed a route over');
   }

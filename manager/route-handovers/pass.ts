@@ -79,7 +79,7 @@ export function noteFailure(tx: WriteTx, id: string, handoverFailure: string): v
   const service = tx.get('service', id);
   if (!service) return;
   const claims = claimsOf(service).map((claim) =>
-    claim.isTaking ? { ...claim, handoverFailure } : claim,
+    isWaiting(claim) ? { ...claim, handoverFailure } : claim,
   );
   tx.update('service', { ...service, routeClaims: { ...service.routeClaims, claims } });
 }

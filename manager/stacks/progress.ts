@@ -1,7 +1,9 @@
 // Where each service of a rollout stands. It is derived from the store alone, so a new leader and the
 // API of any manager come to the same result.
+
 import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { routeName } from '../../common/routes/route.ts';
+import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   StackEntry_Action as Action,
   StackDependency_Condition as Condition,
@@ -12,6 +14,8 @@ import {
 import { type Health, healthOf } from '../model/health/convergence.ts';
 import { isJob, replicasOf } from '../model/modes.ts';
 import { isDown } from '../model/nodes.ts';
+import { isAnswered } from '../model/routes/handovers.ts';
+import { claimOf, routesOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
@@ -77,7 +81,20 @@ export function assess(context: ProgressContext, entry: StackEntry): Progress {
   if (!writes && blocker && health.state !== 'ready') {
     return { ...health, serviceId, state: 'waiting', message: blocker, isUnplaced: false };
   }
-  return { ...health, serviceId };
+  const isProbed = health.state === 'ready' && writes && !revision?.rollbackOf;
+  return { ...health, serviceId, ...(isProbed && handoverProgress(tx, service, now)) };
+}
+
+/** A service that has been given another's requests is ready once it answers them. */
+function handoverProgress(tx: ReadTx, service: Service, now: number): Next | undefined {
+  for (const route of routesOf(service.spec)) {
+    const { hasStandIn, handoverFailure } = claimOf({ route, service });
+    if (!hasStandIn) continue;
+    if (handoverFailure) return { state: 'failed', message: handoverFailure };
+    if (isAnswered(tx, { route, service }, now))
+      return { state: 'updating', message: `waiting for it to answer ${routeName(route)}` };
+  }
+  return undefined;
 }
 
 /** It runs or is meant to, although its service is gone or the task was told to stop. */

@@ -7,7 +7,7 @@ import type { StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { about } from '../admission/about.ts';
 import { withDerivedRoutes, withoutRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
-import { certificateWarnings } from '../admission/routes/warnings.ts';
+import { hostWarnings } from '../admission/routes/warnings.ts';
 import { withDerivedPolicies } from '../admission/service/policy-labels.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { entryPortClashes, publishedEntryPorts } from '../model/routes/entry-ports.ts';
@@ -84,7 +84,7 @@ export function* checkHosts(before: ReadTx, after: ReadTx, stack: string): Steps
 export function* stackCertificateWarnings(tx: ReadTx, stack: string): Steps<string[]> {
   const warnings: string[] = [];
   for (const { spec } of tx.find('service', { stack }).filter((one) => one.spec?.routing)) {
-    warnings.push(...certificateWarnings(tx, spec));
+    warnings.push(...hostWarnings(tx, spec));
     yield;
   }
   return [...new Set(warnings)];

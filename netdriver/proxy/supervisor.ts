@@ -7,7 +7,12 @@ import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { formatRoute } from '../../common/routes/format.ts';
 import { wildcardOf } from '../../common/routes/route.ts';
-import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
+import type {
+  EntryListeners,
+  FailingRoute,
+  HostRoute,
+  RefusedRoute,
+} from '../../proto/gen/swarm/routes.ts';
 import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import type { PortOverride } from '../bridge/port-override.ts';
@@ -44,6 +49,9 @@ const SAMPLE_TIMEOUT_MS = 2_000;
 const DRAIN_TIMEOUT_MS = 5_000;
 /** Routes may arrive before the ingress network does. */
 const INGRESS_GRACE_MS = 15_000;
+/** The monotonic clock starts with the daemon. */
+const STARTUP_MS = 30_000;
+const GOSSIP_TIMEOUT_MS = 4_000;
 
 export interface SupervisorComponents extends Pacing {
   readonly logger: Logger;
@@ -80,6 +88,7 @@ export class Supervisor {
   #applied: RouteTable | undefined;
   #isShuttingDown = false;
   #ingressSeenAt: number;
+  #firstLoadAt: number | undefined;
   #unsubscribe = (): void => {};
 
   constructor(components: SupervisorComponents, directory: ProxyDirectory, onHeld: () => void) {
@@ -259,6 +268,7 @@ export class Supervisor {
     await this.#removeUnusable(namespace);
     const [table, onLoaded, worker] = [this.#table, this.#onLoaded, this.#pool.current];
     if (!table || !namespace || this.#loader.isPausing) return;
+    if (!worker && this.#awaitsGossip(table)) return;
     if (table !== this.#applied || !worker || worker.needsReload) {
       this.#applied = undefined;
       await this.#loader.load(table, namespace);
@@ -268,6 +278,17 @@ export class Supervisor {
     }
     onLoaded?.();
     this.error = undefined;
+  }
+
+  /** After a reboot, open ports would answer 503 and pass health checks until the node knows the tasks. */
+  #awaitsGossip({ hosts }: RouteTable): boolean {
+    const { clock, routedTasks } = this.#components;
+    const now = clock.monotonic();
+    this.#firstLoadAt ??= now;
+    if (this.#firstLoadAt > STARTUP_MS || now - this.#firstLoadAt > GOSSIP_TIMEOUT_MS) return false;
+    const needsTask = ({ route, holdsRequests, serviceId }: HostRoute) =>
+      !route?.redirect && !holdsRequests && routedTasks.of(serviceId).length === 0;
+    return [...hosts.values()].some(({ routes }) => routes.some(needsTask));
   }
 
   #namespace(): string | undefined {

@@ -35,6 +35,12 @@ export async function waitForRoutes(context: Context, wait: RouteWait): Promise<
   if (!wait.quiet && routes.length > 0) {
     print(context, ['Routes:', ...routes.map((route) => routeLine(route, wait))].join('\n'));
   }
+  const down = routes.find((route) => route.DownNodes && wait.isRequired(route))?.DownNodes;
+  if (down) {
+    context.err.write(
+      `WARNING: entry nodes are down (${truncatedList(down, ROUTES_SHOWN)}). If their proxies still run, the previous allow and basic-auth apply there until they reconnect: start swarmd, or take them out of DNS.\n`,
+    );
+  }
   reportProblems(context, routes, wait);
 }
 

@@ -72,3 +72,9 @@ export async function waitForServiceRoutes(
       service?.Stopped || (!service?.AutoscaleStatus && spec?.Mode?.Replicated?.Replicas === 0),
   });
 }
+
+/** For a failed update: its rollback must be in effect too when the command ends. */
+export async function waitForRestoredRoutes(context: Context, serviceId: string): Promise<void> {
+  const { untilLoaded } = await import('./route-wait.ts');
+  await untilLoaded(context, [`service=${serviceId}`]).catch(() => {});
+}

@@ -74,7 +74,13 @@ export async function followRevision(
   flags: ApplyFlags,
 ): Promise<void> {
   const say = (text: string) => (flags.quiet ? undefined : print(context, text));
-  const stack = await waitUntilDeployed(context, name, revision, flags);
+  const stack = await waitUntilDeployed(context, name, revision, flags).catch(
+    async (error: unknown) => {
+      // A rollback must be in effect too when the command ends.
+      await untilLoaded(context, [`stack=${name}`]).catch(() => {});
+      throw error;
+    },
+  );
   if (stack && isUnderWay(stack)) {
     await untilLoaded(context, [`stack=${name}`]);
     return say(`Revision ${revision} of stack ${name} continues after the promotion.`);

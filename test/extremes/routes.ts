@@ -287,7 +287,12 @@ function stackRoute(fixtures: Fixtures): Route {
   const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
   const bodies = [
     { Only: [SUBJECT], Keep: [SUBJECT], ExternalVolumes: [SUBJECT], BaseRevision: 0, Timeout: 60 },
-    service({ DependsOn, RegistryAuth, SidecarRegistryAuth: { side: RegistryAuth } }),
+    service({
+      DependsOn,
+      RegistryAuth,
+      SidecarRegistryAuth: { side: RegistryAuth },
+      LiteralLabels: [SUBJECT],
+    }),
     ...['Secrets', 'Configs'].map((field) =>
       wrap(field, { Name: SUBJECT, Data: DATA, DataDigest: '' }),
     ),

@@ -1,5 +1,6 @@
 import { failedPrecondition } from '../../../common/errors.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
+import { targetKey, targetOf } from '../../../common/routes/target.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
 import {
@@ -8,9 +9,11 @@ import {
   droppedTakenRoutes,
   isAnswered,
   isWaiting,
+  predecessorOf,
   shadowsRoute,
 } from '../../model/routes/handovers.ts';
-import { routesOf } from '../../model/routes/hosts.ts';
+import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { newResponseCheck } from '../../model/routes/response-check.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requireLevel } from '../feature-gate.ts';
@@ -19,6 +22,8 @@ import { requireLevel } from '../feature-gate.ts';
 export interface Taking {
   readonly takes: (name: string) => boolean;
   readonly awaitsDeploy: boolean;
+  /** False for a rollback, which restores what was accepted. */
+  readonly isProbed: boolean;
 }
 
 export function requireHandovers(tx: ReadTx): void {
@@ -30,7 +35,7 @@ export function requireHandovers(tx: ReadTx): void {
 export function withWaitingClaims(
   tx: WriteTx,
   service: Service,
-  { takes, awaitsDeploy }: Taking,
+  { takes, awaitsDeploy, isProbed }: Taking,
   now: number,
 ): Service {
   if (!service.routeClaims) return service;
@@ -42,20 +47,31 @@ export function withWaitingClaims(
     if (claim.handoverFailure) return { ...claim, handoverFailure: undefined };
     if (!route || known.has(claim.route)) return claim;
     const [holder] = claimsOfRoute(tx, route);
-    if (holder) {
-      if (!takes(claim.route)) return claim;
+    if (holder && takes(claim.route)) {
       requireHandovers(tx);
       const takenFrom = nameOf(holder.service.spec);
       return { ...claim, isTaking: true, takenFrom, ...(awaitsDeploy && { awaitsDeploy }) };
     }
+    const isUnproven = isProbed && needsProbe(tx, { route, service });
+    const isUnready =
+      !holder && shadowsRoute(tx, route) && !isAnswered(tx, { route, service }, now);
     const hasStandIn =
-      shadowsRoute(tx, route) &&
-      !isAnswered(tx, { route, service }, now) &&
-      supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+      (isUnproven || isUnready) && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
     return hasStandIn ? { ...claim, hasStandIn } : claim;
   });
   if (claims.some(isWaiting)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   return { ...service, routeClaims: { ...service.routeClaims, claims } };
+}
+
+/** Whether a new route leads requests that had an answer to other tasks, or to another target. */
+function needsProbe(tx: ReadTx, claim: ServiceRoute): boolean {
+  const { route, service } = claim;
+  const former = predecessorOf(tx, claim);
+  if (!former || route.redirect || !newResponseCheck(service)) return false;
+  return (
+    former.service.id !== service.id ||
+    targetKey(targetOf(former.route)) !== targetKey(targetOf(route))
+  );
 }
 
 /** The former holder no longer has the route, so nothing would serve it after such a rollback. */

@@ -1,5 +1,6 @@
 // A rollback restores each route's target. Who may use the route, and with which secrets, is decided now.
 
+import { routedPortsOf } from '../../../common/net/routed-ports.ts';
 import { formatRoute, formatRoutes } from '../../../common/routes/format.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { matchingRoute, targetOf, withTarget } from '../../../common/routes/target.ts';
@@ -7,9 +8,10 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { rollbackSpec } from '../../model/autoscale.ts';
+import { changesTasks } from '../../model/dirty.ts';
 import { seriesOf } from '../../model/file-versions.ts';
 import { allowsMore, isMoreOpen, isRestricted } from '../../model/routes/access.ts';
-import { routesOf } from '../../model/routes/hosts.ts';
+import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -25,6 +27,8 @@ export interface CurrentRoutes {
   readonly own: readonly Route[];
   /** Those of the stack's other services, from which a rollback of the stack may take a route back. */
   readonly peers?: readonly Route[];
+  /** Those of other services that the rollback drops, and whose requests it leads to this one. */
+  readonly orphans?: readonly Route[];
 }
 
 /** The spec that a failed update or canary returns to. */
@@ -40,11 +44,11 @@ export function automaticRollbackSpec(
 export function withCurrentRules(
   tx: ReadTx,
   previous: ServiceSpec,
-  { own, peers = [] }: CurrentRoutes,
+  { own, peers = [], orphans = [] }: CurrentRoutes,
   kind: RollbackKind,
 ): ServiceSpec {
   const before = routesOf(previous);
-  if (kind === 'whole' || before.length === 0) return previous;
+  if (kind === 'whole' || before.length + own.length === 0) return previous;
   const current = [...own, ...peers];
   const added = own.filter((route) => !namesakeOf(route, before));
   const restored = before.map((route) => {
@@ -57,9 +61,10 @@ export function withCurrentRules(
     return namesake ? withOptionsOf(guarded, namesake) : withHostSource(guarded, current);
   });
   // Without them, a shorter prefix or a wildcard would serve their requests to anybody.
-  const guards = added.filter(isRestricted).flatMap((route) => {
+  const guards = [...added, ...orphans].filter(isRestricted).flatMap((route) => {
     const outer = matchingRoute(restored, route);
-    if (!outer || outer.redirect || route.redirect) return [];
+    if (outer?.redirect || route.redirect) return [];
+    if (!outer) return shieldsOther(tx, route, previous) ? route : [];
     const kept = withTarget(route, targetOf(outer));
     return kind === 'manual' && outer.host === route.host ? withHostSource(kept, restored) : kept;
   });
@@ -114,6 +119,18 @@ function asServedBy(
   if (!old?.port) return undefined;
   const { port, protocol } = targetOf(old);
   return withTarget(route, { ...targetOf(route), port, protocol });
+}
+
+/** Whether another service's shorter prefix would serve the path, and `previous` can serve it instead. */
+function shieldsOther(tx: ReadTx, route: Route, previous: ServiceSpec): boolean {
+  const routes = routesOfHost(tx, route.host);
+  const holder = routes.find((one) => one.route.path === route.path)?.service;
+  if (!holder?.spec || nameOf(holder.spec) !== nameOf(previous)) return false;
+  const others = routes.filter(({ service }) => service !== holder).map((one) => one.route);
+  const hasPort =
+    routedPortsOf(previous.endpoint).includes(route.port) ||
+    !changesTasks(holder.spec, { ...previous, endpoint: holder.spec.endpoint });
+  return hasPort && matchingRoute(others, route) !== undefined;
 }
 
 function withChangedRoutes(spec: ServiceSpec, routes: readonly Route[]): ServiceSpec {

@@ -1,13 +1,14 @@
 import { FLAWS, type Flaw } from '../../../common/routes/chain.ts';
-import { ROUTES_LABEL } from '../../../common/routes/route.ts';
+import { ROUTES_LABEL, routeName, wildcardOf } from '../../../common/routes/route.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import { truncatedList } from '../../../common/text.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';
+import { longestMatch } from '../../model/routes/handovers.ts';
 import { hostSourceOf } from '../../model/routes/host-certificate.ts';
-import { routesOf } from '../../model/routes/hosts.ts';
+import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { certificateIn } from '../../model/routes/secret-certificate.ts';
-import { containerOf } from '../../model/specs.ts';
+import { containerOf, nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { routesLabelOf } from './derive.ts';
 
@@ -27,8 +28,23 @@ export function* routeLabelWarnings(spec: ServiceSpec | undefined): Iterable<str
     yield `The container label ${misplaced} is ignored: set ${ROUTES_LABEL} as a service label (deploy.labels in Compose)`;
 }
 
-export function certificateWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
-  return spec?.routing ? [...acmeWarnings(tx, spec), ...chainWarnings(tx, spec)] : [];
+export function hostWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
+  return spec?.routing
+    ? [...acmeWarnings(tx, spec), ...chainWarnings(tx, spec), ...wildcardWarnings(tx, spec)]
+    : [];
+}
+
+/** A host with a route of its own no longer falls back to its wildcard. */
+function* wildcardWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
+  for (const host of new Set(routesOf(spec).map((route) => route.host))) {
+    const own = routesOfHost(tx, host);
+    const lost = routesOfHost(tx, wildcardOf(host)).find(
+      ({ route }) => !longestMatch(own, route.path),
+    );
+    if (!lost) continue;
+    const name = routeName({ host, path: lost.route.path });
+    yield `${name} answers 404, since a host with routes of its own does not use ${lost.route.host}. To keep serving it, add the route ${name}:${lost.route.port} to service ${nameOf(lost.service.spec)}`;
+  }
 }
 
 function* chainWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {

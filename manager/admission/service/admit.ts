@@ -54,11 +54,17 @@ export interface ServiceWrite {
   readonly takesRoutes?: boolean | undefined;
 }
 
-export function takingOf({ source, admission, takesRoutes }: ServiceWrite): Taking {
+export function takingOf({
+  source,
+  admission,
+  takesRoutes,
+  isStackRollback,
+}: ServiceWrite): Taking {
   const planned = new Set(admission?.takenRoutes.map(({ route }) => route));
   return {
     takes: (name) => (source === 'client' ? takesRoutes === true : planned.has(name)),
     awaitsDeploy: source === 'stack',
+    isProbed: source !== 'rollback' && !isStackRollback,
   };
 }
 

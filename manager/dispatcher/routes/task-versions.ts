@@ -1,7 +1,7 @@
 import type { TaskVersions } from '../../../proto/gen/swarm/routes.ts';
 import { hasStableVersion, stableVersionOf } from '../../model/canary.ts';
 import { claimOf, routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
-import { hasEarlierTargets, versionIndex } from '../../model/routes/task-targets.ts';
+import { hasEarlierTargets, versionIndex, withVersions } from '../../model/routes/task-targets.ts';
 import { hasEnded, isRunnable } from '../../model/tasks.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 
@@ -15,9 +15,7 @@ export function taskVersionsOf(tx: ReadTx, served: ServiceRoute): TaskVersions {
     versionIndex(service),
   ]);
   const versions = [...live].sort((a, b) => a - b);
-  const earlier = (claimOf(served).earlier?.targets ?? [])
-    .map((one) => ({ ...one, specVersions: one.specVersions.filter((index) => live.has(index)) }))
-    .filter(({ specVersions }) => specVersions.length > 0);
+  const earlier = withVersions(claimOf(served).earlier?.targets ?? [], (index) => live.has(index));
   const old = new Set(earlier.flatMap(({ specVersions }) => specVersions));
   return {
     current: versions.filter((index) => !old.has(index)),

@@ -2,6 +2,7 @@ import type { VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { hostSourceOf, isPlain, servedCertificate } from '../../model/routes/host-certificate.ts';
 import { routesOfHost } from '../../model/routes/hosts.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { withAbsorbedRoutes } from './absorbed.ts';
 import { hostRouteOf } from './host-route.ts';
 
 const PLAIN = { tls: 'off', hstsSeconds: 0, cert: undefined };
@@ -15,9 +16,12 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
     host,
     certificate: servedCertificate(tx, host, routes)?.pair,
     answersChallenges: mode === 'acme',
-    routes: routes.map(({ route, service }) => {
-      const tls = isPlain(tx, route, routes) ? PLAIN : { tls: mode };
-      return hostRouteOf(tx, { route: { ...route, ...tls }, service });
-    }),
+    routes: withAbsorbedRoutes(
+      routes,
+      routes.map(({ route, service }) => {
+        const tls = isPlain(tx, route, routes) ? PLAIN : { tls: mode };
+        return hostRouteOf(tx, { route: { ...route, ...tls }, service });
+      }),
+    ),
   };
 }

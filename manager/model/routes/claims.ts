@@ -1,7 +1,9 @@
-import { routeName } from '../../../common/routes/route.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { supportsLevel } from '../cluster-level.ts';
 import { owningStack } from '../owners.ts';
+import { absorbedRoutes } from './absorbed.ts';
 import { claimOf, claimsOfHost, routesOf } from './hosts.ts';
 import { keptTargetsOf } from './task-targets.ts';
 
@@ -20,5 +22,7 @@ export function withRouteClaims(tx: ReadTx, service: Service, now: Date | undefi
     const rank = Math.max(0, ...holders.map((one) => claimOf(one).rank + 1));
     return { route: name, rank, since: peer ? claimOf(peer).since : now, ...keptTargets(route) };
   });
-  return { ...service, routeClaims: { claims } };
+  const routes = absorbedRoutes(tx, service);
+  const isStored = routes.length > 0 && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  return { ...service, routeClaims: { claims, ...(isStored && { absorbed: { routes } }) } };
 }

@@ -71,6 +71,19 @@ export function shadowsRoute(tx: ReadTx, { host, path }: Route): boolean {
   return establishedRoutes(tx, wildcardOf(host)).length > 0;
 }
 
+/** The route that gets the requests of `claim` until that is ready. */
+export function predecessorOf(
+  tx: ReadTx,
+  { route, service }: ServiceRoute,
+): ServiceRoute | undefined {
+  const [holder] = claimsOfRoute(tx, route);
+  if (holder && holder.service.id !== service.id) return holder;
+  const established = establishedRoutes(tx, route.host);
+  const routes =
+    established.length > 0 ? established : establishedRoutes(tx, wildcardOf(route.host));
+  return longestMatch(routes, route.path);
+}
+
 /** The routes that `service` took from another service, and that `kept` lacks. */
 export function droppedTakenRoutes(service: Service, kept: ReadonlySet<string>): TakenRoute[] {
   return routesOf(service.spec).flatMap((route) => {

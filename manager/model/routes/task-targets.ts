@@ -72,7 +72,7 @@ export function keptTargetsOf(
 }
 
 export function hasEarlierTargets({ routeClaims }: Service): boolean {
-  return routeClaims?.claims.some(({ earlier }) => earlier) ?? false;
+  return Boolean(routeClaims?.absorbed || routeClaims?.claims.some(({ earlier }) => earlier));
 }
 
 /** Whether a canary's stable version has another target for any route. */
@@ -100,7 +100,7 @@ export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
   const stored = tx.get('service', service.id);
   if (stored && changesTasks(stored.spec, service.spec))
     add(versionIndex(stored), { ...stored, endpoint: { spec: stored.spec?.endpoint } });
-  if (isHeld) add(versionIndex(service), tasks.filter(serves).find(isCurrent));
+  if (isHeld) add(versionIndex(service), tasks.filter(serves).find(isCurrent) ?? stored);
   return [...versions.values()].sort((a, b) => b.runningTasks - a.runningTasks);
 }
 
@@ -111,9 +111,28 @@ function earlierTargets(
   versions: readonly OldVersion[],
 ): EarlierTarget[] {
   const own = targetKey(targetOf(route));
+  return byTarget(versions, (sample) => keptTarget(stored, route, sample)).filter(
+    ({ target }) => target && targetKey(target) !== own,
+  );
+}
+
+/** Without the targets that have none of those versions. */
+export function withVersions(
+  targets: readonly EarlierTarget[],
+  isKept: (version: number) => boolean,
+): EarlierTarget[] {
+  return targets
+    .map((one) => ({ ...one, specVersions: one.specVersions.filter(isKept) }))
+    .filter(({ specVersions }) => specVersions.length > 0);
+}
+
+export function byTarget(
+  versions: readonly OldVersion[],
+  targetOfSample: (sample: Versioned) => RouteTarget | undefined,
+): EarlierTarget[] {
   const kept = versions.flatMap(({ index, sample }) => {
-    const target = keptTarget(stored, route, sample);
-    return target && targetKey(target) !== own ? { index, target } : [];
+    const target = targetOfSample(sample);
+    return target ? { index, target } : [];
   });
   return [...groupBy(kept, ({ target }) => targetKey(target)).values()].map((group) => ({
     target: group[0]?.target,

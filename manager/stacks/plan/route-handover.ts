@@ -1,7 +1,9 @@
 // Orders a rollout so that a service releases a route only when its successor is ready.
+
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
+import { matchingRoute } from '../../../common/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import { owningStack } from '../../model/owners.ts';
@@ -48,12 +50,16 @@ export function* withRouteHandovers(
   const graph = new WaitGraph();
   for (const [key, entry] of planned)
     for (const awaited of awaitedKeys(entry)) graph.add(key, awaited);
+  const wanted = [...planned.values()].flatMap(({ service }) => routesOf(service?.spec));
+  // A shorter prefix inherits the requests of a route that goes.
+  const successorOf = (route: Route) =>
+    claims.get(routeName(route)) ?? claims.get(routeName(matchingRoute(wanted, route) ?? route));
   const entries = new Map<string, StackEntry>();
   for (const [key, entry] of planned) {
-    const current = routesOf(findByName(tx, 'service', serviceName(entry))?.spec).map(routeName);
+    const current = routesOf(findByName(tx, 'service', serviceName(entry))?.spec);
     const fields = {
-      ...releases(key, current, claims, graph),
-      heldRoutes: inheritedRoutes(entry, current, held),
+      ...releases(key, current, successorOf, graph),
+      heldRoutes: inheritedRoutes(entry, current.map(routeName), held),
     };
     const isNeeded = Object.values(fields).some(({ length }) => length > 0);
     entries.set(key, isNeeded ? withAdmission(entry, fields) : entry);
@@ -96,18 +102,18 @@ function refuseKeptRoutes({ spec }: Service, fate: Fate, claims: Claims): void {
 /** Service `key` waits for the successors of its `current` routes, or retains a route if that would be a cycle. */
 function releases(
   key: string,
-  current: readonly string[],
-  claims: Claims,
+  current: readonly Route[],
+  successorOf: (route: Route) => StackEntry | undefined,
   graph: WaitGraph,
 ): { routeSuccessors: string[]; retainedRoutes: string[] } {
   const successors = new Set<string>();
   const retainedRoutes: string[] = [];
   let waiters: ReadonlySet<string> | undefined;
-  for (const name of current) {
-    const successor = claims.get(name);
+  for (const route of current) {
+    const successor = successorOf(route);
     if (!successor || keyOf(successor) === key) continue;
     waiters ??= graph.waitersOf(key);
-    if (waiters.has(keyOf(successor))) retainedRoutes.push(name);
+    if (waiters.has(keyOf(successor))) retainedRoutes.push(routeName(route));
     else successors.add(keyOf(successor));
   }
   for (const successor of successors) graph.add(key, successor);

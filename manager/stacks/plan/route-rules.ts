@@ -1,4 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { matchingRoute } from '../../../common/routes/target.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import {
   keptRuleWarnings,
@@ -39,7 +40,11 @@ export function* withCurrentRouteRules(
     const own = routesOf(stored?.spec).filter(
       (route) => namesakeOf(route, routesOf(previous)) || !namesakeOf(route, wanted),
     );
-    const spec = byName(tx, withCurrentRules(tx, previous, { own, peers }, kind));
+    const orphans = peers.filter((route) => {
+      const outer = !namesakeOf(route, wanted) && matchingRoute(wanted, route);
+      return outer && routesOf(previous).includes(outer);
+    });
+    const spec = byName(tx, withCurrentRules(tx, previous, { own, peers, orphans }, kind));
     entries.push({ ...entry, service: { ...service, spec } });
     warnings.push(...keptRuleWarnings(previous, spec));
     yield;

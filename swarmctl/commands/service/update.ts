@@ -49,7 +49,13 @@ import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts'
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { applyPolicyFlags, refuseManualScale } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
-import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
+import {
+  applyRouteFlags,
+  hasRoutes,
+  takeRoutesQuery,
+  waitForRestoredRoutes,
+  waitForServiceRoutes,
+} from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
@@ -199,7 +205,11 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   if (flags.dryRun) return;
   print(context, name);
   if (flags.detach) return;
-  await waitUntilConverged(context, service.ID, flags, service);
+  await waitUntilConverged(context, service.ID, flags, service).catch(async (error: unknown) => {
+    if (hasRoutes(changed) || hasRoutes(service.Spec))
+      await waitForRestoredRoutes(context, service.ID);
+    throw error;
+  });
   await waitForServiceRoutes(context, service.ID, { spec: changed, replaced: service.Spec }, flags);
 }
 

@@ -9,7 +9,11 @@ import {
   entryListenersOf,
   entryStatus,
   hostSourceOf,
+  isDown,
+  isRestricted,
+  nodeName,
   owningStack,
+  predecessorOf,
   type ReadTx,
   routedHosts,
   routeStatus,
@@ -17,6 +21,8 @@ import {
   type ServiceRoute,
   tlsModeOf,
 } from '../../../manager/index.ts';
+
+const DOWN_NODES_MAX = 10;
 
 /** Sorted by host and path. `tx` is a view of the committed state, which outlasts a time slice. */
 export function* listRoutes(
@@ -26,6 +32,10 @@ export function* listRoutes(
   withSuccessors = false,
 ): Steps<ApiRoute[]> {
   const entry = entryStatus(tx);
+  const down = entry.nodes
+    .filter(isDown)
+    .slice(0, DOWN_NODES_MAX)
+    .map(({ id }) => nodeName(tx, id));
   const list: ApiRoute[] = [];
   for (const host of [...routedHosts(tx)].sort()) {
     const routes = routesOfHost(tx, host);
@@ -52,7 +62,10 @@ export function* listRoutes(
         Stack: owningStack('service', service) ?? '',
         ...(successors.includes(target)
           ? handoverStatus(status, target, holderOf(target))
-          : status),
+          : claimOf(target).hasStandIn
+            ? handoverStatus(status, target, predecessorOf(tx, target)?.service)
+            : status),
+        ...(isRestricted(route) && down.length > 0 && { DownNodes: down }),
       });
       yield;
     }
@@ -66,7 +79,8 @@ function handoverStatus<T extends Pick<ApiRoute, 'State' | 'Message'>>(
   successor: ServiceRoute,
   holder: ServiceRoute['service'] | undefined,
 ): T {
-  const note = `service ${holder?.spec?.annotations?.name} serves it until the handover`;
+  if (!holder) return status;
+  const note = `service ${holder.spec?.annotations?.name} serves it until the handover`;
   const { handoverFailure } = claimOf(successor);
   if (handoverFailure) {
     const advice =

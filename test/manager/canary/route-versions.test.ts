@@ -154,3 +154,17 @@ test('an edit of routes stops no task of a stop-first service without --force', 
   await bench.untilRunning('v2');
   assert.deepEqual(bench.tasks()[0]?.endpoint?.spec?.routed?.ports, [80, 82]);
 });
+
+test('old tasks keep their target for a path that a release merges into a shorter prefix', async (t) => {
+  const root = 'web.test:80,tls=off';
+  const route = `${root} web.test/api:90,tls=off,strip-prefix`;
+  const bench = await CanaryBench.start(t, { policy: MANUAL, route });
+  await change(bench, root, 'v2');
+  await bench.reach(Phase.AWAITING_PROMOTION);
+  await bench.scale(3);
+  assert.deepEqual(reached(bench), { v1: '90 http /api', v2: '80 http' });
+  await bench.act('promote');
+  await bench.settle();
+  await bench.plane.run(15_000);
+  assert.equal(bench.plane.store.view((tx) => virtualHostOf(tx, 'web.test'))?.routes.length, 1);
+});

@@ -7,7 +7,7 @@ import {
   ExtendedKeyUsageExtension,
 } from '@peculiar/x509';
 import { checkRouteSecrets } from '../../../manager/admission/routes/secrets.ts';
-import { certificateWarnings } from '../../../manager/admission/routes/warnings.ts';
+import { hostWarnings } from '../../../manager/admission/routes/warnings.ts';
 import { hostCertificateFinding } from '../../../manager/findings/routes/route-findings.ts';
 import { routesOf } from '../../../manager/model/routes/hosts.ts';
 import { certificateFault } from '../../../manager/model/routes/status.ts';
@@ -43,7 +43,7 @@ async function start(t: TestContext) {
     write(tx, 'a_web', `${HOST}:80,${option}`);
     const spec = tx.get('service', 'a_web')!.spec!;
     checkRouteSecrets(tx, spec, held, world.clock.now());
-    return certificateWarnings(tx, spec);
+    return hostWarnings(tx, spec);
   };
   return { world, change, table, store, admit };
 }

@@ -27,6 +27,7 @@ export interface Request {
   readonly image: string;
   readonly path: string;
   readonly h2c: boolean;
+  readonly port?: number;
   readonly cookie?: string | undefined;
 }
 
@@ -56,7 +57,7 @@ export class Site {
       onChange: () => () => {},
     });
     this.#watch = new ResponseWatch({ tasks: this.#tasks, onReadmitted: () => {} });
-    plane.sendProbe = async ({ address, path, protocol, headers }) => {
+    plane.sendProbe = async ({ address, port, path, protocol, headers }) => {
       const task = this.tasks.find(({ networks }) =>
         networks.some((one) => one.addresses[0]?.startsWith(`${address}/`)),
       );
@@ -65,6 +66,7 @@ export class Site {
       const response = this.app({
         image: imageOf(task.spec),
         path,
+        port,
         h2c: protocol === 'h2c',
         cookie: headers['cookie'],
       });

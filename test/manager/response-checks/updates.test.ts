@@ -24,6 +24,15 @@ const ROLLS_BACK = {
   spec: { update: { order: 1, parallelism: 1, failureAction: Action.ROLLBACK } },
 };
 
+async function putToSleep(site: Site): Promise<void> {
+  const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 3_600_000 });
+  for (const replicas of [1, 0]) {
+    const spec = { ...withReplicas(site.service.spec!, replicas), autoscale };
+    await site.plane.store.update((tx) => tx.update('service', { ...site.service, spec }));
+    await site.plane.run(5_000);
+  }
+}
+
 async function siteWith(
   t: TestContext,
   v1: App,
@@ -140,13 +149,11 @@ test("clients' requests decide whether a 404 for the route's own path matters", 
   }
 });
 
-const withH2c = (spec: ServiceSpec) => {
-  const labels = {
-    ...spec.annotations?.labels,
-    [ROUTES_LABEL]: 'web.test:80,tls=off,protocol=h2c',
-  };
+const withRoute = (route: string) => (spec: ServiceSpec) => {
+  const labels = { ...spec.annotations?.labels, [ROUTES_LABEL]: route };
   return { ...spec, annotations: { ...spec.annotations!, labels } };
 };
+const withH2c = withRoute('web.test:80,tls=off,protocol=h2c');
 
 test('clients get a new protocol only once the tasks speak it, and no task is replaced', async (t) => {
   for (const [speaksH2c, state] of [
@@ -221,12 +228,7 @@ test('a release to a sleeping service is compared with what it answered while aw
       () => v1,
       () => v2,
     );
-    const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 3_600_000 });
-    for (const replicas of [1, 0]) {
-      const spec = { ...withReplicas(site.service.spec!, replicas), autoscale };
-      await site.plane.store.update((tx) => tx.update('service', { ...site.service, spec }));
-      await site.plane.run(5_000);
-    }
+    await putToSleep(site);
     assert.equal(await site.update(), state);
   }
 });
@@ -268,6 +270,16 @@ test('a canary without traffic that answers 500 is not promoted', async (t) => {
   const site = await siteWith(t, ok, () => 500, { policy: 'steps=10,interval=5s' });
   assert.equal(await site.update(), 'ROLLBACK_COMPLETED');
   assert.match(messageOf(site), /canary failed.*got 500/);
+});
+
+test('a sleeping service is woken for the check of a new protocol or port', async (t) => {
+  for (const route of ['web.test:80,tls=off,protocol=h2c', 'web.test:81,tls=off']) {
+    const http: App = ({ h2c, port }) => (port === 81 ? 'refused' : h2c ? 'invalid' : 200);
+    const site = await siteWith(t, http, http);
+    await putToSleep(site);
+    assert.equal(await site.update(withRoute(route)), 'ROLLBACK_COMPLETED');
+    assert.match(site.service.spec?.annotations?.labels[ROUTES_LABEL] ?? '', /:80,tls=off$/);
+  }
 });
 
 test('a canary gets no share while its tasks do not speak its new protocol', async (t) => {

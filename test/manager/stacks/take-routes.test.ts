@@ -155,6 +155,9 @@ test('a successor that answers with errors gets the route once it recovers, from
   const [claim] = world.stored('new_web').routeClaims?.claims ?? [];
   assert.equal(claim?.handoverFailure, 'a request for x.test got 500');
   await plane.newLeader();
+  plane.sendProbe = async ({ address }) => ({ status: isHolder(address) ? 200 : 404 });
+  await world.idle();
+  assert.deepEqual(world.served(), ['/ old_web']);
   plane.sendProbe = async () => ({ status: 404 });
   await world.idle();
   assert.deepEqual([world.claimants(), world.gaps], [['new_web'], 0]);
@@ -209,4 +212,42 @@ test('all routes of a wildcard serve a new host until it is ready', async (t) =>
   assert.deepEqual(world.served(), ['/ old_web', '/docs old_web']);
   await world.idle();
   assert.deepEqual([world.served(), world.gaps], [['/ new_web'], 0]);
+});
+
+test('a deploy fails if a new service answers worse than the one whose requests it gets', async (t) => {
+  for (const [key, label, status, isKept] of [
+    ['api', 'x.test/api:80,tls=off', 500, true],
+    ['api', 'x.test/api:80,tls=off', 404, false],
+    ['renamed', X, 404, true],
+  ] as const) {
+    const world = await start(t);
+    const { plane } = world;
+    const old = plane.store
+      .view((tx) => tx.find('task', { serviceId: world.stored('old_web').id }))
+      .flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
+    plane.sendProbe = async ({ address }) => ({
+      status: old.some((cidr) => cidr.startsWith(`${address}/`)) ? 200 : status,
+    });
+    const services = [...(key === 'api' ? [web('old', X)] : []), web('old', label, 'next', key)];
+    await world.deploy('old', services, { prune: true });
+    const { failures } = plane.store.view((tx) => findStack(tx, 'old'))!;
+    assert.equal(
+      failures[0]?.message,
+      isKept ? `a request for ${label.split(':')[0]} got ${status}` : undefined,
+    );
+    assert.equal(world.table().at(-1)?.serviceName, isKept ? 'old_web' : 'old_api');
+  }
+});
+
+test("a rollback that removes a service keeps its restriction on another's path", async (t) => {
+  const world = await start(t);
+  const admin = 'x.test/admin:81,tls=off,allow=10.0.0.0/8';
+  await world.deploy('old', [web('old', X), web('old', admin, 'admin', 'admin')]);
+  const { warnings } = await world.rollBack('old');
+  assert.match(warnings.join(), /route x.test\/admin keeps its current access rules/);
+  const { route, serviceName } = world.table().at(-1)!;
+  assert.deepEqual(
+    [serviceName, route?.path, route?.port, route?.allow],
+    ['old_web', '/admin', 80, ['10.0.0.0/8']],
+  );
 });

@@ -10,7 +10,7 @@ import { fieldsOf, STACK } from './table.ts';
 export const ROUTE_FIELDS = {
   route: fieldsOf<ApiRoute>()({
     [STACK]: ({ Stack }: ApiRoute) => Stack || undefined,
-    $: 'Name Host Path Port URL TLS Spec ServiceID ServiceName Stack ReadyTasks State RequestsFail NextCertificate',
+    $: 'Name Host Path Port URL TLS Spec ServiceID ServiceName Stack ReadyTasks State RequestsFail DownNodes NextCertificate',
     Message: message,
     Nodes: { $: 'NodeID NodeName Backends Requests Responses LatencyMs', Error: message },
   }),
