@@ -7,6 +7,14 @@ export function commonRanges(a: readonly string[], b: readonly string[]): string
   return common.length > 0 ? [...new Set(common)] : undefined;
 }
 
+/** Whether `allow` admits an address that `than` refuses. */
+export function allowsMore(allow: readonly string[], than: readonly string[]): boolean {
+  if (than.length === 0) return false;
+  return (
+    allow.length === 0 || !allow.every((one) => than.some((other) => narrower(one, other) === one))
+  );
+}
+
 /** Two ranges are either nested or disjoint. */
 function narrower(a: string, b: string): string | undefined {
   const [first, second] = [parseSubnet(a), parseSubnet(b)];

@@ -2,6 +2,7 @@
 
 import { routedPortsOf } from '../../../common/net/routed-ports.ts';
 import { formatRoute, formatRoutes } from '../../../common/routes/format.ts';
+import { allowsMore } from '../../../common/routes/ranges.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { matchingRoute, targetOf, withTarget } from '../../../common/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -10,7 +11,7 @@ import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { rollbackSpec } from '../../model/autoscale.ts';
 import { changesTasks } from '../../model/dirty.ts';
 import { seriesOf } from '../../model/file-versions.ts';
-import { allowsMore, isMoreOpen, isRestricted } from '../../model/routes/access.ts';
+import { isMoreOpen, isRestricted } from '../../model/routes/access.ts';
 import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -82,10 +83,7 @@ export function withRouteChanges(
   const added = after
     .filter((route) => !namesakeOf(route, [...before, ...own]))
     .flatMap((route) => asServedBy(route, own, before) ?? []);
-  const routes = [...kept, ...added];
-  // Another set of ports would replace the stable tasks.
-  const keepsPorts = own.every(({ port }) => !port || routes.some((one) => one.port === port));
-  return withChangedRoutes(stable, keepsPorts ? routes : [...own, ...added]);
+  return withChangedRoutes(stable, [...kept, ...added]);
 }
 
 /** What a rollback to `wanted` has left as it was, with the remedy. */
@@ -134,7 +132,12 @@ function shieldsOther(tx: ReadTx, route: Route, previous: ServiceSpec): boolean 
 }
 
 function withChangedRoutes(spec: ServiceSpec, routes: readonly Route[]): ServiceSpec {
-  return formatRoutes(routes) === formatRoutes(routesOf(spec)) ? spec : withRoutes(spec, routes);
+  if (formatRoutes(routes) === formatRoutes(routesOf(spec))) return spec;
+  const changed = withRoutes(spec, routes);
+  // Fewer ports would replace the tasks that the spec still has.
+  const ports = routedPortsOf(spec.endpoint);
+  const hasAll = routedPortsOf(changed.endpoint).every((port) => ports.includes(port));
+  return hasAll ? { ...changed, endpoint: spec.endpoint } : changed;
 }
 
 function renamedTo(route: Route, added: readonly Route[]): Route | undefined {
