@@ -206,6 +206,7 @@ export type {
   ProbeResponse,
   SendProbe,
 } from './response-checks/probe.ts';
+export { destinationFault } from './route-handovers/destinations.ts';
 export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
 export { explainPlacement } from './scheduler/explain.ts';
 export { runsOnPlatform } from './scheduler/filters/platform.ts';

@@ -135,7 +135,10 @@ function withSuccessor(host: Host, current: Certificates): Certificates {
       previous.source === certificateSourceOf(tx, name) &&
       previous.source !== issued?.source &&
       !isChangingSource(tx, name);
-    return isReusable ? replaced(current, previous) : current;
+    if (isReusable) return replaced(current, previous);
+    // A secret's certificate may have to bridge for longer than it lasts.
+    const rotated = source.mode !== 'off' && issued?.secret && rotatedCopy(host, issued);
+    return rotated ? replaced(current, rotated) : current;
   }
   const copy = source.cert ? certificateIn(tx, source.cert).copy : rotatedCopy(host, issued);
   if (!copy || isDeepStrictEqual(copy.secret, issued?.secret)) return current;

@@ -6,6 +6,7 @@ import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import { admitNode } from '../admission/node.ts';
 import { required } from '../admission/required.ts';
+import { refuseLosingEntry } from '../admission/routes/entry-nodes.ts';
 import {
   type ControlContext,
   now,
@@ -39,6 +40,7 @@ export async function updateNode(
   const updated = await updateObject(context, 'node', { id, version }, (node, tx) => {
     admitNode(tx, spec, node);
     if (isDemotion(node, spec)) refuseDemotion(context, tx, node);
+    refuseLosingEntry(tx, node, { ...node, spec });
     return { ...node, spec, drain: drainAfterUpdate(tx, node, spec) };
   });
   return { node: updated };

@@ -8,6 +8,7 @@ import {
   keysFor,
 } from '../controller/controller.ts';
 import { claimsOf, isWaiting } from '../model/routes/handovers.ts';
+import { claimOf } from '../model/routes/hosts.ts';
 import { newResponseCheck } from '../model/routes/response-check.ts';
 import { nameOf } from '../model/specs.ts';
 import { probe, type SendProbe } from '../response-checks/probe.ts';
@@ -20,6 +21,7 @@ const PROBE_INTERVAL_MS = 2_000;
 interface Components extends ControllerComponents {
   /** Without it, a successor that listens counts as ready. */
   readonly sendProbe?: SendProbe | undefined;
+  readonly loadBarrier?: { untilLoaded(): Promise<unknown> } | undefined;
 }
 
 /** Gives a service the routes that wait for it, once it is ready. The claims hold all state. */
@@ -59,6 +61,9 @@ export class RouteHandovers implements Controller {
     const { routes: due, changesAt } = store.view((tx) => dueRoutes(tx, service, clock.now()));
     if (changesAt !== undefined) attempt.wakeIn(changesAt - clock.now());
     if (due.length === 0 || !(await this.#answersWell(service, due, attempt))) return;
+    // A redirect must not overtake its destination on the way to the other entry nodes.
+    if (due.some((route) => route.redirect && claimOf({ route, service }).former))
+      await this.#components.loadBarrier?.untilLoaded();
     const taken = await store.update((tx) => passRoutes(tx, id, due, clock.now()));
     for (const { route, holder } of taken)
       logger.info({ route, from: holder, to: nameOf(service.spec) }, 'handed a route over');

@@ -12,6 +12,9 @@ import { nameOf } from '../model/specs.ts';
 import { findStack, isUnderWay } from '../stacks/revisions.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
+import { destinationFault } from './destinations.ts';
+
+const POLL_MS = 500;
 
 interface Due {
   readonly routes: readonly Route[];
@@ -28,9 +31,16 @@ export function dueRoutes(tx: ReadTx, service: Service, now: number): Due {
   const answers = (route: Route) => isAnswered(tx, { route, service }, now);
   const waiting = routesOf(service.spec).filter((route) => isWaiting(claim(route)));
   const taken = waiting.filter((route) => claim(route).isTaking);
-  const shadowing = waiting.filter((route) => claim(route).hasStandIn && answers(route));
-  if (taken.length === 0 || awaitsStack(tx, service, taken.map(claim)))
-    return { routes: shadowing, changesAt: undefined };
+  const rerouted = waiting.filter((route) => claim(route).former);
+  const shadowing = waiting.filter((route) => {
+    const { isTaking, hasStandIn, former } = claim(route);
+    if (isTaking || (hasStandIn && !answers(route))) return false;
+    return !former || !destinationFault(tx, { route, service }, now);
+  });
+  if (taken.length === 0 || awaitsStack(tx, service, taken.map(claim))) {
+    // A redirect depends on another host's certificate and tasks.
+    return { routes: shadowing, changesAt: rerouted.length > 0 ? now + POLL_MS : undefined };
+  }
   const { state, changesAt } = healthOf(tx, service, { now, sinceIndex: 0 });
   const isReady = state === 'ready' && taken.every(answers);
   return { routes: isReady ? [...shadowing, ...taken] : shadowing, changesAt };
@@ -51,7 +61,7 @@ export function passRoutes(
   const checked = new Set(routes.map(routeName));
   for (const route of dueRoutes(tx, service, now).routes) {
     if (!checked.has(routeName(route))) continue;
-    const { isTaking, hasStandIn, awaitsDeploy, handoverFailure, ...claim } = claimOf({
+    const { isTaking, hasStandIn, awaitsDeploy, handoverFailure, former, ...claim } = claimOf({
       route,
       service,
     });

@@ -1,8 +1,10 @@
 // The rules for all routes of one host, whichever services have them.
+
 import { invalid, SwarmError } from '../../../common/errors.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { versionIn } from '../../model/file-versions.ts';
+import { INTERNAL_SOURCE } from '../../model/routes/certificate-schedule.ts';
 import { hostSourceOf } from '../../model/routes/host-certificate.ts';
 import type { ServiceRoute } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -24,6 +26,7 @@ export function* hostViolations(
     sizes.reduce((sum, size) => sum + size, 0),
   );
   yield* sourceViolations(tx, host, routes);
+  yield* trustViolations(tx, host, routes);
   if (host.startsWith('*') && hostSourceOf(tx, host, routes).mode === 'acme') {
     const message = `the wildcard host ${host} cannot use tls=acme: HTTP-01 validates only exact names`;
     yield violation(invalid(message, 'Add cert=SECRET, tls=internal or tls=off to the route.'));
@@ -55,4 +58,20 @@ function* sourceViolations(tx: ReadTx, host: string, routes: readonly ServiceRou
     },
   );
   yield { key: 'certificate sources', error, amount: bySource.size, ceiling: bySource.size };
+}
+
+/** A new path must not make the clients of the others distrust their host. */
+function* trustViolations(tx: ReadTx, host: string, routes: readonly ServiceRoute[]): Violations {
+  const { issued, owners = [] } = tx.get('certificate', host) ?? {};
+  if (!issued || issued.source === INTERNAL_SOURCE) return;
+  const isOld = ({ route }: ServiceRoute) => owners.some(({ path }) => path === route.path);
+  const naming = routes.filter(({ route }) => route.tls === 'internal');
+  const follower = routes.find((one) => isOld(one) && one.route.tls === '');
+  if (!naming[0] || naming.some(isOld) || !follower) return;
+  yield violation(
+    invalid(
+      `tls=internal on the new route ${routeName(naming[0].route)} would replace the certificate of route ${routeName(follower.route)}, since a host has only one`,
+      `Drop tls=internal. To move the whole host to the internal CA, set it on ${routeName(follower.route)} first.`,
+    ),
+  );
 }

@@ -31,7 +31,10 @@ export function withSparePorts(spec: ServiceSpec, stored: ServiceSpec | undefine
   const wanted = spec.endpoint?.routed;
   if (!stored || !routed || isDeepStrictEqual(routed, wanted)) return spec;
   // A canary may be the one that added the port, and must end with it.
-  const isSubset = !stored.canary && wanted?.ports.every((port) => routed.ports.includes(port));
+  const isSubset =
+    !stored.canary &&
+    spec.routing &&
+    routedPortsOf(spec.endpoint).every((port) => routed.ports.includes(port));
   const needed = withRouting(stored, routesOf(stored)).endpoint?.routed;
   if (!isSubset && !isDeepStrictEqual(needed, wanted)) return spec;
   const endpoint = { ...(spec.endpoint ?? EndpointSpec.fromPartial({})), routed };

@@ -1,6 +1,7 @@
 import type { VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { hostSourceOf, isPlain, servedCertificate } from '../../model/routes/host-certificate.ts';
 import { routesOfHost } from '../../model/routes/hosts.ts';
+import { asServed } from '../../model/routes/redirects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { withAbsorbedRoutes } from './absorbed.ts';
 import { hostRouteOf } from './host-route.ts';
@@ -20,7 +21,7 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
       routes,
       routes.map(({ route, service }) => {
         const tls = isPlain(tx, route, routes) ? PLAIN : { tls: mode };
-        return hostRouteOf(tx, { route: { ...route, ...tls }, service });
+        return hostRouteOf(tx, { route: { ...asServed({ route, service }), ...tls }, service });
       }),
     ),
   };

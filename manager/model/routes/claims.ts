@@ -5,6 +5,7 @@ import { supportsLevel } from '../cluster-level.ts';
 import { owningStack } from '../owners.ts';
 import { absorbedRoutes } from './absorbed.ts';
 import { claimOf, claimsOfHost, routesOf } from './hosts.ts';
+import { formerDestination } from './redirects.ts';
 import { keptTargetsOf } from './task-targets.ts';
 
 /** For every write of a service's spec, while `tx` still has the old one. */
@@ -17,7 +18,12 @@ export function withRouteClaims(tx: ReadTx, service: Service, now: Date | undefi
     const name = routeName(route);
     const holders = claimsOfHost(tx, route.host).filter((one) => one.route.path === route.path);
     const old = holders.find((one) => one.service.id === service.id);
-    if (old) return { ...claimOf(old), route: name, ...keptTargets(route) };
+    if (old) {
+      const wanted = formerDestination(old, route);
+      const former =
+        wanted && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL) ? wanted : undefined;
+      return { ...claimOf(old), route: name, ...keptTargets(route), former };
+    }
     const peer = holders.find((one) => owningStack('service', one.service) === stack);
     const rank = Math.max(0, ...holders.map((one) => claimOf(one).rank + 1));
     return { route: name, rank, since: peer ? claimOf(peer).since : now, ...keptTargets(route) };

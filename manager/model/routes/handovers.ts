@@ -12,8 +12,8 @@ export function claimsOf(service: Service | undefined): readonly RouteClaim[] {
   return service?.routeClaims?.claims ?? [];
 }
 
-export function isWaiting({ isTaking, hasStandIn }: RouteClaim): boolean {
-  return Boolean(isTaking || hasStandIn);
+export function isWaiting({ isTaking, hasStandIn, former }: RouteClaim): boolean {
+  return Boolean(isTaking || hasStandIn || former);
 }
 
 /** Every service's claim of one route, the serving one first. */

@@ -72,7 +72,9 @@ export function keptTargetsOf(
 }
 
 export function hasEarlierTargets({ routeClaims }: Service): boolean {
-  return Boolean(routeClaims?.absorbed || routeClaims?.claims.some(({ earlier }) => earlier));
+  return Boolean(
+    routeClaims?.absorbed || routeClaims?.claims.some(({ earlier, former }) => earlier ?? former),
+  );
 }
 
 /** Whether a canary's stable version has another target for any route. */

@@ -6,6 +6,7 @@ import {
   certificateStatus,
   claimOf,
   claimsOfHost,
+  destinationFault,
   entryListenersOf,
   entryStatus,
   hostSourceOf,
@@ -65,6 +66,7 @@ export function* listRoutes(
           : claimOf(target).hasStandIn
             ? handoverStatus(status, target, predecessorOf(tx, target)?.service)
             : status),
+        ...(claimOf(target).former && formerStatus(tx, target, now)),
         ...(isRestricted(route) && down.length > 0 && { DownNodes: down }),
       });
       yield;
@@ -72,6 +74,19 @@ export function* listRoutes(
     yield;
   }
   return list;
+}
+
+function formerStatus(
+  tx: ReadTx,
+  target: ServiceRoute,
+  now: Date,
+): Pick<ApiRoute, 'State' | 'Message'> {
+  const { problem = 'its new destination is being loaded', isPending = true } =
+    destinationFault(tx, target, now.getTime()) ?? {};
+  return {
+    State: isPending ? 'pending' : 'failing',
+    Message: `it is served as before: ${problem}`,
+  };
 }
 
 function handoverStatus<T extends Pick<ApiRoute, 'State' | 'Message'>>(

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseRoute } from '../../../common/routes/parse.ts';
+import { hostViolations } from '../../../manager/admission/routes/hosts.ts';
 import { hostCertificateFinding } from '../../../manager/findings/routes/route-findings.ts';
 import { routesOfHost } from '../../../manager/model/routes/hosts.ts';
 import { redirectFault } from '../../../manager/model/routes/status.ts';
@@ -183,6 +185,29 @@ for (const [host, wildcardStays, expected] of [
     assert.deepEqual(history, expected);
   });
 }
+
+test("a host that bridges with its wildcard's secret follows the rotation", async (t) => {
+  const { world, history, change, secret } = await hostWorld(t);
+  world.ca.wrongDns.add(HOST);
+  await secret('star', { subject: '*.example.com' });
+  await change({ a_web: '*.example.com:80,cert=star' });
+  await change({ a_web: `*.example.com:80,cert=star ${ROOT}` });
+  await secret('star.v2', { subject: '*.example.com' });
+  assert.deepEqual(history, ['star', 'star.v2']);
+});
+
+test('only a route that the host already has can move it to the internal CA', async (t) => {
+  const { world, change } = await hostWorld(t);
+  await change({ a_web: ROOT });
+  const refusals = (...labels: string[]) =>
+    world.store.view((tx) => {
+      const service = tx.get('service', 'a_web')!;
+      const routes = labels.map((label) => ({ route: parseRoute(label), service }));
+      return [...hostViolations(tx, HOST, routes)].map(({ error }) => error.message).join();
+    });
+  assert.match(refusals(ROOT, `${API},tls=internal`), /would replace the certificate of route/);
+  assert.equal(refusals(`${ROOT},tls=internal`, API), '');
+});
 
 test('a host under a plain wildcard redirects only once it has a certificate', async (t) => {
   const { world, change, table } = await hostWorld(t);

@@ -251,3 +251,27 @@ test("a rollback that removes a service keeps its restriction on another's path"
     ['old_web', '/admin', 80, ['10.0.0.0/8']],
   );
 });
+
+test('a route keeps its destination until the new one answers', async (t) => {
+  const world = await start(t);
+  const destination = () =>
+    world
+      .table()
+      .map(({ route }) => route?.redirect || route?.port)
+      .join();
+  const redirect = web('old', 'x.test,redirect=y.test,tls=off');
+  const seen: string[] = [];
+  world.plane.store.subscribe(() => {
+    const hasTask = (name: string) => world.stored(name) && world.taskIds(name).length > 0;
+    if (destination() === 'y.test' && !hasTask('old_next')) seen.push('early redirect');
+  });
+  await world.deploy('old', [redirect, web('old', 'y.test:80,tls=off', 'next', 'next')]);
+  assert.deepEqual([destination(), seen], ['y.test', []]);
+  await world.submit('old', [web('old', 'x.test:81,tls=off', 'crash')]);
+  await world.plane.clock.until(
+    () => routesOf(world.stored('old_web').spec)[0]?.port === 81,
+    9_000,
+    10,
+  );
+  assert.equal(destination(), 'y.test');
+});

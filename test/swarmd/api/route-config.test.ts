@@ -98,6 +98,22 @@ test('a published port or no entry node is a warning, and with routes an error',
   }
 });
 
+test('the last entry node keeps its label', async (t) => {
+  const { manager, config } = await setUp(t);
+  const label = async (Labels: Record<string, string>) => {
+    const [{ ID, Version, Spec }] = (await manager.call('GET', '/nodes')).json;
+    return manager.call('POST', `/nodes/${ID}/update?version=${Version.Index}`, {
+      ...Spec,
+      Labels,
+    });
+  };
+  await label({ entry: 'yes' });
+  await config('--constraint-add node.labels.entry==yes');
+  await addRoutes(manager, 'a', 'shop.test:80');
+  assert.match((await label({})).json.message, /is the last entry node/);
+  assert.equal((await label({ entry: 'yes', other: '1' })).status, 200);
+});
+
 test('with the override, routes and a service share a port until one of them leaves it', async (t) => {
   const { manager, config } = await setUp(t);
   const publish = (name: string, PublishedPort: number) =>
