@@ -62,6 +62,11 @@ export const ROUTE_LIMITS = {
   failingTasks: { subject: 'tasks that such a report names per route', max: 3 },
   judgedLog: {
     subject: 'access log that an entry node judges every 2 s; the rest is skipped',
+    max: 128 * 1024,
+    unit: 'bytes',
+  },
+  judgedLogInUpdate: {
+    subject: 'the same, while an update checks responses',
     max: 2 * 1024 * 1024,
     unit: 'bytes',
   },

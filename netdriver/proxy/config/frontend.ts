@@ -20,7 +20,7 @@ import { supports } from './version.ts';
 /** `entry` serves clients, and `relayed` the requests that old workers pass on. */
 export function frontendSections(
   settings: EntrySettings,
-  backends: readonly Backend[],
+  { backends, hasPaths }: { readonly backends: readonly Backend[]; readonly hasPaths: boolean },
   clientTimeoutMs: number,
   environment: ProxyEnvironment,
 ): string {
@@ -52,7 +52,7 @@ export function frontendSections(
     `${respond(400)} unless { path -m beg / }`,
     ...challengeRules(settings.acmeThumbprint, directory),
     ...httpsPortRules(listeners),
-    ...matchingRules(directory),
+    ...matchingRules(directory, hasPaths),
     ...when(usesFallback, FALLBACK_ROUTE_RULE),
     ...earlier,
     ...splitRules(routes, directory),

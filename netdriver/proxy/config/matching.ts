@@ -23,11 +23,17 @@ export function pathKey(host: string, path: string): string {
  * Frontend rules that set `txn.backend`. Servers disagree on what `//`, `%2F`, `\` and `;` mean, so
  * the lookup reads them as the most lenient server would, and `prefixRules` removes the ambiguity.
  */
-export function matchingRules(directory: string): string[] {
+export function matchingRules(directory: string, hasPaths: boolean): string[] {
   const hosts = `map_str(${directory}/${FILES.hosts})`;
   return [
     `http-request set-var(txn.backend) var(txn.host),${hosts}`,
     `http-request set-var(txn.backend) 'var(txn.host),regsub("^[^.]+",*),${hosts}' unless { var(txn.backend) -m found }`,
+    ...(hasPaths ? pathRules(directory) : []),
+  ];
+}
+
+function pathRules(directory: string): string[] {
+  return [
     'acl has_paths var(txn.backend) -m beg @',
     'acl unusual var(req.unusual) -m found',
     String.raw`acl has_dot_segment var(txn.path) -m reg -i '/(\.|%2e){1,2}(/|$)'`,

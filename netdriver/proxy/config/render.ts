@@ -26,7 +26,7 @@ import {
   withLua,
 } from './syntax.ts';
 import { usesHttp2 } from './targets.ts';
-import type { Backend, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
+import type { CompiledHost, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
 import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
 
@@ -73,7 +73,7 @@ export function renderConfig(
     .map((host) => compileHost(host, environment.version))
     .sort((a, b) => (a.host < b.host ? -1 : 1));
   const backends = hosts.flatMap((host) => host.backends);
-  const shared = sharedSections(table, backends, environment);
+  const shared = sharedSections(table, hosts, environment);
   const lookups = (['hosts', 'paths', 'challenges'] as const).map(
     (kind) => [FILES[kind], fileOf(hosts.flatMap((host) => host.lines[kind]))] as const,
   );
@@ -117,10 +117,12 @@ export function renderConfig(
 
 function sharedSections(
   table: RouteTable,
-  backends: readonly Backend[],
+  hosts: readonly CompiledHost[],
   environment: ProxyEnvironment,
 ): string {
   const { settings } = table;
+  const hasPaths = hosts.some(({ lines }) => lines.paths.length > 0);
+  const backends = hosts.flatMap((host) => host.backends);
   const served = backends.filter(({ error }) => !error);
   const sources = served.map(({ source }) => source);
   const routes = sources.flatMap(({ route }) => route ?? []);
@@ -161,7 +163,7 @@ function sharedSections(
       ...when(usesTables, `setenv BUCKETS ${environment.directory}/${FILES.buckets}`),
     ]),
     DEFAULTS,
-    frontendSections(settings, served, clientTimeoutMs, environment),
+    frontendSections(settings, { backends: served, hasPaths }, clientTimeoutMs, environment),
     relaySection(environment),
     section('backend not_found', [respond(404)]),
     healthSection(table),

@@ -12,7 +12,9 @@ export async function judgeNewLines(
 ): Promise<void> {
   const now = pacing.clock.monotonic();
   const slices = new TimeSlices(pacing, 'judge the access log');
-  for await (const lines of log.takeNew(ROUTE_LIMITS.judgedLog.max)) {
+  // On a busy node a sample shows an outage, at a fraction of the CPU.
+  const { max } = watch.isChecking ? ROUTE_LIMITS.judgedLogInUpdate : ROUTE_LIMITS.judgedLog;
+  for await (const lines of log.takeNew(max)) {
     for (const line of lines) {
       const outcome = parseOutcome(line);
       if (outcome) watch.add(outcome, now);

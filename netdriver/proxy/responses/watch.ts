@@ -39,6 +39,10 @@ export class ResponseWatch {
     this.#components = components;
   }
 
+  get isChecking(): boolean {
+    return this.#checked.size > 0;
+  }
+
   assign({ hosts }: RouteTable): void {
     const routes = [...hosts.values()].flatMap((host) => host.routes);
     this.#checked = new Set(
