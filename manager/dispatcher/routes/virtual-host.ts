@@ -1,5 +1,11 @@
-import type { VirtualHost } from '../../../proto/gen/swarm/routes.ts';
-import { hostSourceOf, isPlain, servedCertificate } from '../../model/routes/host-certificate.ts';
+import { wildcardOf } from '../../../common/routes/route.ts';
+import type { KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
+import {
+  hostSourceOf,
+  isPlain,
+  servedCertificate,
+  withoutSecret,
+} from '../../model/routes/host-certificate.ts';
 import { routesOfHost } from '../../model/routes/hosts.ts';
 import { asServed } from '../../model/routes/redirects.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -15,7 +21,9 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
   const { mode } = hostSourceOf(tx, host, routes);
   return {
     host,
-    certificate: servedCertificate(tx, host, routes)?.pair,
+    certificate:
+      servedCertificate(tx, host, routes)?.pair ??
+      (mode === 'internal' ? replacedPair(tx, host) : undefined),
     answersChallenges: mode === 'acme',
     routes: withAbsorbedRoutes(
       routes,
@@ -25,4 +33,17 @@ export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined
       }),
     ),
   };
+}
+
+/** Until a wildcard's certificate is issued, that of a host which it replaces keeps that host's clients served. */
+function replacedPair(tx: ReadTx, wildcard: string): KeyPair | undefined {
+  if (!wildcard.startsWith('*')) return undefined;
+  const replaced = [...tx.all('certificate')]
+    .filter(({ id }) => wildcardOf(id) === wildcard && routesOfHost(tx, id).length === 0)
+    .sort(
+      (a, b) =>
+        (b.unusedSince?.getTime() ?? Number.MAX_SAFE_INTEGER) -
+        (a.unusedSince?.getTime() ?? Number.MAX_SAFE_INTEGER),
+    );
+  return replaced[0] && withoutSecret(replaced[0]).issued?.pair;
 }

@@ -6,11 +6,13 @@ import { type Route, routeName } from '../../../common/routes/route.ts';
 import { matchingRoute } from '../../../common/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import { changesTasks } from '../../model/dirty.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
-import { awaitedKeys, keyOf } from '../revisions.ts';
-import { findByName } from '../specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
+import { byName, findByName, mergedSpec } from '../specs.ts';
 import { type Fate, remedy } from './handover.ts';
 import { withAdmission } from './limits.ts';
 import { WaitGraph } from './order.ts';
@@ -30,7 +32,7 @@ interface Held {
 
 /** Throws SWM_CONFLICT if two services of the stack would end up with one route. */
 export function* withRouteHandovers(
-  { tx, stack }: PlanContext,
+  { tx, stack, isRollback }: PlanContext,
   planned: Entries,
   fateOf: (name: string) => Fate,
 ): Steps<Entries> {
@@ -54,11 +56,30 @@ export function* withRouteHandovers(
   // A shorter prefix inherits the requests of a route that goes.
   const successorOf = (route: Route) =>
     claims.get(routeName(route)) ?? claims.get(routeName(matchingRoute(wanted, route) ?? route));
+  const served = [...held.byName.values()];
+  const splits = wanted.flatMap((route) => {
+    const outer = !held.byName.has(routeName(route)) && matchingRoute(served, route);
+    const heir = claims.get(routeName(route));
+    return outer && heir ? { outer, heir } : [];
+  });
   const entries = new Map<string, StackEntry>();
   for (const [key, entry] of planned) {
     const current = routesOf(findByName(tx, 'service', serviceName(entry))?.spec);
+    const { routeSuccessors, retainedRoutes } = releases(key, current, successorOf, graph);
+    if (!isRollback)
+      refuseRetainedPort(
+        tx,
+        entry,
+        current.filter((route) => retainedRoutes.includes(routeName(route))),
+      );
+    // Its new version may no longer serve a path that another service splits off.
+    const heirs = splits.flatMap(({ outer, heir }) => (current.includes(outer) ? keyOf(heir) : []));
+    const waiters = heirs.length > 0 ? graph.waitersOf(key) : undefined;
+    const awaited = heirs.filter((heir) => heir !== key && !waiters?.has(heir));
+    for (const heir of awaited) graph.add(key, heir);
     const fields = {
-      ...releases(key, current, successorOf, graph),
+      routeSuccessors: [...new Set([...routeSuccessors, ...awaited])],
+      retainedRoutes,
       heldRoutes: inheritedRoutes(entry, current.map(routeName), held),
     };
     const isNeeded = Object.values(fields).some(({ length }) => length > 0);
@@ -118,6 +139,22 @@ function releases(
   }
   for (const successor of successors) graph.add(key, successor);
   return { routeSuccessors: [...successors], retainedRoutes };
+}
+
+/** New tasks would have to listen on a port that the file no longer names, or the deploy would wait in vain. */
+function refuseRetainedPort(tx: ReadTx, entry: StackEntry, retained: readonly Route[]): void {
+  const wanted = routesOf(entry.service?.spec);
+  const lost = retained.find(({ port }) => port > 0 && !wanted.some((one) => one.port === port));
+  const stored = lost && findByName(tx, 'service', serviceName(entry))?.spec;
+  if (!lost || !stored || wanted.length === 0) return;
+  const before = byName(tx, stored);
+  const after = { ...mergedSpec(serviceOf(entry), before), endpoint: before.endpoint };
+  if (!changesTasks(before, after)) return;
+  throw new SwarmError(
+    'SWM_CONFLICT',
+    `service ${serviceName(entry)} must serve ${routeName(lost)} on port ${lost.port} until its successor is ready, but its new version has other ports`,
+    { hint: 'Exchange the routes in one deploy, and change the ports in another.' },
+  );
 }
 
 function inheritedRoutes(

@@ -6,7 +6,7 @@ import {
   type RollbackKind,
   withCurrentRules,
 } from '../../admission/routes/rollback.ts';
-import { claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
+import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
@@ -32,14 +32,17 @@ export function* withCurrentRouteRules(
     }
     const stored = findByName(tx, 'service', nameOf(previous));
     const hosts = new Set(routesOf(previous).map(({ host }) => host));
-    const peers = [...hosts]
+    // The newest claim of a route has its current rules, even if its service never got to serve it.
+    const claims = [...hosts]
       .flatMap((host) => claimsOfHost(tx, host))
-      .filter((one) => one.service !== stored && stackOf('service', one.service) === stack)
-      .map(({ route }) => route);
+      .filter((one) => stackOf('service', one.service) === stack)
+      .sort((a, b) => claimOf(b).rank - claimOf(a).rank);
+    const newest = claims.map(({ route }) => route);
+    const peers = claims.filter((one) => one.service !== stored).map(({ route }) => route);
     // A route that returns to another service is not this one's to keep.
-    const own = routesOf(stored?.spec).filter(
-      (route) => namesakeOf(route, routesOf(previous)) || !namesakeOf(route, wanted),
-    );
+    const own = routesOf(stored?.spec)
+      .filter((route) => namesakeOf(route, routesOf(previous)) || !namesakeOf(route, wanted))
+      .map((route) => namesakeOf(route, newest) ?? route);
     const orphans = peers.filter((route) => {
       const outer = !namesakeOf(route, wanted) && matchingRoute(wanted, route);
       return outer && routesOf(previous).includes(outer);

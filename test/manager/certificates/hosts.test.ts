@@ -209,6 +209,13 @@ test('only a route that the host already has can move it to the internal CA', as
   assert.equal(refusals(`${ROOT},tls=internal`, API), '');
 });
 
+test('a wildcard presents the certificate of the host that it replaces, until it has its own', async (t) => {
+  const { history, change } = await hostWorld(t, '*.corp.test');
+  await change({ a_web: 'a.corp.test:80' });
+  await change({ a_web: '*.corp.test:80' });
+  assert.deepEqual(history, ['internal']);
+});
+
 test('a host under a plain wildcard redirects only once it has a certificate', async (t) => {
   const { world, change, table } = await hostWorld(t);
   world.ca.wrongDns.add(HOST);

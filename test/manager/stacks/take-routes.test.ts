@@ -275,3 +275,33 @@ test('a route keeps its destination until the new one answers', async (t) => {
   );
   assert.equal(destination(), 'y.test');
 });
+
+test('a service is updated only after the one that splits a path off it is ready', async (t) => {
+  const world = await start(t);
+  const before = world.stored('old_web').specVersion;
+  await world.deploy('old', [
+    web('old', X, 'v3'),
+    web('old', 'x.test/api:81,tls=off', 'crash', 'api'),
+  ]);
+  assert.deepEqual(world.stored('old_web').specVersion, before);
+});
+
+test('the rollback of a failed rename keeps the rules that the successor was given', async (t) => {
+  const world = await start(t);
+  const next = web('old', `${X},allow=10.0.0.0/8`, 'crash', 'app');
+  await world.deploy('old', [next], { prune: true, rollbackOnFailure: true });
+  assert.deepEqual(
+    [world.served(), world.table()[0]?.route?.allow],
+    [['/ old_web'], ['10.0.0.0/8']],
+  );
+});
+
+test('an exchange of routes that also changes ports and tasks is refused', async (t) => {
+  const world = await start(t);
+  await world.deploy('old', [web('old', X), web('old', 'x.test/q:81,tls=off', 'q', 'q')]);
+  const swapped = [
+    web('old', 'x.test/q:82,tls=off', 'v3'),
+    web('old', 'x.test:83,tls=off', 'q2', 'q'),
+  ];
+  await assert.rejects(world.submit('old', swapped), /until its successor is ready/);
+});
