@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { activeCanary } from '../../../manager/model/canary.ts';
-import { imageOf } from '../../../manager/model/specs.ts';
+import { imageOf, withContainer } from '../../../manager/model/specs.ts';
 import { isRunning } from '../../../manager/model/tasks.ts';
 import { isUpdatePaused } from '../../../manager/model/update-config.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -97,8 +97,14 @@ test('a volume of the new image stops the canary, and pins nothing', async (t) =
 
 test('a refused rollback leaves only the stable version running', async (t) => {
   const bench = await CanaryBench.start(t, { policy: MANUAL });
-  await bench.release('v2', Phase.MEASURING);
-  await bench.label('swarm.routes', 'new.test:80,tls=off');
+  await bench.stack.update('web', (spec) => {
+    const labels = { ...spec.annotations?.labels, 'swarm.routes': 'new.test:80,tls=off' };
+    return {
+      ...withContainer(spec, { image: 'v2' }),
+      annotations: { ...spec.annotations!, labels },
+    };
+  });
+  await bench.reach(Phase.MEASURING);
   await bench.plane.control.createService({
     spec: web({ route: 'web.test:80,tls=off', networks: [] }, 'rival').spec,
   });

@@ -147,8 +147,11 @@ test('a release does not skip its canary because the old tasks are yet to be cre
 
 test('a changed route that the stable version could not serve is refused', async (t) => {
   const bench = await CanaryBench.start(t, { route: 'web.test:80,tls=off,allow=10.0.0.0/8' });
-  for (const route of ['new.test:81,tls=off', 'web.test:81,tls=off'])
-    await assert.rejects(bench.label('swarm.routes', route), /old version could not serve/);
+  await assert.rejects(
+    bench.label('swarm.routes', 'new.test:81,tls=off'),
+    /old version could not serve/,
+  );
+  await assert.rejects(bench.label('swarm.routes', 'web.test:81,tls=off'), /would expose port 80/);
   await bench.label('swarm.routes', 'web.test:81,tls=off,allow=10.0.0.0/8');
   await assert.rejects(bench.label('swarm.routes', 'new.test:81,tls=off'), /could not serve/);
 });
