@@ -135,6 +135,8 @@ export class Haproxy {
       ...['env', `RUNTIME_SOCKET=${this.#components.directory.workerFile(id, 'sock')}`],
       `RELAY_SOCKET=${this.#components.directory.relaySocket(id)}`,
       `FALLBACK_SOCKET=${fallbackSocket(id)}`,
+      // HAProxy frees the buffers that exceed its cache, and glibc would return each to the kernel.
+      ...['MALLOC_TRIM_THRESHOLD_=8388608', 'MALLOC_MMAP_THRESHOLD_=262144'],
       ...[this.#program, '-f', join(this.environment.directory, CONFIG_FILE)],
     ];
   }
