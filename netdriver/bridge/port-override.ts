@@ -126,7 +126,7 @@ function overriddenBy(listeners: EntryListeners | undefined): number[] {
   return listeners?.overridePublishedPorts ? portsOf(listeners) : [];
 }
 
-/** Whether sockets on these addresses would conflict. '' is all addresses of both families. */
+/** Whether sockets on these addresses would conflict. '' is the dual-stack wildcard address. */
 function overlap(a: string, b: string): boolean {
   if (a === '' || b === '' || a === b) return true;
   return isIPv6(a) === isIPv6(b) && [a, b].some(isUnspecifiedAddress);

@@ -1,6 +1,7 @@
 import { failedPrecondition } from '../../../common/errors.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
 import { targetKey, targetOf } from '../../../common/routes/target.ts';
+import { shellWord } from '../../../common/text.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
 import {
@@ -82,6 +83,6 @@ export function refuseDroppingTakenRoutes(service: Service, kept: ReadonlySet<st
   const name = nameOf(service.spec);
   throw failedPrecondition(
     `the rollback would leave route ${route} without a service: ${name} took it from service ${holder}`,
-    `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, run "swarmctl service update --route-rm ${route} ${name}".`,
+    `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, run "swarmctl service update --route-rm ${shellWord(route)} ${name}".`,
   );
 }

@@ -5,6 +5,7 @@ import { formatRoute, formatRoutes } from '../../../common/routes/format.ts';
 import { allowsMore } from '../../../common/routes/ranges.ts';
 import { type Route, routeName } from '../../../common/routes/route.ts';
 import { matchingRoute, targetOf, withTarget } from '../../../common/routes/target.ts';
+import { shellWord } from '../../../common/text.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -98,8 +99,8 @@ export function keptRuleWarnings(
     // The name of a secret stands for its newest version, so no flag leads back to an older one.
     if (old && !isMoreOpen(old, route)) return kept;
     const command = old
-      ? `"swarmctl service update --route-add ${formatRoute(old)} ${nameOf(restored)}"`
-      : `"swarmctl service update --route-rm ${name} ${nameOf(restored)}"`;
+      ? `"swarmctl service update --route-add ${shellWord(formatRoute(old))} ${nameOf(restored)}"`
+      : `"swarmctl service update --route-rm ${shellWord(name)} ${nameOf(restored)}"`;
     return `${kept}. To lift them now: ${command}`;
   });
 }

@@ -143,11 +143,7 @@ export function byTarget(
 }
 
 /** How `task` has been getting the requests of `route`, which `stored` may not have yet. */
-export function keptTarget(
-  stored: Service,
-  route: Route,
-  task: Versioned,
-): RouteTarget | undefined {
+function keptTarget(stored: Service, route: Route, task: Versioned): RouteTarget | undefined {
   const routes = routesOf(stored.spec);
   const targetOn = (one: Route) => targetOfTask({ route: one, service: stored }, task);
   const before = matchingRoute(routes, route);

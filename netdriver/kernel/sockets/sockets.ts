@@ -27,7 +27,7 @@ const IPPROTO_ICMPV6 = 58;
 const IPPROTO_IP = 0;
 const IP_MTU_DISCOVER = 10;
 const IPV6_MTU_DISCOVER = 23;
-/** The same value in both families. */
+/** The same value for IPv4 and IPv6. */
 const PMTUDISC_OMIT = 5;
 
 /**
