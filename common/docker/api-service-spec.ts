@@ -48,6 +48,8 @@ export interface EndpointPort {
   readonly PreferLocal?: boolean;
   /** The PROXY protocol version. */
   readonly ProxyProtocol?: number;
+  /** The client addresses that may connect, in CIDR notation; absent for all. */
+  readonly Allow?: readonly string[];
 }
 
 export interface TaskTemplate {
