@@ -16,35 +16,36 @@ const LEVELS: readonly {
 /** Where the stack of an unexpected error is of use. */
 const FRAMES_MAX = 6;
 
-interface LoggedError {
-  readonly message?: string;
-  readonly code?: string;
-  readonly hint?: string;
-  readonly stack?: string;
-}
-
 /**
- * An event of pino as one line for people: `<4>agent: no session: connection refused (node=n1)`. Line
- * feeds in it become spaces, so that nobody's text looks like another event.
+ * An event of pino as one line for people: `<4>agent: no session: connection refused (node=n1)`. Control
+ * characters become spaces, so that nobody's text looks like another event.
  */
 export function logLine(json: string, reader: Exclude<LogReader, 'program'>): string {
   const { level, time, module, msg, err, ...rest } = JSON.parse(json) as Record<string, unknown>;
-  const start = LEVELS.find(({ from }) => Number(level) >= from)?.[reader] ?? '';
+  const start =
+    LEVELS.find(({ from }) => typeof level === 'number' && level >= from)?.[reader] ?? '';
   const details = Object.entries(rest).map(([name, value]) => `${name}=${valueText(value)}`);
-  const text = [module, msg, errorText(err)].filter(Boolean).join(': ');
+  const text = [textOf(module), textOf(msg), errorText(err)].filter(Boolean).join(': ');
   const line = details.length > 0 ? `${text} (${details.join(', ')})` : text;
-  return `${start}${line.replace(/\s*[\r\n]+\s*/g, ' ')}\n`;
+  return `${start}${line.replace(/[\s\p{Cc}]+/gu, (gap) => (/^ +$/.test(gap) ? gap : ' '))}\n`;
 }
 
 function valueText(value: unknown): string {
   return typeof value === 'string' && !/[\s,()]/.test(value) ? value : JSON.stringify(value);
 }
 
-/** An error that its reader can act on says all in its words; of others, it helps to know where. */
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : value == null ? '' : JSON.stringify(value);
+}
+
+/** A `SwarmError` needs only its message and hint. Other errors get the top of their stack. */
 function errorText(err: unknown): string {
-  if (typeof err !== 'object' || err === null) return String(err ?? '');
-  const { message = '', code = '', hint = '', stack = '' } = err as LoggedError;
-  if (code.startsWith('SWM_')) return hint ? `${message}. ${hint}` : message;
-  const frames = stack.split('\n').filter((line) => /^\s+at /.test(line));
-  return [message, ...frames.slice(0, FRAMES_MAX).map((frame) => frame.trim())].join(' ');
+  if (typeof err !== 'object' || err === null || !('message' in err)) return textOf(err);
+  const { message, code, hint, stack } = err as Record<string, unknown>;
+  if (textOf(code).startsWith('SWM_'))
+    return [message, hint].map(textOf).filter(Boolean).join('. ');
+  const frames = textOf(stack)
+    .split('\n')
+    .filter((line) => /^\s+at /.test(line));
+  return [textOf(message), ...frames.slice(0, FRAMES_MAX).map((frame) => frame.trim())].join(' ');
 }

@@ -1,6 +1,8 @@
 /** What the system calls its refusal, such as ENOENT; '' for errors that no system call made. */
 export function errorCode(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? '';
+  // gRPC errors, DOMExceptions and the exits of child processes have numeric codes.
+  const code = (error as { code?: unknown } | null | undefined)?.code;
+  return typeof code === 'string' ? code : '';
 }
 
 /** For `catch`: undefined if the file does not exist. Any other error does not prove that, and is rethrown. */

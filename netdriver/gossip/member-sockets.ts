@@ -13,6 +13,7 @@ import { privateKeyOf } from '../../common/crypto/ed25519.ts';
 import { peerIdOf } from '../../common/crypto/gossip-identity.ts';
 import { parseIpPort } from '../../common/net/ip-port.ts';
 import { listenError } from '../../common/net/listen-error.ts';
+import { errorCode } from '../../common/system-errors.ts';
 import { selfSigned } from './certificate.ts';
 
 /** What a connection is for. It is agreed on by ALPN, within the handshake of TLS. */
@@ -149,7 +150,7 @@ export class MemberSockets {
   }
 }
 
-const isForeign = ({ code = '' }: NodeJS.ErrnoException): boolean => code.startsWith('ERR_SSL_');
+const isForeign = (error: Error): boolean => errorCode(error).startsWith('ERR_SSL_');
 
 /** TLS has checked that the other side has the private key of its certificate. */
 function provenPeerId(socket: TLSSocket): string | undefined {

@@ -10,6 +10,7 @@ import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { type ListenFailure, listenError } from '../../common/net/listen-error.ts';
 import { isSocketListening } from '../../common/net/socket-probe.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
+import { errorCode } from '../../common/system-errors.ts';
 import { isAccessUnit } from '../../manager/index.ts';
 import { drainAfterResponse, refuseConnection } from './http/early-response.ts';
 import { promoteToUpgrade, upgradeListener } from './http/upgrade.ts';
@@ -124,7 +125,7 @@ function handleApiRequests(server: Server, route: RequestListener): void {
     route(request, response);
   });
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
-    const isParseError = error.code?.startsWith('HPE_');
+    const isParseError = errorCode(error).startsWith('HPE_');
     // The parser reports its error again for each chunk that a lingering close discards.
     if (isParseError && socket.writableEnded) return;
     const isBusy = responses.get(socket)?.writableFinished === false;

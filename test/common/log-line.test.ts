@@ -24,3 +24,8 @@ test('an error that its reader can act on has its hint, an unexpected one its pl
   const unknown = { type: 'TypeError', message: 'bad', stack: 'TypeError: bad\n    at f (a.ts:1)' };
   assert.equal(line(50, { msg: 'no', err: unknown }), '<3>no: bad at f (a.ts:1)\n');
 });
+
+test('an error with a numeric code, as gRPC has, is an unexpected one', () => {
+  const err = { code: 14, message: 'unavailable', stack: 'Error\n    at f (a.ts:1)' };
+  assert.equal(line(40, { msg: 'no', err }), '<4>no: unavailable at f (a.ts:1)\n');
+});

@@ -40,11 +40,43 @@ test('what grpc-js says is a line of the log, and nothing on stderr', () => {
   assert.match(line ?? '', /"level":40,.*"module":"grpc","msg":"No address added/);
 });
 
+test('a full or closed standard output neither ends the process nor keeps it from ending', () => {
+  const script = `
+    import { createLogger } from './common/logger.ts';
+    const logger = createLogger('info', 'journal');
+    logger.info('first');
+    process.once('beforeExit', () => {
+      logger.info('second');
+      logger.info('at the exit');
+      process.exit(7);
+    });`;
+  for (const output of ['>/dev/full', '1</dev/null']) {
+    const command = `"$0" --import tsx --input-type=module --eval "$1" ${output}`;
+    const { status, stderr } = spawnSync('sh', ['-c', command, process.execPath, script], {
+      encoding: 'utf8',
+      timeout: 60_000,
+    });
+    assert.deepEqual({ status, stderr }, { status: 7, stderr: '' });
+  }
+});
+
+test('events beyond the backlog are dropped and counted', () => {
+  const lines = linesOf(`
+    const logger = createLogger('info', 'journal');
+    for (let i = 0; i < 500; i++) logger.info('x'.repeat(10_000));
+  `);
+  const dropped = /^<4>dropped log events.*\(dropped=(\d+)\)$/.exec(lines.pop() ?? '')?.[1];
+  assert.equal(lines.length + Number(dropped), 500);
+});
+
 /** What a process logs that runs `code`; its logger writes to standard output. */
 function linesOf(code: string): string[] {
   const script = `import { createLogger } from './common/logger.ts';\n${code}`;
   const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
-  const { stdout, stderr, status } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  const { stdout, stderr, status } = spawnSync(process.execPath, args, {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 24,
+  });
   assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
   return stdout.trim().split('\n');
 }
