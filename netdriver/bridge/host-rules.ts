@@ -86,7 +86,11 @@ export function hostRuleset(state: HostState, family: Family = 'ip'): Ruleset {
       },
       prerouting: {
         hook: rule`type nat hook prerouting priority dstnat; policy accept;`,
-        rules: [rule`fib daddr type local jump published`],
+        rules: [
+          // DNAT comes before the routing step that drops a neighbour's packets for loopback addresses.
+          ...(family === 'ip' ? [rule`ip daddr 127.0.0.0/8 return`] : []),
+          rule`fib daddr type local jump published`,
+        ],
       },
       output: {
         hook: rule`type nat hook output priority -100; policy accept;`,

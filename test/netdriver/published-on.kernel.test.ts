@@ -90,6 +90,16 @@ describe('a port on some addresses of a node alone', { skip: noRoot }, () => {
     await assert.rejects(ask(first.kernel, task, shop, 80, SILENCE_MS), /did not answer/);
   });
 
+  test('a port on a loopback address does not answer a neighbour', async (t) => {
+    const ip = (words: string) => inside(lab.client, '', 'ip', ...words.split(' '));
+    lab.client.setSysctls('', { 'net.ipv4.conf.up0.route_localnet': '1' });
+    ip('address del 127.0.0.1/8 dev lo');
+    t.after(() => ip('address add 127.0.0.1/8 dev lo'));
+    ip(`route add 127.0.0.1 via ${first.ip}`);
+    await assert.rejects(ask(lab.client, '', '127.0.0.1', 80, SILENCE_MS), /did not answer/);
+    assert.match(await ask(first.kernel, '', '127.0.0.1', 80), /^web /);
+  });
+
   test('an address that moves to another node is answered there', async () => {
     const address = { dev: 'up0', address: `${SHARED}/24` };
     await second.kernel.apply('', [{ op: 'del-address', ...address }]);
