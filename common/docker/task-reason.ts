@@ -18,6 +18,7 @@ export type TaskReasonName =
   | 'port-in-use'
   | 'image-unavailable'
   | 'canary-volume'
+  | 'unsupported-platform'
   | 'host-rebooted'
   | 'runtime-failed'
   | 'disk-full'
@@ -26,6 +27,7 @@ export type TaskReasonName =
   | 'data-unavailable'
   | 'node-lost'
   | 'misplaced'
+  | 'misplaced-platform'
   | 'health-unknown';
 
 /** The texts of daemons before 0.4.0, for the reasons that the client acts on. */

@@ -6,6 +6,7 @@ import { TaskState, type TaskStatus } from '../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../model/cluster-level.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
 import { confirmClaims, withdrawClaims } from '../model/volumes/claim-lifecycle.ts';
+import { withPlatformCulprit } from '../model/wrong-platform.ts';
 import type { Store, WriteTx } from '../store/types.ts';
 import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from './constants.ts';
 
@@ -113,7 +114,7 @@ function newBatch(): Batch {
 function write(tx: WriteTx, { taskId, nodeId, status }: Report): void {
   const task = tx.get('task', taskId);
   if (task?.nodeId !== nodeId || !advances(task, status)) return;
-  const { neverStarted, ...stored } = status;
+  const { neverStarted, ...stored } = withPlatformCulprit(tx, task, status);
   // A port that opens or closes does not restart the task's uptime.
   if (status.state === task.status?.state && status.message === task.status.message) {
     stored.appliedAt = task.status.appliedAt ?? stored.appliedAt;

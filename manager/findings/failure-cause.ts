@@ -46,6 +46,16 @@ const OBSTACLES: Partial<Record<TaskReason, { text: string; advice: string }>> =
     text: 'the command cannot be executed',
     advice: "Check the command and the entrypoint against the image's files and platform.",
   },
+  [TaskReason.UNSUPPORTED_PLATFORM]: {
+    text: 'the image is for another platform',
+    advice:
+      "Build or push the image for the node's platform, or restrict the service with a constraint on node.platform.arch.",
+  },
+  [TaskReason.MISPLACED_PLATFORM]: {
+    text: 'the image is for another platform',
+    advice:
+      'The next task goes to a node of another architecture. A constraint on node.platform.arch avoids the first attempt.',
+  },
   [TaskReason.MOUNT_FAILED]: {
     text: 'a mount failed',
     advice: 'Create the source on that node, or correct --mount.',

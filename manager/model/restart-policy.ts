@@ -5,7 +5,7 @@ import {
   RestartPolicy_RestartCondition as Condition,
   type RestartPolicy,
 } from '../../proto/gen/swarm/specs.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
 import { isOwnFailure } from './health/reason.ts';
 import { byAge, endedByItself, isRunnable, iterationOf, stateOf, stateSince } from './tasks.ts';
@@ -36,6 +36,8 @@ export function restartOf(policy: RestartPolicy | undefined): Restart {
  * counted in the store, not in memory: those with the same spec whose end was not the platform's failure.
  */
 export function mayRestart(task: Task, history: readonly Task[]): boolean {
+  // It never ran: placing it again is no restart.
+  if (task.status?.reason === TaskReason.MISPLACED_PLATFORM) return true;
   const policy = restartOf(task.spec?.restart);
   if (policy.condition === Condition.NONE) return false;
   if (policy.condition === Condition.ON_FAILURE && stateOf(task) === TaskState.COMPLETE) {

@@ -4,6 +4,7 @@ import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { isPreempted } from '../model/task-addresses.ts';
 import { isRunnable, occupies, stateOf } from '../model/tasks.ts';
 import { dataMounts } from '../model/volumes/local-volumes.ts';
+import { architectureOf, hadWrongPlatform } from '../model/wrong-platform.ts';
 import type { Commit, ReadTx, StoreChange } from '../store/types.ts';
 import { faultKey, NodeInfo } from './node-info.ts';
 
@@ -233,7 +234,12 @@ export class ClusterState {
   #noteFault(task: Task): void {
     // By the leader's clock: the faults of a node whose own is behind would never be recent.
     const at = (task.status?.appliedAt ?? task.status?.timestamp)?.getTime() ?? 0;
-    this.nodes.get(task.nodeId)?.noteFault(faultKey(task), at);
+    const info = this.nodes.get(task.nodeId);
+    info?.noteFault(faultKey(task), at);
+    if (!info || !hadWrongPlatform(task)) return;
+    // No filter: another node of that architecture may have an emulator.
+    for (const other of this.nodes.values())
+      if (architectureOf(other.node) === architectureOf(info.node)) other.avoid(faultKey(task), at);
   }
 }
 

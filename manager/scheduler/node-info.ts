@@ -39,6 +39,7 @@ export class NodeInfo {
   /** Several hold one port on different addresses. */
   readonly #ports = new Map<string, { port: PortConfig; task: Task }[]>();
   readonly #faults = new Map<string, number[]>();
+  readonly #avoidedSince = new Map<string, number>();
 
   constructor(node: Node) {
     this.node = node;
@@ -125,12 +126,20 @@ export class NodeInfo {
     this.#faults.set(key, times.slice(-2 * MAX_FAULTS));
   }
 
+  /** Puts the node after the others at once, for the length of the window. */
+  avoid(key: string, at: number): void {
+    this.#avoidedSince.set(key, Math.max(at, this.#avoidedSince.get(key) ?? 0));
+  }
+
   /** Failures within the window, or none as long as they are few. */
   faultsOf(key: string, now: number): number {
-    const times = this.#faults.get(key);
-    if (!times) return 0;
-    const recent = times.filter((at) => at > now - FAULT_WINDOW_MS);
+    const [times, avoidedSince] = [this.#faults.get(key), this.#avoidedSince.get(key)];
+    if (!times && avoidedSince === undefined) return 0;
+    const isRecent = (at: number) => at > now - FAULT_WINDOW_MS;
+    const recent = times?.filter(isRecent) ?? [];
     if (recent.length === 0) this.#faults.delete(key);
+    if (avoidedSince !== undefined && isRecent(avoidedSince)) return MAX_FAULTS + recent.length;
+    this.#avoidedSince.delete(key);
     return recent.length >= MAX_FAULTS ? recent.length : 0;
   }
 

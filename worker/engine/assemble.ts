@@ -15,6 +15,7 @@ import { StepNetworks } from './build/step-networks.ts';
 import { BuildKit } from './buildkit/buildkit.ts';
 import type { AdoptionComponents } from './container/adoption.ts';
 import { ApiSockets } from './container/api-sockets.ts';
+import { PlatformChecks } from './container/check-platform.ts';
 import { Creator } from './container/creator.ts';
 import { ExitHandler } from './container/exit-handler.ts';
 import { HealthChecks } from './container/health.ts';
@@ -106,6 +107,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     logs,
     runtime,
     ociRuntimes,
+    platforms: new PlatformChecks(runtime.cpuPlatform),
     database,
     events,
     table,

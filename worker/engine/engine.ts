@@ -444,8 +444,8 @@ export class Engine implements EngineApi {
 
   #outOfMemory(id: string): void {
     const entry = this.#parts.table.byId(id);
-    // Late, it was told with the exit.
-    if (!entry?.active) return;
+    // A late event: the exit handler has reported the kill.
+    if (!entry?.run || (entry.isExiting && entry.oomReported)) return;
     entry.oomReported = true;
     this.#parts.events.container('oom', entry.record);
   }

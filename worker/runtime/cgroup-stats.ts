@@ -104,12 +104,12 @@ function valueIn(content: string, key: string): number {
   return Number(new RegExp(`^${key} (\\d+)$`, 'm').exec(content)?.[1] ?? 0);
 }
 
-/** How many processes of a container's group the kernel has killed for memory. */
-export async function oomKills(cgroupsPath: string, version: 1 | 2): Promise<number> {
+/** How many processes of a cgroup the OOM killer has ended. Undefined if the cgroup is gone. */
+export async function oomKills(cgroupsPath: string, version: 1 | 2): Promise<number | undefined> {
   const file = version === 2 ? 'memory.events' : 'memory.oom_control';
   const dir = version === 2 ? CGROUP_ROOT : join(CGROUP_ROOT, 'memory');
   const pairs = parsePairs(await readOrEmpty(join(dir, cgroupsPath, file)));
-  return pairs['oom_kill'] ?? 0;
+  return pairs['oom_kill'];
 }
 
 async function unified(dir: string): Promise<CgroupStats> {

@@ -41,6 +41,7 @@ const STATVFS = { bytes: 112, flagsAt: 72 };
 const AT_EMPTY_PATH = 0x1000;
 const AT_RECURSIVE = 0x8000;
 const MOUNT_ATTR_BYTES = 32;
+const PER_LINUX32 = 8;
 const F_SETPIPE_SZ = 1031;
 /** The same on every architecture. */
 const SYS_OPENAT2 = 437;
@@ -74,6 +75,7 @@ const memfdCall = program.func('int memfd_create(const char *name, unsigned int 
 const prlimitCall = program.func(
   'int prlimit(int pid, int resource, const void *limit, void *old)',
 );
+const personalityCall = program.func('int personality(unsigned long persona)');
 const prctlCall = program.func('int prctl(int option, ...)');
 
 export function mkfifo(path: string | Buffer, mode: number): void {
@@ -119,6 +121,13 @@ export function memoryFile(content: string): number {
 /** Has the kernel kill this process when its parent exits, even while it is blocked. */
 export function dieWithParent(): void {
   prctlCall(PR_SET_PDEATHSIG, 'unsigned long', SIGKILL);
+}
+
+/** An arm64 kernel refuses this personality if the CPU or its configuration has no 32-bit mode. */
+export function supportsLinux32(): boolean {
+  const previous: number = personalityCall(PER_LINUX32);
+  if (previous >= 0) personalityCall(previous);
+  return previous >= 0;
 }
 
 /** Makes every later execve and open of a process and its new children fail. Does nothing without permission. */

@@ -30,6 +30,7 @@ import { ImageStore } from './image/store.ts';
 import type { Platform } from './image/types.ts';
 import { Unpacker } from './image/unpack.ts';
 import type { HostFeatures } from './oci/spec.ts';
+import { OomLog } from './oom-log.ts';
 import { kill } from './processes.ts';
 import { Snapshots } from './snapshots.ts';
 import { Tasks } from './task.ts';
@@ -62,6 +63,7 @@ export interface RuntimeInit {
 /** Everything that containerd does for us, wired up. */
 export class Runtime implements Startable {
   readonly snapshotter: string;
+  readonly oomLog = new OomLog();
   readonly platform: Platform;
   /** `platform` with the highest variant that the CPU runs, for choosing among an index's images. */
   readonly cpuPlatform: Platform;
@@ -229,6 +231,7 @@ export class Runtime implements Startable {
   /** containerd goes on running. */
   async stop(): Promise<void> {
     this.#stopping.abort();
+    this.oomLog.close();
     this.watchdog.stop();
     await this.#upgradeLock.run(async () => {}); // Waits for a restart in progress.
     await this.puller.dropUnfinished();

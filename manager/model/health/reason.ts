@@ -27,6 +27,7 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.PORT_IN_USE]: 'spec',
   [TaskReason.IMAGE_UNAVAILABLE]: 'spec',
   [TaskReason.CANARY_VOLUME]: 'spec',
+  [TaskReason.UNSUPPORTED_PLATFORM]: 'spec',
   [TaskReason.HOST_REBOOTED]: 'platform',
   [TaskReason.RUNTIME_FAILED]: 'platform',
   [TaskReason.DISK_FULL]: 'platform',
@@ -35,6 +36,7 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.DATA_UNAVAILABLE]: 'platform',
   [TaskReason.NODE_LOST]: 'platform',
   [TaskReason.MISPLACED]: 'platform',
+  [TaskReason.MISPLACED_PLATFORM]: 'platform',
   [TaskReason.HEALTH_UNKNOWN]: 'platform',
 };
 

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
+import { StatusQueue } from '../../../manager/dispatcher/status-queue.ts';
+import { mayRestart } from '../../../manager/model/restart-policy.ts';
 import { Scheduler } from '../../../manager/scheduler/scheduler.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
-import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { NodeState, TaskReason, TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import { localStore } from '../../support/local-store.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { World } from '../allocator/world.ts';
-import { labelled, node, waiting, waitingMany } from './objects.ts';
+import { labelled, node, running, waiting, waitingMany } from './objects.ts';
 
 const started: Scheduler[] = [];
 afterEach(async () => {
@@ -244,4 +246,36 @@ test('the resources of a refused assignment go to a waiting task', async () => {
   w.proposer.release();
   await Promise.all([removed, w.settle()]);
   assert.equal(w.get('second').nodeId, 'a');
+});
+
+test('after a rejection for its platform, a slot tries another architecture, and is excused once', async () => {
+  const w = await world();
+  const add = (id: string, architecture: string) =>
+    w.store.update((tx) =>
+      tx.create('node', node(id, { description: { platform: { architecture } } })),
+    );
+  const queue = new StatusQueue(w, { appliedBy: 'leader' });
+  let logicalTime = 0;
+  const placeAndReject = async (id: string, slot: number) => {
+    const spec = { restart: { condition: 0 } };
+    await w.create([waiting(id, { slot, spec, logicalTime: ++logicalTime })]);
+    await w.settle();
+    const { nodeId } = w.get(id);
+    const reason = TaskReason.UNSUPPORTED_PLATFORM;
+    const status = TaskStatus.fromPartial({ state: TaskState.REJECTED, reason });
+    await Promise.all([queue.add([{ taskId: id, nodeId, status }]), w.clock.advance(1_000)]);
+    return [nodeId[0], w.get(id).status?.reason, mayRestart(w.get(id), [])];
+  };
+  for (const id of ['x1', 'x2', 'x3']) await add(id, 'x86_64');
+  await w.start();
+  assert.deepEqual(await placeAndReject('alone', 1), ['x', TaskReason.UNSUPPORTED_PLATFORM, false]);
+  await w.clock.advance(10 * 60_000);
+  await add('z', 'aarch64');
+  await w.create([running('other', 'z', { serviceId: 'other' })]);
+  assert.deepEqual(await placeAndReject('first', 2), ['x', TaskReason.MISPLACED_PLATFORM, true]);
+  assert.deepEqual(await placeAndReject('second', 2), [
+    'z',
+    TaskReason.UNSUPPORTED_PLATFORM,
+    false,
+  ]);
 });

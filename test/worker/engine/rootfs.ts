@@ -21,11 +21,12 @@ const MORE = [
 export async function busyboxTar(
   extra: Record<string, string> = {},
   links: Record<string, string> = {},
+  busybox?: Buffer,
 ): Promise<Buffer> {
   const tar = pack();
   const dirs = ['bin', 'etc', 'proc', 'sys', 'dev', 'tmp', 'data', 'home'];
   for (const name of dirs) tar.entry({ name: `${name}/`, type: 'directory', mode: 0o755 });
-  tar.entry({ name: 'bin/busybox', mode: 0o755 }, await readFile(BUSYBOX));
+  tar.entry({ name: 'bin/busybox', mode: 0o755 }, busybox ?? (await readFile(BUSYBOX)));
   for (const name of [...LINKS, ...MORE]) {
     tar.entry({ name: `bin/${name}`, type: 'symlink', linkname: 'busybox' });
   }

@@ -9,6 +9,7 @@ import { errorCode } from '../../../common/system-errors.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { causesOf, failedFor } from '../../engine/failure-reason.ts';
 import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
+import { NoMatchingPlatform } from '../../runtime/image/select-manifest.ts';
 
 export interface ImagePullerComponents {
   readonly images: ImagesApi;
@@ -147,6 +148,7 @@ export class ImagePuller {
 
 /** A host name that does not exist is a mistake in the image's name. A rate limit counts as an outage. */
 function pullFailed(error: unknown): never {
+  if (error instanceof NoMatchingPlatform) return failedFor(TaskReason.UNSUPPORTED_PLATFORM)(error);
   const isOutage =
     isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT', 'SWM_RESOURCE_EXHAUSTED') &&
     !causesOf(error).some((one) => errorCode(one) === 'ENOTFOUND');

@@ -13,6 +13,9 @@ const STOP_TIMEOUT_MS = 10_000;
 /** Of what it printed last, for the reason of a failure. */
 const KEPT_CHARACTERS = 4096;
 
+const WRONG_PLATFORM =
+  'A program of this step may be for another platform: build on a node of that platform, or install an emulator (qemu-user-static).';
+
 export interface BuildahInit {
   /** The executable. */
   readonly program: string;
@@ -71,7 +74,7 @@ export class Buildah {
     try {
       const [code] = await once(child, 'close');
       signal?.throwIfAborted();
-      if (code !== 0) throw failure(reasonIn(problem));
+      if (code !== 0) throw failure(problem);
       return printed;
     } catch (error) {
       throw errorCode(error) === 'ENOENT' ? notInstalled(program) : error;
@@ -89,8 +92,10 @@ export class Buildah {
   }
 }
 
-function failure(reason: string): SwarmError {
-  const [, code] = /exit status (\d+)$/.exec(reason) ?? [];
+function failure(problem: string): SwarmError {
+  const said = reasonIn(problem);
+  const [, code] = /exit status (\d+)$/.exec(said) ?? [];
+  const reason = /exec format error/i.test(problem) ? `${said}. ${WRONG_PLATFORM}` : said;
   if (code !== undefined) return new FailedStep(reason, Number(code));
   return new SwarmError('SWM_INVALID_ARGUMENT', reason);
 }

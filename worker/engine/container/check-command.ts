@@ -2,35 +2,60 @@ import { posix } from 'node:path';
 import { invalid } from '../../../common/errors.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { unlessMissing, using } from '../../runtime/held-file.ts';
+import { environment, INIT_PATH } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { withReason } from '../failure-reason.ts';
+import type { ContainerRecord } from './record.ts';
 
 /** The kernel's limit. */
 const LINKS_MAX = 40;
 /** Lookups are synchronous. Beyond this many, the start decides. */
 const LOOKUPS_MAX = 1_000;
+const SYSTEM_MOUNTS = ['/proc', '/sys', '/dev', INIT_PATH];
 
 export interface CommandLookup extends Pick<OciSpec['process'], 'cwd' | 'env'> {
   readonly command: string;
   readonly mountTargets: readonly string[];
 }
 
+export function commandLookup(
+  config: ContainerRecord['config'],
+  mountTargets: readonly string[],
+): CommandLookup | undefined {
+  const [command] = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
+  if (!command) return undefined;
+  return {
+    command,
+    cwd: config.WorkingDir || '/',
+    env: environment(config, ''),
+    mountTargets: [...SYSTEM_MOUNTS, ...mountTargets],
+  };
+}
+
 /** Throws, in runc's words, if the image lacks the command and no mount could supply it. */
-export function checkCommand(
+export function checkCommand(root: RootedFs, lookup: CommandLookup): void {
+  const found = findCommand(root, lookup);
+  if (!found || 'path' in found) return;
+  const error = invalid(`exec: ${JSON.stringify(lookup.command)}: ${found.problem}`);
+  throw withReason(error, TaskReason.BAD_COMMAND);
+}
+
+/** The command's file in the image. Undefined if a mount could supply it. */
+export function findCommand(
   root: RootedFs,
   { command, cwd, env, mountTargets }: CommandLookup,
-): void {
+): { path: string } | { problem: string } | undefined {
   const isPath = command.includes('/');
   const dirs = env
     .findLast((entry) => entry.startsWith('PATH='))
     ?.slice('PATH='.length)
     .split(':');
   const candidates = isPath ? [command] : dirs?.map((dir) => `${dir || '.'}/${command}`);
-  if (!candidates) return;
+  if (!candidates) return undefined;
   const budget = { lookups: LOOKUPS_MAX };
   const mounts = mountTargets.map((target) => resolve(root, target, [], budget) ?? '/');
-  if (mounts.includes('/')) return;
+  if (mounts.includes('/')) return undefined;
   let exists = false;
   for (const candidate of candidates) {
     const path = resolve(
@@ -39,16 +64,13 @@ export function checkCommand(
       mounts,
       budget,
     );
-    if (path === undefined) return;
+    if (path === undefined) return undefined;
     const stats = unlessMissing(() => using(root.follow(path), (file) => file.stats()));
-    if (stats?.isFile() && stats.mode & 0o111) return;
+    if (stats?.isFile() && stats.mode & 0o111) return { path };
     exists ||= stats !== undefined;
   }
   const pathProblem = exists ? 'permission denied' : 'no such file or directory';
-  const error = invalid(
-    `exec: ${JSON.stringify(command)}: ${isPath ? pathProblem : 'executable file not found in $PATH'}`,
-  );
-  throw withReason(error, TaskReason.BAD_COMMAND);
+  return { problem: isPath ? pathProblem : 'executable file not found in $PATH' };
 }
 
 /** Follows symlinks, also to what does not exist. Undefined if the path enters a mount, or at a limit. */

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import type { CdiRegistry } from '../../runtime/cdi/registry.ts';
 import { RUNC } from '../../runtime/oci/runtimes.ts';
-import { environment, INIT_PATH } from '../../runtime/oci/spec.ts';
 import { resolveUser } from '../../runtime/oci/user.ts';
 import { accountFiles, openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -9,9 +8,9 @@ import type { FsHelper } from '../fs-helper/fs-helper.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import { checkCommand } from './check-command.ts';
+import { checkCommand, commandLookup } from './check-command.ts';
 import { devicesOf } from './devices.ts';
-import { type ContainerRecord, volumesOf } from './record.ts';
+import { type ContainerRecord, mountTargetsOf, volumesOf } from './record.ts';
 import { findInit } from './spec-input.ts';
 import { mountFailed } from './start-reason.ts';
 
@@ -28,8 +27,6 @@ interface StartCheckInit {
   readonly signal: AbortSignal;
 }
 
-const SYSTEM_MOUNTS = ['/proc', '/sys', '/dev', INIT_PATH];
-
 /** Throws what a start would, where that shows without taking a port or writing to a volume. */
 export async function checkStart(
   parts: StartCheckComponents,
@@ -45,20 +42,10 @@ export async function checkStart(
   const root = openRootfs(readOnlyMounts(rootfs), join(init.dir, 'check'));
   try {
     resolveUser(config.User ?? '', hostConfig.GroupAdd ?? [], await accountFiles(root));
-    const [command] = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
+    const lookup = commandLookup(config, mountTargetsOf(record));
     // CDI hooks and other runtimes can add programs, such as nvidia-smi.
-    if (!command || cdiEdits.length > 0 || (hostConfig.Runtime || RUNC) !== RUNC) return;
-    const mountTargets = [
-      ...SYSTEM_MOUNTS,
-      ...record.mounts.map(({ destination }) => destination),
-      ...record.injected.map(({ target }) => target),
-    ];
-    checkCommand(root, {
-      command,
-      cwd: config.WorkingDir || '/',
-      env: environment(config, ''),
-      mountTargets,
-    });
+    if (!lookup || cdiEdits.length > 0 || (hostConfig.Runtime || RUNC) !== RUNC) return;
+    checkCommand(root, lookup);
   } finally {
     root.close();
   }

@@ -58,6 +58,8 @@ export class ContainerEntry {
   restartDelayMs = 0;
   /** An "oom" event was emitted during this run. */
   oomReported = false;
+  /** The process has exited, and its cleanup runs. */
+  isExiting = false;
   seedConflicts: readonly string[] = [];
   /** Why the runtime cannot run its health check. */
   probeError: string | undefined;

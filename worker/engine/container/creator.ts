@@ -39,6 +39,7 @@ import type { Volumes } from '../volume/volumes.ts';
 import { type ApiSockets, keepingApiSocketLink, linkApiSocket } from './api-sockets.ts';
 import { deviceWeightWarnings } from './block-limits.ts';
 import { checkMergedLimits, checkRequestLimits } from './check-limits.ts';
+import type { PlatformChecks } from './check-platform.ts';
 import { Cohort } from './cohort.ts';
 import { mergeConfig } from './config-merge.ts';
 import { ContainerEntry } from './container.ts';
@@ -64,6 +65,7 @@ export interface CreatorComponents {
   readonly logs: ContainerLogs;
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
+  readonly platforms: PlatformChecks;
   readonly table: ContainerTable;
   readonly sandboxes: Pick<Sandboxes, 'findLocal'>;
   readonly volumes: Volumes;
@@ -222,6 +224,23 @@ export class Creator {
     const snapshot = { now: clock.now(), labels: this.#labels };
     const rootfs = await this.#cohort.join(runtime.snapshots.prepare(id, parent, snapshot));
     const context = { ...this.#parts, signal, containerId: id, dir, snapshot };
+    const imageManifest = platformManifest(image);
+    // A task is rejected before it has a volume here. Other containers may be created only to copy files out.
+    if (task) {
+      const mountTargets = [
+        ...requests.map(({ target }) => target),
+        ...task.files.map(({ path }) => path),
+      ];
+      const { platform } = imageManifest;
+      await this.#parts.platforms.check({
+        config,
+        imageId: image.id,
+        platform,
+        rootfs,
+        mountTargets,
+        dir,
+      });
+    }
     await writeMarkerFile(rootfs);
     if (task?.hasApiSocket) linkApiSocket(rootfs, join(dir, 'mount'));
     const mounts = await makeMountPoints(
@@ -244,7 +263,7 @@ export class Creator {
       hostConfig,
       networks,
       imageId: image.id,
-      imageManifest: platformManifest(image),
+      imageManifest,
       mounts: task?.hasApiSocket ? mounts.map(keepingApiSocketLink) : mounts,
       injected,
       ...(seeds.length > 0 && { seeds }),

@@ -5,7 +5,6 @@ import { deferred } from '../../../common/async/deferred.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { EndpointInfo } from '../../../netdriver/index.ts';
-import { oomKills } from '../../runtime/cgroup-stats.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { ProcessExit } from '../../runtime/task.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
@@ -117,8 +116,9 @@ export class ExitHandler {
   ): Promise<void> {
     const { clock, health, logger, starter, table } = this.#parts;
     health.stop(entry);
+    entry.isExiting = true;
     const endpoints = entry.record.sandbox?.info.endpoints ?? [];
-    const oomKilled = await this.#wasOutOfMemory(entry);
+    if (exit.lostWith !== 'host') await this.#reportMissedOom(entry);
     const isDiskFull = exit.exitCode !== 0 && (await this.#parts.reserve.isFull());
     await starter.clear(entry.record).catch((error: unknown) => {
       // The process has exited regardless. The next start or the removal retries the cleanup.
@@ -142,6 +142,9 @@ export class ExitHandler {
     const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
     entry.record = record;
     entry.run = undefined;
+    const oomKilled = entry.oomReported;
+    entry.oomReported = false;
+    entry.isExiting = false;
     await table.note(entry, {
       restartCount: record.restartCount + (restarts && !atBoot && !this.defersRestarts ? 1 : 0),
       state: {
@@ -172,15 +175,12 @@ export class ExitHandler {
     }
   }
 
-  /** The runtime's OOM event may arrive after the exit, but the cgroup counter is already set. */
-  async #wasOutOfMemory(entry: ContainerEntry): Promise<boolean> {
-    const { events, runtime, starter } = this.#parts;
-    const { cgroupVersion } = runtime.features;
-    const isFound = (await oomKills(starter.cgroupOf(entry.record), cgroupVersion)) > 0;
-    const wasReported = entry.oomReported;
-    if (isFound && !wasReported) events.container('oom', entry.record);
-    entry.oomReported = false;
-    return isFound || wasReported;
+  /** containerd's OOM event may arrive after the exit, or never. */
+  async #reportMissedOom(entry: ContainerEntry): Promise<void> {
+    const { events, starter } = this.#parts;
+    if (!(await starter.hadOomKill(entry.record)) || entry.oomReported) return;
+    entry.oomReported = true;
+    events.container('oom', entry.record);
   }
 
   /** A container that will restart keeps its swarm addresses, so the restart needs no manager. */

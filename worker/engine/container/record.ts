@@ -100,3 +100,7 @@ export const imagesOf = ({
 /** The names of the volumes that the container mounts. */
 export const volumesOf = ({ mounts }: ContainerRecord): string[] =>
   mounts.flatMap(({ name, type }) => (type === 'volume' ? [name] : []));
+
+export function mountTargetsOf({ injected, mounts }: ContainerRecord): string[] {
+  return [...mounts.map(({ destination }) => destination), ...injected.map(({ target }) => target)];
+}

@@ -23,10 +23,12 @@ import type { Volumes } from '../volume/volumes.ts';
 import { Accounts } from './accounts.ts';
 import type { ApiSockets } from './api-sockets.ts';
 import { withCdiEdits } from './cdi-edits.ts';
+import type { PlatformChecks } from './check-platform.ts';
 import { checkStart } from './check-start.ts';
 import type { ContainerEntry } from './container.ts';
 import { linkVariables } from './links.ts';
-import { type ContainerRecord, volumesOf } from './record.ts';
+import { hadOomKill, markOomLog } from './oom-kills.ts';
+import { type ContainerRecord, mountTargetsOf, volumesOf } from './record.ts';
 import type { SharedMemory } from './shared-memory.ts';
 import { sharedNamespace } from './shared-namespaces.ts';
 import { specInput } from './spec-input.ts';
@@ -39,6 +41,7 @@ export interface StarterComponents {
   readonly logs: ContainerLogs;
   readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
+  readonly platforms: PlatformChecks;
   readonly cdi: CdiRegistry;
   readonly sandboxes: Sandboxes;
   readonly sharedMemory: SharedMemory;
@@ -93,6 +96,11 @@ export class Starter {
     return cgroupsPath(hostConfig.CgroupParent || this.cgroupParent, id);
   }
 
+  hadOomKill(record: ContainerRecord): Promise<boolean> {
+    const runDir = join(this.#init.ioDir, record.id);
+    return hadOomKill(this.#parts.runtime, record, { cgroup: this.cgroupOf(record), runDir });
+  }
+
   /** Removes any leftover processes of a container, whichever component crashed before. */
   async clear(record: ContainerRecord): Promise<void> {
     this.#parts.apiSockets.close(record.id);
@@ -133,11 +141,19 @@ export class Starter {
       entry.freshRootfs = undefined;
       if (!freshRootfs) await this.clear(record);
       const rootfs = freshRootfs ?? (await runtime.snapshots.mounts(record.id));
+      const filesDir = join(this.#init.containersDir, record.id);
+      await this.#parts.platforms.check({
+        imageId: record.imageId,
+        config: record.config,
+        platform: record.imageManifest?.platform,
+        rootfs,
+        mountTargets: mountTargetsOf(record),
+        dir: filesDir,
+      });
       const sandbox = await sandboxes.open(entry).catch(networkFailed);
       undo.push(() => sandboxes.close(entry));
       undo.push(() => volumes.release(volumesOf(record), record.id));
       await volumes.acquire(volumesOf(record), record.id, signal).catch(mountFailed);
-      const filesDir = join(this.#init.containersDir, record.id);
       const accounts = await this.#accounts.read(rootfs, join(filesDir, 'rootfs'));
       entry.seedConflicts = await seedVolumes(this.#parts, record, accounts, signal);
       const sources = new HeldSources(this.#parts, { dir: filesDir });
@@ -169,6 +185,7 @@ export class Starter {
       undo.push(() => io.remove());
       const labels = { ...this.#init.labels };
       await Promise.all([io.create(), runtime.tasks.define(record.id, spec, labels, ociRuntime)]);
+      await markOomLog(runtime, spec, join(this.#init.ioDir, record.id));
       const log = await this.openLog(record);
       undo.push(() => log?.close());
       this.connect(entry, io, log, { fresh: true });

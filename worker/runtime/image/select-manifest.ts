@@ -17,6 +17,8 @@ export interface Selection {
   readonly indexes: readonly FetchedManifest[];
 }
 
+export class NoMatchingPlatform extends SwarmError {}
+
 /**
  * Finds the image for `platform` below `top`. A lone manifest for another architecture is accepted
  * unless the platform `isRequired`, because the node may emulate it. Throws SWM_NOT_FOUND.
@@ -67,7 +69,7 @@ export async function selectManifest(
   const message = isIndex
     ? `no matching manifest for ${platformText(platform)} in the manifest list entries`
     : `the image's platform (${offered}) does not match the specified platform (${platformText(platform)})`;
-  throw new SwarmError(
+  throw new NoMatchingPlatform(
     'SWM_NOT_FOUND',
     message,
     isIndex ? { hint: `Available platforms: ${offered}.` } : {},
