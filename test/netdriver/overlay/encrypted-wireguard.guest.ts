@@ -22,6 +22,7 @@ import { Capture } from './capture.ts';
 import { vxlanPacket } from './vxlan-packet.ts';
 
 const CHANGES = Number(process.env['KEY_CHANGES']);
+const HANDSHAKE_GAP_MS = 50;
 const TEXT = 'a text that everybody knows';
 const secret = overlayNetwork('secret', { options: { encrypted: 'wireguard' } });
 
@@ -144,6 +145,8 @@ test(`the kernels agree on keys ${CHANGES} times under load, and no datagram is 
   const sent = await byIpv4.underLoad(async () => {
     for (let i = 0; i < CHANGES; i++) {
       const before = peersOf(a)[0]?.agreedAt ?? 0;
+      // A kernel drops a handshake that follows the last within 20 ms, and the retry takes five seconds.
+      await eventually(() => assert.ok(Date.now() - before > HANDSHAKE_GAP_MS, 'too soon'));
       const identity = { op: 'set-identity', privateKey, port } as const;
       await a.kernel.applyWireguard(WIREGUARD_NETNS, 'wg0', [identity]);
       await eventually(() => assert.ok((peersOf(a)[0]?.agreedAt ?? 0) > before));
