@@ -1,4 +1,5 @@
 export { admitCluster } from './admission/cluster.ts';
+export { admitDataPath } from './admission/data-path.ts';
 export { checkFeatures, featuresInUse } from './admission/feature-gate.ts';
 export { validateStackName } from './admission/names.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
@@ -119,6 +120,7 @@ export type {
 } from './data/standby/copier.ts';
 export { scaleLimitOf } from './findings/autoscale-findings.ts';
 export { failedRelease } from './findings/canary-findings.ts';
+export { dataPathStatus, dataPathWarnings } from './findings/data-path.ts';
 export { diagnose } from './findings/diagnose.ts';
 export { resolveTarget } from './findings/resolve-target.ts';
 export type { HostProbes } from './findings/routes/diagnose-host.ts';

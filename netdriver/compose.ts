@@ -1,4 +1,5 @@
 import type { Clock } from '../common/async/clock.ts';
+import { allOf } from '../common/async/undo.ts';
 import { SwarmError } from '../common/errors.ts';
 import type { Logger } from '../common/logger.ts';
 import type { Random } from '../common/random.ts';
@@ -6,11 +7,14 @@ import { BalancerEngine } from './balancer/engine.ts';
 import type { PortRelay } from './balancer/types.ts';
 import { Bridges } from './bridge/bridges.ts';
 import { Gateway } from './bridge/gateway.ts';
+import { hostAddresses } from './bridge/host-addresses.ts';
 import { HostFirewall } from './bridge/host-firewall.ts';
 import { forwardingFile, IpForwarding } from './bridge/ip-forwarding.ts';
 import { LocalNetworks, networksFile } from './bridge/local-networks.ts';
 import { PortOverride } from './bridge/port-override.ts';
 import { PortPublisher } from './bridge/port-publisher.ts';
+import { DataPathFollower } from './data-path/data-path-follower.ts';
+import { MemberFilter } from './data-path/member-filter.ts';
 import { EncryptionWatch } from './diagnostics/encryption-watch.ts';
 import {
   checkPaths,
@@ -29,7 +33,7 @@ import { IngressGate } from './ingress/ingress-gate.ts';
 import { IngressRoutedTasks } from './ingress/routed-tasks.ts';
 import { WakeTable } from './ingress/wake-table.ts';
 import { hostHasIpv6 } from './kernel/ipv6.ts';
-import type { Kernel } from './kernel/types.ts';
+import { HOST, type Kernel } from './kernel/types.ts';
 import { AttachmentsFile } from './overlay/attachments-file.ts';
 import { Esp, espFile } from './overlay/esp.ts';
 import { Overlays } from './overlay/overlays.ts';
@@ -102,6 +106,8 @@ export interface Parts {
   readonly proxy: OnDemandProxy;
   readonly esp: Esp;
   readonly wireguard: Wireguard;
+  readonly filter: MemberFilter;
+  readonly dataPath: DataPathFollower;
   readonly overlays: Overlays;
   readonly records: Records;
   readonly names: NameDirectory;
@@ -152,8 +158,10 @@ export function compose(
   if (byIpvs && !kernel.hasIpvs()) throw noIpvs();
   const esp = new Esp({ ...components, file: espFile(init.stateDir) });
   const wireguard = new Wireguard(components);
+  const filter = new MemberFilter(components);
   const overlays = new Overlays({
     ...components,
+    filter,
     ipv6,
     esp,
     wireguard,
@@ -185,7 +193,10 @@ export function compose(
   });
   const wiring = new Wiring({ ...wired, firewall, resolvers });
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };
-  const routeReport = new RouteReport(wired);
+  const routeReport = new RouteReport({
+    ...wired,
+    addresses: () => hostAddresses(kernel.state(HOST)),
+  });
   const pathRoutes = new PathRoutes({ ...components, file: pathRoutesFile(init.stateDir) });
   const pathWatch = new PathWatch({
     ...components,
@@ -194,6 +205,7 @@ export function compose(
     check: (networkId, only) => checkPaths({ ...wired, wireguard }, networkId, only),
     probe: (networkId, only) => probePaths(wired, networkId, only),
   });
+  const attachmentsFile = new AttachmentsFile(components, init);
   return {
     ipv6,
     networks,
@@ -210,6 +222,14 @@ export function compose(
     ),
     esp,
     wireguard,
+    filter,
+    dataPath: new DataPathFollower({
+      ...wired,
+      filter,
+      file: attachmentsFile,
+      followSandboxes: () =>
+        allOf([...sandboxes.values()].map((one) => () => wiring.followStage(one))),
+    }),
     overlays,
     records,
     names,
@@ -222,7 +242,7 @@ export function compose(
       sandboxOf: (id) => sandboxes.get(id),
     }),
     follower: new GossipFollower(watched),
-    firewallWatch: new FirewallWatch({ ...watched, esp, firewall }),
+    firewallWatch: new FirewallWatch({ ...watched, esp, filter, firewall }),
     deviceWatch: deviceWatch({ ...watched, firewall, gate, routeReport, pathRoutes }),
     routeReport,
     pathRoutes,
@@ -239,7 +259,7 @@ export function compose(
     encryptionWatch: new EncryptionWatch({ ...components, tryAll: () => tryEncryption(wired) }),
     tracer: new Tracer({ ...watched, forwarder, hostResolvConf, repairs }),
     hostResolvConf,
-    attachmentsFile: new AttachmentsFile(components, init),
+    attachmentsFile,
   };
 }
 

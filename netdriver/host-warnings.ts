@@ -5,7 +5,7 @@ import { HOST } from './kernel/types.ts';
 import type { Sandbox } from './sandbox/sandbox.ts';
 
 type Sources = Pick<NetDriverComponents, 'gossip' | 'kernel'> &
-  Pick<Parts, 'firewallWatch' | 'gate' | 'overlays' | 'pathWatch'>;
+  Pick<Parts, 'filter' | 'firewallWatch' | 'gate' | 'overlays' | 'pathWatch'>;
 
 /** See `NetDriverApi.warnings`. */
 export function hostWarnings(sources: Sources, sandboxes: Iterable<Sandbox>): string[] {
@@ -15,9 +15,19 @@ export function hostWarnings(sources: Sources, sandboxes: Iterable<Sandbox>): st
   const namespaces = new Set([HOST, ...balancers, ...containers]);
   return [
     ...firewallWatch.warnings,
+    ...senderWarnings(sources.filter),
     ...gossip.warnings(),
     ...pathWatch.warnings(),
     ...exhaustionsIn(kernel, [...namespaces]).map(exhaustionWarning),
     ...gate.portsInUse.map((port) => portInUseWarning(port, 'this node')),
+  ];
+}
+
+function senderWarnings(filter: Parts['filter']): string[] {
+  const senders = filter.isEnforced ? [] : filter.senders;
+  if (senders.length === 0) return [];
+  return [
+    `this node has accepted ${filter.packets} VXLAN packets from non-members: ${senders.join(', ')}. ` +
+      'To drop them, run "swarmctl update --data-path-filter enforce" on a manager.',
   ];
 }

@@ -2,6 +2,7 @@ import { errorMessage, SwarmError } from '../common/errors.ts';
 import { isLoopback } from '../common/net/loopback.ts';
 import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
+import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
@@ -17,6 +18,7 @@ import { removeLeftovers } from './drift/leftovers.ts';
 import { hostWarnings } from './host-warnings.ts';
 import type { Listener } from './kernel/types.ts';
 import { onDataPath } from './overlay/plan.ts';
+import { atStage } from './overlay/tunnels.ts';
 import type { EntryProxy, WakeSignals } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { openRequests, requestsFinished } from './sandbox/drain.ts';
@@ -55,6 +57,7 @@ export class NetDriver implements NetDriverApi {
 
   async start(running: readonly SandboxState[]): Promise<void> {
     const assigned = await this.#parts.attachmentsFile.load();
+    this.#parts.dataPath.recall(assigned.mode);
     this.#parts.follower.start();
     await this.#parts.esp.start();
     this.#parts.wireguard.start();
@@ -82,11 +85,13 @@ export class NetDriver implements NetDriverApi {
     await this.#parts.peerWatch.start();
     await this.#parts.encryptionWatch.start();
     await this.#parts.deviceWatch.start();
+    await this.#parts.dataPath.start();
     await this.#parts.proxy.start();
   }
 
   async stop(): Promise<void> {
     await this.#parts.proxy.stop();
+    await this.#parts.dataPath.stop();
     this.#parts.follower.stop();
     await this.#parts.firewallWatch.stop();
     await this.#parts.deviceWatch.stop();
@@ -125,8 +130,13 @@ export class NetDriver implements NetDriverApi {
         if (isOfSwarm) await this.disconnect(sandbox.id, id);
       }
     }
-    await this.#parts.attachmentsFile.save({ attachments: [], dataPathPort: undefined });
+    await this.#parts.attachmentsFile.save({
+      attachments: [],
+      dataPathPort: undefined,
+      mode: undefined,
+    });
     await this.#parts.overlays.leave();
+    await this.#parts.dataPath.leave();
     await this.#parts.pathRoutes.clear();
     await this.#components.gossip.stop({ leave: true });
     this.#lbIndexes.clear();
@@ -148,6 +158,10 @@ export class NetDriver implements NetDriverApi {
     return this.#parts.routeReport.routes;
   }
 
+  get hostAddresses(): readonly string[] {
+    return this.#parts.routeReport.addresses;
+  }
+
   get portsInUse(): readonly string[] {
     return this.#parts.gate.portsInUse;
   }
@@ -163,20 +177,34 @@ export class NetDriver implements NetDriverApi {
     grantKeys: readonly Uint8Array[],
     espKeys?: readonly Uint8Array[],
   ): Promise<void> {
-    const { esp, follower, overlays, records, wireguard } = this.#parts;
+    const { esp, filter, follower, overlays, records, wireguard } = this.#parts;
+    filter.learn(peers);
     const changed = records.trust(peers, grantKeys);
     this.#components.gossip.setPeers(peers, { isRemembered: !espKeys });
     for (const { network } of changed ? overlays.list() : []) {
       follower.follow(network.id, changed === 'keys' ? undefined : []);
     }
     const told = { members: peers, keys: espKeys ?? [] };
-    await Promise.all([esp.learn(told), wireguard.learn(peers)]);
+    await Promise.all([esp.learn(told), wireguard.learn(peers), filter.written().catch(() => {})]);
   }
 
   async setDataPathPort(dataPathPort: number): Promise<void> {
     // In this order: after a crash in between, the devices are moved once more.
     const isNews = await this.#parts.overlays.movePort(dataPathPort);
     if (isNews) await this.#parts.attachmentsFile.save({ dataPathPort });
+  }
+
+  setDataPath(dataPath: DataPath | undefined): void {
+    this.#parts.dataPath.set(dataPath);
+  }
+
+  dataPathCondition(): ReturnType<NetDriverApi['dataPathCondition']> {
+    const { dataPath, filter } = this.#parts;
+    const ips = filter.senders;
+    return {
+      ...(dataPath.report && { dataPathReport: dataPath.report }),
+      ...(ips.length > 0 && { vxlanSenders: { ips } }),
+    };
   }
 
   async setNodeAttachments(attachments: readonly NetworkAttachment[]): Promise<void> {
@@ -232,7 +260,11 @@ export class NetDriver implements NetDriverApi {
 
   async connect(containerId: string, config: EndpointConfig): Promise<EndpointInfo> {
     const sandbox = this.#require(containerId);
+    const { encryptionStage } = this.#parts.overlays;
     const endpoint = await this.#parts.wiring.connect(sandbox, this.#asHere(ipv4Only(config)));
+    // A new overlay may have another stage by now.
+    const isStale = encryptionStage !== this.#parts.overlays.encryptionStage;
+    if (isStale) await this.#parts.wiring.followStage(sandbox);
     const { network, taskId = '' } = config;
     if (network.ingress) await this.#parts.wiring.followIngress(sandbox);
     this.#parts.names.assignStack(sandbox);
@@ -468,7 +500,7 @@ export class NetDriver implements NetDriverApi {
   }
 
   #asHere(config: EndpointConfig): EndpointConfig {
-    const network = this.#onThisNode(config.network);
+    const network = atStage(this.#onThisNode(config.network), this.#parts.overlays.encryptionStage);
     return {
       ...config,
       network: meshNetwork(network, this.#parts.ipv6 && carriesIpv6(network)),

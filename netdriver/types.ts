@@ -1,6 +1,7 @@
 import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
-import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
+import type { DataPath, EncryptionStage } from '../proto/gen/swarm/data_path.ts';
+import type { GossipPeer, HeartbeatRequest } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { GossipPort, RoutedPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
@@ -41,6 +42,8 @@ export interface NetworkConfig {
   readonly labels: Readonly<Record<string, string>>;
   /** Overlay only: the underlay is IPv6. */
   readonly isOverIpv6?: boolean;
+  /** That of the swarm, on an overlay without an encryption of its own. Absent for `OFF`. */
+  readonly encryptionStage?: EncryptionStage;
 }
 
 /** A node-local network (drivers bridge, host, null). */
@@ -265,6 +268,12 @@ export interface NetDriverApi {
    * it yet.
    */
   setDataPathPort(port: number): Promise<void>;
+  /** Sets the swarm's VXLAN filter and encryption. Networks that are set up afterwards have them at once. */
+  setDataPath(dataPath: DataPath | undefined): void;
+  /** What each heartbeat reports of them. */
+  dataPathCondition(): Pick<HeartbeatRequest, 'dataPathReport' | 'vxlanSenders'>;
+  /** The host's addresses, except on bridges of containers. They change together with `hostRoutes`. */
+  readonly hostAddresses: readonly string[];
   /** Distributed by the managers, see `NodeDescription`; empty if this kernel lacks IPsec. */
   readonly espNonce: Buffer;
   /** The WireGuard public key, distributed likewise; known once this node is in a swarm. */

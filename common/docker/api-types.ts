@@ -1,6 +1,7 @@
 // The swarm objects of the Engine API: the daemon's converters return these types, and the CLI reads them.
 
 import type { ObjectOwner } from '../owners.ts';
+import type { DataPathSpec, DataPathStatus } from './api-data-path.ts';
 import type { AutoscaleStatus, CanaryStatus } from './api-service-policies.ts';
 import type {
   Driver,
@@ -57,6 +58,8 @@ export interface ClusterInfo extends Versioned {
   readonly DefaultAddrPool?: readonly string[];
   readonly SubnetSize?: number;
   readonly DataPathPort?: number;
+  /** Not Docker's. */
+  readonly DataPathStatus?: DataPathStatus;
 }
 
 export interface Swarm extends ClusterInfo {
@@ -82,6 +85,8 @@ export interface ClusterSpec {
   };
   readonly TaskDefaults: { readonly LogDriver?: Driver };
   readonly EncryptionConfig: { readonly AutoLockManagers?: boolean };
+  /** Not Docker's. */
+  readonly DataPath?: DataPathSpec;
 }
 
 /** The trusted root CA and the issuer. Subject and public key are base64 of DER. */

@@ -1,3 +1,4 @@
+import type { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import { encryptionOf, IPV4_MTU_MIN, IPV6_MTU_MIN, MTU_OPTION } from '../docker/network-options.ts';
 import { SwarmError } from '../errors.ts';
 
@@ -19,6 +20,8 @@ interface Underlay {
   readonly options: Readonly<Record<string, string>>;
   /** Whether the underlay is IPv6. */
   readonly isOverIpv6?: boolean;
+  /** The swarm's. Every stage but the first needs the MTU of WireGuard. */
+  readonly encryptionStage?: EncryptionStage | undefined;
 }
 
 /** The underlay MTU, in bytes. */
@@ -27,10 +30,10 @@ export function outerMtu({ options }: Underlay): number {
   return asked > 0 ? asked : DEFAULT_MTU;
 }
 
-export function overlayMtu({ options, isOverIpv6 }: Underlay): number {
+export function overlayMtu({ options, isOverIpv6, encryptionStage }: Underlay): number {
   const header = IP_HEADER[isOverIpv6 ? 'ipv6' : 'ipv4'];
   const room = outerMtu({ options }) - header;
-  switch (encryptionOf(options)) {
+  switch (encryptionOf(options) ?? (encryptionStage ? 'wireguard' : undefined)) {
     case undefined:
       return room - VXLAN_OVERHEAD;
     // The ESP payload is padded to a multiple of 4 bytes.

@@ -14,6 +14,7 @@ import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
@@ -85,6 +86,9 @@ export const POLICY_FEATURES: Readonly<Record<ServicePolicyName, Feature>> = {
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
   feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
+  feature(DATA_PATH_FEATURE_LEVEL, 'nodes', 'cluster', 'an encrypted data path', ({ spec }) =>
+    Boolean(spec?.dataPath?.isEncrypted),
+  ),
   feature(3, 'nodes', 'network', 'an enlarged ingress network', isEnlarged),
   feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),

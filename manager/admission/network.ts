@@ -2,6 +2,7 @@ import { checkNetworkOptions } from '../../common/docker/network-options.ts';
 import { forbidden, invalid, SwarmError } from '../../common/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import { targetOf } from '../../common/net/data-path.ts';
 import { checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
 import { Network } from '../../proto/gen/swarm/objects.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
@@ -105,5 +106,7 @@ function refuseNarrow(tx: ReadTx, { driverConfig, ipv6Enabled: ipv6 }: NetworkSp
   const isOverIpv6 = [...tx.all('node')].some(({ description }) =>
     description?.dataPathAddr.includes(':'),
   );
-  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6 }, { ipv6 });
+  const [cluster] = tx.all('cluster');
+  const encryptionStage = targetOf(cluster?.spec?.dataPath).encryption;
+  checkOverlayMtu({ options: driverConfig?.options ?? {}, isOverIpv6, encryptionStage }, { ipv6 });
 }

@@ -2,6 +2,7 @@ import type { KeyRotation, UpdateClusterRequest } from '../../proto/gen/swarm/co
 import type { Cluster, RootCA } from '../../proto/gen/swarm/objects.ts';
 import type { ClusterSpec } from '../../proto/gen/swarm/specs.ts';
 import { admitCluster } from '../admission/cluster.ts';
+import { admitDataPath } from '../admission/data-path.ts';
 import { required } from '../admission/required.ts';
 import { type ControlContext, requireObject, updateObject } from '../admission/write.ts';
 import { certificateDigest, generateJoinToken, newUnlockKey, nextRootCa } from '../ca/index.ts';
@@ -28,14 +29,15 @@ export async function updateCluster(
     context,
     'cluster',
     { id: context.clusterId, version },
-    (cluster) => {
+    (cluster, tx) => {
       // What was made from an older root must not take the place of a newer one.
       if (nextRoot && cluster.rootCa !== seen.rootCa) throw outOfSequence();
       const root = nextRoot ?? cluster.rootCa;
       const rootCa = root && rotated(context, root, rotation);
       const unlockKeys = nextUnlockKeys(context, cluster, spec, rotation);
       const kept = withoutSigningKey(spec, rootCa?.lastForcedRotation ?? 0);
-      return { ...cluster, spec: kept, rootCa, unlockKeys };
+      const dataPath = admitDataPath(tx, cluster.spec?.dataPath, spec.dataPath);
+      return { ...cluster, spec: { ...kept, dataPath }, rootCa, unlockKeys };
     },
   );
   return { cluster: updated };

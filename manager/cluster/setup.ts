@@ -2,6 +2,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import { msToDuration } from '../../common/docker/duration.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
+import { targetOf } from '../../common/net/data-path.ts';
 import type { Random } from '../../common/random.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
 import {
@@ -86,9 +87,12 @@ function newCluster(setup: ClusterSetup): Cluster {
     );
   }
   const { digest, certificatePem, keyPem } = rootCa;
+  const { isFiltered = true, isEncrypted = false } = bootstrap.spec.dataPath ?? {};
+  const dataPath = isFiltered || isEncrypted ? { isFiltered, isEncrypted } : undefined;
   return Cluster.fromPartial({
     id: securityConfig.identity.clusterId,
-    spec: completeSpec(bootstrap.spec),
+    spec: { ...completeSpec(bootstrap.spec), dataPath },
+    dataPath: { mode: targetOf(dataPath) },
     rootCa: {
       caCert: Buffer.from(certificatePem),
       caKey: Buffer.from(keyPem),

@@ -7,6 +7,7 @@ import { hostOf, parseIpPort } from '../../common/net/ip-port.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
+import { checkCanEncrypt } from './data-path-condition.ts';
 import { findCluster } from './session-message.ts';
 
 const ESP_NONCE_BYTES = 16;
@@ -34,6 +35,7 @@ export function checkGossipIdentity(
     throw invalid(node, `its nonce for encrypted networks has ${espNonce.length} bytes`);
   }
   checkWireguardKey(tx, node, description.wireguardKey);
+  checkCanEncrypt(tx, node, description);
   const leader = node.id === leaderId ? undefined : tx.get('node', leaderId)?.description;
   if (leader) checkFamilies(node, description, leader);
   // What is stored has been checked, and all nodes register when there is a new leader.

@@ -10,13 +10,22 @@ import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../model/nodes.ts';
 import { judgesResponses } from '../model/routes/response-check.ts';
 import type { ReadTx, Store } from '../store/types.ts';
+import { withDataPathReport, withVxlanSenders } from './data-path-condition.ts';
 import { withDiskState } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
 import { withMtuBlackHoles, withUnreachablePeers } from './overlay-condition.ts';
 import type { Session } from './session.ts';
 
 /** Between two writes for one session: a node may beat as often as it likes. */
-const MIN_INTERVAL_MS = { disk: 10_000, mtu: 10_000, peers: 4_000, conntrack: 4_000, proxy: 4_000 };
+const MIN_INTERVAL_MS = {
+  disk: 10_000,
+  mtu: 10_000,
+  peers: 4_000,
+  conntrack: 4_000,
+  proxy: 4_000,
+  dataPath: 1_000,
+  senders: 10_000,
+};
 
 interface ShutdownStatus {
   readonly state: NodeState;
@@ -48,6 +57,12 @@ export function noteCondition(
   writeThrottled(components, session, 'proxy', (tx, node) => withProxyErrors(tx, node, report));
   writeThrottled(components, session, 'mtu', (tx, node) =>
     withMtuBlackHoles(tx, node, report.mtuBlackHoles?.paths),
+  );
+  writeThrottled(components, session, 'dataPath', (tx, node) =>
+    withDataPathReport(tx, node, report.dataPathReport),
+  );
+  writeThrottled(components, session, 'senders', (tx, node) =>
+    withVxlanSenders(tx, node, report.vxlanSenders),
   );
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isIncompatible, runningReleaseOf } from '../../common/feature-level.ts';
+import { DATA_PATH_LIMITS } from '../../common/limits/data-path.ts';
 import type {
   GossipPeer,
   SessionMessage,
@@ -11,6 +12,7 @@ import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { trustBundleOf } from '../ca/index.ts';
 import type { MemberStatus } from '../consensus/types.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
+import { validAddresses } from './data-path-condition.ts';
 import { espKeys, publicGrantKeys } from './grant-keys.ts';
 import type { PeerList } from './peer-list.ts';
 
@@ -30,6 +32,7 @@ export function sharedContent(tx: ReadTx, members: readonly MemberStatus[]): Sha
     networkBootstrapKeys: cluster?.networkBootstrapKeys ?? [],
     rootCa: trustBundleOf(cluster?.rootCa),
     vxlanUdpPort: cluster?.vxlanUdpPort ?? 0,
+    ...(cluster?.dataPath && { dataPath: cluster.dataPath }),
     clusterId: cluster?.id ?? '',
     grantKeys: publicGrantKeys(cluster),
     espKeys: espKeys(cluster),
@@ -109,6 +112,7 @@ export function gossipPeers(tx: ReadTx): GossipPeer[] {
 function peerOf(node: Node): GossipPeer | undefined {
   const { gossipPeerId, gossipAddr, dataPathAddr, espNonce, wireguardKey } = node.description ?? {};
   if (!gossipPeerId || !gossipAddr) return undefined;
+  const otherAddrs = validAddresses(node.description?.otherAddrs, DATA_PATH_LIMITS.addresses.max);
   return {
     nodeId: node.id,
     peerId: gossipPeerId,
@@ -117,6 +121,7 @@ function peerOf(node: Node): GossipPeer | undefined {
     isManager: node.role === NodeRole.MANAGER,
     espNonce: espNonce ?? Buffer.alloc(0),
     wireguardKey: wireguardKey ?? Buffer.alloc(0),
+    ...(otherAddrs && { otherAddrs }),
     ...(node.fencedTasks && { fencedTasks: node.fencedTasks }),
   };
 }

@@ -1,14 +1,16 @@
 import type { Finding } from '../../common/findings.ts';
+import { modeOf, sendsEncrypted } from '../../common/net/data-path.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { nodeName } from '../model/node-name.ts';
 import { unreachablePeersOf } from '../model/unreachable-peers.ts';
 import type { ReadTx } from '../store/types.ts';
+import { portOf } from './data-path.ts';
 import { listOf, nodeRef } from './describe.ts';
 
 export function overlayAdvice(tx: ReadTx): string {
   const [cluster] = tx.all('cluster');
-  return `Allow ${cluster?.vxlanUdpPort}/udp between the nodes, also in the provider's firewall. "swarmctl network doctor" shows where packets are dropped.`;
+  return `Allow ${cluster && portOf(cluster)}/udp between the nodes, also in the provider's firewall. "swarmctl network doctor" shows where packets are dropped.`;
 }
 
 export function overlayFinding(tx: ReadTx, node: Node): Finding | undefined {
@@ -20,9 +22,20 @@ export function overlayFinding(tx: ReadTx, node: Node): Finding | undefined {
     severity: 'error',
     object: nodeRef(node),
     summary: `overlay traffic to or from ${listOf(peers, (peer) => nodeRef(peer).name)} is dropped`,
-    details: [],
+    details: filterDetails(tx, [node, ...peers]),
     advice: overlayAdvice(tx),
   };
+}
+
+/** A node behind NAT sends from an address that its peers do not know as its own. */
+function filterDetails(tx: ReadTx, nodes: readonly Node[]): string[] {
+  const [cluster] = tx.all('cluster');
+  const { isFiltered, encryption } = modeOf(cluster?.dataPath);
+  const senders = [...new Set(nodes.flatMap(({ vxlanSenders }) => vxlanSenders?.ips ?? []))];
+  if (!isFiltered || sendsEncrypted(encryption) || senders.length === 0) return [];
+  return [
+    `VXLAN from ${listOf(senders, String)} is dropped as a non-member's; if that is a node behind NAT, run "swarmctl update --data-path-filter report"`,
+  ];
 }
 
 /** Only for paths that the node cannot adapt to. */

@@ -9,6 +9,7 @@ import { JoinReaper } from '../ca/join-reaper.ts';
 import { CanaryController } from '../canary/controller.ts';
 import { CertificateController } from '../certificates/controller.ts';
 import { CertificatePruner } from '../certificates/pruner.ts';
+import { DataPathSwitcher } from '../cluster/data-path-switcher.ts';
 import { LimitLog } from '../cluster/limit-log.ts';
 import { CronScheduler } from '../cron/controller.ts';
 import { BackupRunner } from '../data/backups/run-controller.ts';
@@ -42,6 +43,7 @@ export const CONTROLLERS = [
   [Allocator, 'allocator'],
   [ConflictLog, 'allocator'],
   [LimitLog, 'limits'],
+  [DataPathSwitcher, 'dispatcher'],
   [OwnerMigration, 'owners'],
   [ClaimKeeper, 'volumes'],
   [AccessKeeper, 'volumes'],

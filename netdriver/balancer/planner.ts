@@ -40,7 +40,7 @@ interface PortClaims {
  */
 export class BalancerPlanner {
   readonly #components: Components;
-  readonly #init: PlannerInit;
+  #init: PlannerInit;
   readonly #plans = new Map<string, BalancerPlan>();
   readonly #ranges = new Map<string, readonly PortRange[]>();
   /** By protocol and bucket of ports. */
@@ -64,6 +64,12 @@ export class BalancerPlanner {
   replan(): void {
     const { dirty, records } = this.#components;
     dirty.add([...records.keys('endpoints'), ...this.#plans.keys()]);
+  }
+
+  setMtu(mtu: number): void {
+    if (mtu === this.#init.mtu) return;
+    this.#init = { ...this.#init, mtu };
+    this.replan();
   }
 
   /** Passes the plans that changed to `apply`, if any. If that fails, the next call passes them again. */

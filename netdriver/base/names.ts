@@ -55,3 +55,6 @@ export function isContainerBridge(device: string): boolean {
 export function balancerEndpoint(networkName: string): string {
   return `${networkName}-endpoint`;
 }
+
+/** The nftables table that filters VXLAN by the members' addresses. */
+export const VXLAN_TABLE = 'swarm_vxlan';

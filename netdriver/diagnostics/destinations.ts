@@ -1,4 +1,4 @@
-import { encryptionOf, MTU_OPTION } from '../../common/docker/network-options.ts';
+import { MTU_OPTION } from '../../common/docker/network-options.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { endpointIpv6, ipv4For } from '../base/dual-stack.ts';
@@ -8,6 +8,7 @@ import type { Kernel, LinkOp } from '../kernel/types.ts';
 import { HOST, isKernelError } from '../kernel/types.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
+import { encryptionIn } from '../overlay/tunnels.ts';
 import { describeDrift } from '../reconcile/describe-drift.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
@@ -160,7 +161,7 @@ function candidatesOf(
     if (!row) return [];
     const isRemote = row.owner !== overlays.identity?.nodeId;
     const destination = places.get(ip);
-    const isClear = isRemote && destination && !encryptionOf(network.options);
+    const isClear = isRemote && destination && !encryptionIn(network);
     const unheard = isRemote && !destination ? ['no gossip entry locating its node'] : [];
     return [
       {
@@ -216,7 +217,7 @@ export function tracedNetwork(network: NetworkConfig, overlays: Overlays): Trace
   const { driver, id, name, options } = network;
   if (driver === 'overlay') {
     const mtu = overlayMtu(network);
-    const encryption = encryptionOf(options);
+    const encryption = encryptionIn(network);
     return {
       ...{ id, name, isOverlay: true, netns: overlayNetns(id), mtu },
       overhead: outerMtu(network) - mtu,

@@ -1,5 +1,4 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
-import { encryptionOf } from '../../common/docker/network-options.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
@@ -7,6 +6,7 @@ import type { GossipApi } from '../gossip/types.ts';
 import { balancerName } from '../overlay/balancer-endpoint.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { Overlays } from '../overlay/overlays.ts';
+import { encryptionIn } from '../overlay/tunnels.ts';
 import type { Wireguard } from '../overlay/wireguard.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkPaths, PathCheck, ProbeResult } from '../types.ts';
@@ -51,7 +51,7 @@ export async function checkPaths(
   if (!lines) return undefined;
   const { network } = overlay;
   const traced = tracedNetwork(network, overlays);
-  const encryption = encryptionOf(network.options);
+  const encryption = encryptionIn(network);
   const peers = new Map(records.peers(network.id).map(({ ip, vtep }) => [ip, vtep]));
   const source = overlays.identity?.dataPathAddr ?? '';
   const agreements = encryption === 'wireguard' ? wireguard.agreements() : undefined;
@@ -147,7 +147,7 @@ async function probeLine(
 export async function tryEncryption(components: LinesComponents): Promise<EncryptedProbe[]> {
   const lines = new Map<string, Line & Pick<EncryptedProbe, 'encryption'>>();
   for (const overlay of components.overlays.list()) {
-    const encryption = encryptionOf(overlay.network.options);
+    const encryption = encryptionIn(overlay.network);
     if (!encryption) continue;
     for (const line of linesOf(components, overlay) ?? []) {
       lines.set(`${encryption} ${line.nodeId}`, { ...line, encryption });

@@ -5,7 +5,7 @@ import type { LocalNetworks } from '../bridge/local-networks.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
-import { vxlanNetns } from '../overlay/plan.ts';
+import { tunnelsOf } from '../overlay/tunnels.ts';
 import {
   FULL_SCOPE,
   NamespaceWatch,
@@ -77,7 +77,9 @@ export function deviceWatch(components: Components): NamespaceWatch {
             devices.netns,
             ...(balancer ? [balancer.sandbox.netns] : []),
             // That namespace has the IPsec policies or the WireGuard device.
-            ...(encryptionOf(network.options) ? [vxlanNetns(network)] : []),
+            ...(encryptionOf(network.options) || network.encryptionStage
+              ? tunnelsOf(network, overlays.dataPathPort).map(({ outside }) => outside)
+              : []),
           ];
           return { namespaces, repair: (_, scope) => overlays.repair(network.id, scope) };
         }),

@@ -1,5 +1,6 @@
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
+import type { MemberFilter } from '../data-path/member-filter.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
 import type { Esp } from '../overlay/esp.ts';
@@ -18,6 +19,7 @@ interface Components extends NamespaceWatchComponents {
   readonly firewall: HostFirewall;
   readonly overlays: Overlays;
   readonly esp: Esp;
+  readonly filter: Pick<MemberFilter, 'repair'>;
   readonly sandboxes: () => Iterable<Sandbox>;
 }
 
@@ -43,13 +45,14 @@ export class FirewallWatch extends NamespaceWatch {
   }
 
   #guarded(): Reconciled[] {
-    const { esp, firewall, overlays, sandboxes } = this.#components;
+    const { esp, filter, firewall, overlays, sandboxes } = this.#components;
     const host = async () => {
       const repairs = await firewall.repair();
       this.#judgeOthers();
       return repairs;
     };
     return [
+      table(HOST, () => filter.repair()),
       { namespaces: [HOST], repair: host },
       table(HOST, () => esp.repairRules()),
       ...overlays

@@ -2,6 +2,7 @@ import { hostVeth, isOurNetns, TABLE } from '../base/names.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import { restoreForwarding } from '../bridge/ip-forwarding.ts';
 import { deviceOf, type LocalNetworks, networksFile } from '../bridge/local-networks.ts';
+import { removeFilter } from '../data-path/member-filter.ts';
 import { HOST, type Kernel, type Link, type Netns } from '../kernel/types.ts';
 import { clearIpsec, espFile } from '../overlay/esp.ts';
 import { clearPathRoutes } from '../underlay/path-routes.ts';
@@ -57,6 +58,7 @@ export async function clearKernel(kernel: Kernel, init: { stateDir: string }): P
     .catch(() => undefined);
   const port = record?.port ?? 0;
   if (port > 0) await clearIpsec(kernel, port);
+  await removeFilter(kernel);
   await clearPathRoutes(kernel, init.stateDir);
   await restoreForwarding(kernel, init.stateDir);
   for (const family of ['ip', 'ip6']) await kernel.removeNftTable(HOST, `${family} ${TABLE}`);

@@ -10,13 +10,15 @@ const REST_MS = 10_000;
 
 interface Components {
   readonly networks: Pick<LocalNetworks, 'routesElsewhere'>;
+  readonly addresses: () => readonly string[];
   readonly clock: Clock;
 }
 
-/** Reports the host's routes to the managers, so that swarm subnets do not overlap them. */
+/** Reports the host's routes to the managers, so that swarm subnets do not overlap them, and its addresses. */
 export class RouteReport {
   readonly #components: Components;
   #routes: readonly string[] = [];
+  #addresses: readonly string[] = [];
   #changedAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #listener: () => void = () => {};
@@ -28,6 +30,10 @@ export class RouteReport {
   /** CIDR. */
   get routes(): readonly string[] {
     return this.#routes;
+  }
+
+  get addresses(): readonly string[] {
+    return this.#addresses;
   }
 
   onChange(listener: () => void): void {
@@ -42,7 +48,8 @@ export class RouteReport {
       .routesElsewhere()
       .sort((a, b) => prefixLength(a) - prefixLength(b) || (a < b ? -1 : 1))
       .slice(0, MAX_ROUTES);
-    if (isDeepStrictEqual(routes, this.#routes)) return;
+    const addresses = this.#components.addresses();
+    if (isDeepStrictEqual([routes, addresses], [this.#routes, this.#addresses])) return;
     const rest = this.#changedAt + REST_MS - clock.monotonic();
     if (rest > 0) {
       this.#timer = clock.setTimer(rest, () => {
@@ -52,6 +59,7 @@ export class RouteReport {
       return;
     }
     this.#routes = routes;
+    this.#addresses = addresses;
     this.#changedAt = clock.monotonic();
     this.#listener();
   }

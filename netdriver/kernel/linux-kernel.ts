@@ -277,6 +277,10 @@ export class LinuxKernel implements Kernel {
     return this.#nft.elements(netns, table, map);
   }
 
+  nftAddresses(netns: Netns, table: string, set: string): string[] {
+    return this.#nft.addresses(netns, table, set);
+  }
+
   hasIpvs(): boolean {
     return this.#ipvs.isPossible;
   }

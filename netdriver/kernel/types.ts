@@ -57,6 +57,8 @@ export type LinkOp =
       up?: boolean;
       mtu?: number;
       mac?: string;
+      /** The bridge sends nothing to this port: it neither learns on it nor floods to it. */
+      receivesOnly?: true;
       /** Settings to reset; see `Link.badSettings`. */
       badSettings?: readonly string[];
     }
@@ -382,6 +384,8 @@ export interface Kernel {
     table: string,
     map: string,
   ): Promise<readonly { key: readonly string[]; value: readonly string[] }[]>;
+  /** The elements of a set of addresses. Throws ENOENT without it. */
+  nftAddresses(netns: Netns, table: string, set: string): string[];
   /** Loads the module if there is one. */
   hasIpvs(): boolean;
   /** The fwmark services. */

@@ -1,6 +1,7 @@
 import type { Logger } from '../../common/logger.ts';
 import * as is from '../../common/storage/shape.ts';
 import { StoredFormat } from '../../common/storage/stored-format.ts';
+import type { DataPathMode } from '../../proto/gen/swarm/data_path.ts';
 import { networkShape } from '../base/shapes.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { OverlayAttachment } from './balancer-endpoint.ts';
@@ -9,6 +10,8 @@ export interface Assigned {
   readonly attachments: readonly OverlayAttachment[];
   /** That of the swarm, once the managers have named it. */
   readonly dataPathPort?: number | undefined;
+  /** Likewise. */
+  readonly mode?: DataPathMode | undefined;
 }
 
 const FORMAT = new StoredFormat({
@@ -18,6 +21,7 @@ const FORMAT = new StoredFormat({
       is.object<OverlayAttachment>({ network: networkShape, address: is.string, grant: is.string }),
     ),
     dataPathPort: is.optional(is.number),
+    mode: is.optional(is.object<DataPathMode>({ isFiltered: is.boolean, encryption: is.number })),
   }),
 });
 

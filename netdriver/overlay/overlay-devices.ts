@@ -5,7 +5,7 @@ import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
 import { createIpv6Device } from '../kernel/ipv6-device.ts';
-import { HOST, isKernelError, type Kernel, type Netns } from '../kernel/types.ts';
+import { HOST, isKernelError, type Kernel, type Link, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
 import type { NetworkConfig } from '../types.ts';
@@ -20,10 +20,10 @@ import {
   type LocalEndpoint,
   portOps,
   type VxlanOp,
-  vxlanNetns,
   vxlanOps,
 } from './plan.ts';
 import { PortSecurity } from './port-security.ts';
+import { PREFIXES, tunnelsOf } from './tunnels.ts';
 
 /** Settings of every overlay namespace; neighbour limits exist only where the kernel has them. */
 const SYSCTLS = {
@@ -86,7 +86,7 @@ export class OverlayDevices {
       this.#kernel.setSysctls(this.netns, sysctlsOf(this.#network));
       raiseNeighbourLimits(this.#kernel);
       await this.#kernel.apply(this.netns, bridgeOps(this.#network));
-      await this.#createVxlans(vxlanOps(this.#network, this.netns, port));
+      await this.#createMissingVxlans(port, []);
       await this.#kernel.apply(this.netns, joinBridgeOps(this.#network));
     } catch (error) {
       await this.remove();
@@ -106,19 +106,30 @@ export class OverlayDevices {
   }
 
   /** Takes added subnets of the ingress network, which need no devices. `repairRules` admits their senders. */
-  enlarge(network: NetworkConfig): void {
+  setNetwork(network: NetworkConfig): void {
     this.#network = network;
-    this.peers.enlarge(network);
-    this.#security.enlarge(network);
+    this.peers.setNetwork(network);
+    this.#security.setNetwork(network);
+  }
+
+  /**
+   * Takes another stage of encryption. A device has its rules and peers before the bridge sends to it, which
+   * `repair` then brings about.
+   */
+  async prepareStage(network: NetworkConfig): Promise<void> {
+    this.setNetwork(network);
+    this.peers.suspect();
+    if (!this.#isThere) return;
+    await this.#security.repair();
+    if (this.#kernel.hasLink(this.netns, deviceNames(0, network).vxlan)) await this.peers.repair();
   }
 
   /** `repair` makes them again. */
   async removeVxlans(): Promise<void> {
-    const names = this.#network.subnets.map((_, index) => deviceNames(index).vxlan);
-    if (this.#isThere) await this.#kernel.deleteLinks(this.netns, names);
+    if (this.#isThere) await this.#kernel.deleteLinks(this.netns, this.#allVxlans);
   }
 
-  /** Puts back what others removed or changed; `port` is that of the VXLAN devices. */
+  /** Puts back what others removed or changed; `port` is the data path port. */
   async repair(port: number, endpoints: readonly LocalEndpoint[]): Promise<Repair[]> {
     const { netns } = this;
     if (!this.#isThere) {
@@ -135,11 +146,8 @@ export class OverlayDevices {
     const ports = links.filter(
       ({ kind, name }) => kind === 'veth' && !this.#security.isReleased(name),
     );
-    const missing = vxlanOps(this.#network, netns, port).filter(
-      ({ name }) => !links.some((link) => link.name === name),
-    );
+    const missing = await this.#createMissingVxlans(port, links);
     if (missing.length > 0) this.peers.suspect();
-    await this.#createVxlans(missing);
     const repairs = await restore(this.#kernel, netns, {
       ops: [
         ...bridgeOps(this.#network),
@@ -151,6 +159,7 @@ export class OverlayDevices {
     // A device that was down or changed has lost its entries.
     if (repairs.length > 0) this.peers.suspect();
     const peers = await this.peers.repair();
+    await this.#removeFormerVxlans(links);
     // Their names do not tell whose they are.
     const isOneGone = ports.length < endpoints.length;
     const cutOff = isOneGone ? endpoints.filter((e) => isDetached(this.#kernel, e)) : [];
@@ -168,9 +177,8 @@ export class OverlayDevices {
    * gone, and would keep the VNI until then.
    */
   async remove(): Promise<void> {
-    const vxlans = this.#network.subnets.map((_, index) => deviceNames(index).vxlan);
     await this.stop();
-    await this.#kernel.deleteLinks(this.netns, vxlans);
+    await this.#kernel.deleteLinks(this.netns, this.#allVxlans);
     this.#kernel.removeNetns(this.netns);
   }
 
@@ -210,9 +218,33 @@ export class OverlayDevices {
     return this.#kernel.hasNetns(this.netns);
   }
 
+  get #allVxlans(): string[] {
+    return this.#network.subnets.flatMap((_, index) => PREFIXES.map((one) => `${one}${index}`));
+  }
+
+  async #createMissingVxlans(port: number, links: readonly Link[]): Promise<VxlanOp[]> {
+    const created: VxlanOp[] = [];
+    for (const tunnel of tunnelsOf(this.#network, port)) {
+      const missing = vxlanOps(this.#network, this.netns, tunnel).filter(
+        ({ name }) => !links.some((link) => link.name === name),
+      );
+      await this.#createVxlans(tunnel.outside, missing);
+      created.push(...missing);
+    }
+    return created;
+  }
+
+  /** Those of an earlier stage of encryption. */
+  #removeFormerVxlans(links: readonly Link[]): Promise<void> {
+    const wanted = joinBridgeOps(this.#network).flatMap((op) => ('name' in op ? [op.name] : []));
+    const former = this.#allVxlans.filter(
+      (name) => !wanted.includes(name) && links.some((link) => link.name === name),
+    );
+    return this.#kernel.deleteLinks(this.netns, former);
+  }
+
   /** A VNI exists once per host; a device of a namespace that was left behind may hold it. */
-  async #createVxlans(ops: readonly VxlanOp[]): Promise<void> {
-    const outside = vxlanNetns(this.#network);
+  async #createVxlans(outside: Netns, ops: readonly VxlanOp[]): Promise<void> {
     try {
       await this.#kernel.apply(outside, ops);
     } catch (error) {

@@ -1,5 +1,6 @@
 import { SCHEDULER_OPTION } from '../../common/docker/network-options.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
+import type { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import { BalancerPlanner } from '../balancer/planner.ts';
 import type { BalancerPlan, BalancerScheduler } from '../balancer/types.ts';
@@ -16,6 +17,7 @@ import { balancerEntry } from './balancer-endpoint.ts';
 import type { OverlayDevices } from './overlay-devices.ts';
 import { locatePeers } from './peers.ts';
 import { type LocalEndpoint, subnetIndexOf } from './plan.ts';
+import { atStage } from './tunnels.ts';
 
 export interface OverlayBalancer {
   readonly sandbox: LoadBalancer;
@@ -94,9 +96,16 @@ export class Overlay {
   /** Takes added subnets, and has the next sync plan the endpoints that were ignored without them. */
   enlarge(subnets: NetworkConfig['subnets']): void {
     this.network = { ...this.network, subnets };
-    this.devices.enlarge(this.network);
+    this.devices.setNetwork(this.network);
     this.#dirtyPeers.add(this.#entries.keys('peers'));
     this.#planner?.replan();
+  }
+
+  /** Takes another stage of encryption. `OverlayDevices.repair` completes it. */
+  prepareStage(stage: EncryptionStage): Promise<void> {
+    this.network = atStage(this.network, stage);
+    this.#planner?.setMtu(overlayMtu(this.network));
+    return this.devices.prepareStage(this.network);
   }
 
   /** The load balancer's plans for one family, one per service. */

@@ -1,12 +1,13 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { Listeners } from '../../common/async/listeners.ts';
-import { undoing } from '../../common/async/undo.ts';
+import { allOf, undoing } from '../../common/async/undo.ts';
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import { carriesIpv6 } from '../../common/net/overlay-mtu.ts';
+import { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { Coalescer } from '../base/coalescer.ts';
@@ -17,7 +18,7 @@ import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
-import { FULL_SCOPE } from '../reconcile/namespace-watch.ts';
+import { FULL_SCOPE, type Scope } from '../reconcile/namespace-watch.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import type { Records } from '../records/records.ts';
 import type { NetworkConfig, SwarmIdentity } from '../types.ts';
@@ -28,7 +29,8 @@ import { DroppedFrames } from './dropped-frames.ts';
 import type { Esp } from './esp.ts';
 import { Overlay } from './overlay.ts';
 import { OverlayDevices } from './overlay-devices.ts';
-import { isEnlarged, type LocalEndpoint, subnetIndexOf, vxlanPort } from './plan.ts';
+import { isEnlarged, type LocalEndpoint, subnetIndexOf } from './plan.ts';
+import { atStage, tunnelsOf } from './tunnels.ts';
 import type { Wireguard } from './wireguard.ts';
 
 const DEFAULT_VXLAN_PORT = 4789;
@@ -47,6 +49,11 @@ interface Components {
   readonly relay: PortRelay;
   readonly esp: Esp;
   readonly wireguard: Wireguard;
+  /** The VXLAN filter. */
+  readonly filter: {
+    join(dataPathAddr: string, port: number): void;
+    protect(): Promise<void>;
+  };
   readonly logger: Logger;
   /** This host has IPv6. */
   readonly ipv6: boolean;
@@ -68,6 +75,8 @@ export class Overlays {
   #identity: SwarmIdentity | undefined;
   /** As the managers named it. */
   #port: number | undefined;
+  /** That of the swarm. New overlays have it at once, and the others after `followStage`. */
+  encryptionStage = EncryptionStage.OFF;
 
   constructor(components: Components) {
     this.#components = components;
@@ -98,6 +107,7 @@ export class Overlays {
   }
 
   hasEncrypted(encryption: Encryption): boolean {
+    if (encryption === 'wireguard' && this.encryptionStage !== EncryptionStage.OFF) return true;
     return this.list().some(({ network }) => encryptionOf(network.options) === encryption);
   }
 
@@ -129,7 +139,7 @@ export class Overlays {
 
   async join(identity: SwarmIdentity): Promise<void> {
     this.#identity = identity;
-    this.#joinEncryption(identity);
+    this.#joinDataPath(identity);
     for (const overlay of this.list()) this.#announce(overlay, identity);
     try {
       await this.#applyAttachments();
@@ -144,7 +154,7 @@ export class Overlays {
   async movePort(port: number): Promise<boolean> {
     if (!this.#identity || port === 0 || port === this.dataPathPort) return false;
     this.#port = port;
-    this.#joinEncryption(this.#identity);
+    this.#joinDataPath(this.#identity);
     await this.#guardIngress();
     const move = async (id: string) => {
       await this.#lock.run(id, () => this.#present.get(id)?.devices.removeVxlans());
@@ -154,8 +164,25 @@ export class Overlays {
     return true;
   }
 
-  #joinEncryption(identity: SwarmIdentity): void {
-    const { esp, wireguard } = this.#components;
+  /** Brings the present overlays to `encryptionStage`. */
+  async followStage(): Promise<void> {
+    const { wireguard } = this.#components;
+    if (this.encryptionStage !== EncryptionStage.OFF) await wireguard.protect('the data path');
+    const follow = async (id: string) => {
+      await this.#lock.run(id, async () => {
+        await this.#present.get(id)?.prepareStage(this.encryptionStage);
+        await this.#repair(id, FULL_SCOPE);
+      });
+      await this.refresh(id);
+    };
+    await allOf([...this.#present.keys()].map((id) => () => follow(id)));
+    await this.#guardIngress();
+    this.#ingressChanged.emit();
+  }
+
+  #joinDataPath(identity: SwarmIdentity): void {
+    const { esp, filter, wireguard } = this.#components;
+    filter.join(identity.dataPathAddr, this.dataPathPort);
     esp.join({
       nodeId: identity.nodeId,
       port: outerPort('esp', this.dataPathPort),
@@ -268,22 +295,24 @@ export class Overlays {
    * does not know the port of the VXLAN devices.
    */
   repair(networkId: string, scope = FULL_SCOPE): Promise<Repair[]> {
-    return this.#lock.run(networkId, async () => {
-      const overlay = this.#present.get(networkId);
-      if (!overlay || !this.#identity) return [];
-      const port = vxlanPort(overlay.network, this.dataPathPort);
-      const outside = await this.#protect(overlay.network);
-      const { balancer } = overlay;
-      const legs = balancer ? balancerInterfaces(overlay.network, balancer.endpoint) : [];
-      const endpoints = [...overlay.endpoints.values(), ...legs];
-      if (scope.isFull) overlay.devices.peers.suspect();
-      const repairs = [...outside, ...(await overlay.devices.repair(port, endpoints))];
-      // Each local attachment changes the overlay's namespace, and must not cost a comparison of all VIPs.
-      const isSuspect = repairs.length > 0 || (balancer && scope.includes(balancer.sandbox.netns));
-      if (isSuspect) repairs.push(...(await this.#repairBalancer(overlay)));
-      if (scope.isFull) void overlay.replan().then(() => this.refresh(networkId));
-      return repairs;
-    });
+    return this.#lock.run(networkId, () => this.#repair(networkId, scope));
+  }
+
+  async #repair(networkId: string, scope: Scope): Promise<Repair[]> {
+    const overlay = this.#present.get(networkId);
+    if (!overlay || !this.#identity) return [];
+    const port = this.dataPathPort;
+    const outside = await this.#protect(overlay.network);
+    const { balancer } = overlay;
+    const legs = balancer ? balancerInterfaces(overlay.network, balancer.endpoint) : [];
+    const endpoints = [...overlay.endpoints.values(), ...legs];
+    if (scope.isFull) overlay.devices.peers.suspect();
+    const repairs = [...outside, ...(await overlay.devices.repair(port, endpoints))];
+    // Each local attachment changes the overlay's namespace, and must not cost a comparison of all VIPs.
+    const isSuspect = repairs.length > 0 || (balancer && scope.includes(balancer.sandbox.netns));
+    if (isSuspect) repairs.push(...(await this.#repairBalancer(overlay)));
+    if (scope.isFull) void overlay.replan().then(() => this.refresh(networkId));
+    return repairs;
   }
 
   async #repairBalancer(overlay: Overlay): Promise<readonly Repair[]> {
@@ -336,21 +365,22 @@ export class Overlays {
       void this.refresh(network.id);
     }
     if (present) return present;
-    const port = this.dataPathPort;
-    await this.#protect(network);
+    const [port, stage] = [this.dataPathPort, this.encryptionStage];
     const overlay = this.#newOverlay(network, { adopted: false });
-    await overlay.devices.create(vxlanPort(network, port));
-    if (port !== this.dataPathPort) return this.#ensure(network);
+    await this.#protect(overlay.network);
+    await overlay.devices.create(port);
+    if (port !== this.dataPathPort || stage !== this.encryptionStage) return this.#ensure(network);
     this.#present.set(network.id, overlay);
     if (this.#identity) this.#announce(overlay, this.#identity);
     return overlay;
   }
 
   /** To be awaited before packets of a network can leave. */
-  async #protect({ name, options }: NetworkConfig): Promise<readonly Repair[]> {
-    const { esp, wireguard } = this.#components;
+  async #protect({ name, options, encryptionStage }: NetworkConfig): Promise<readonly Repair[]> {
+    const { esp, filter, wireguard } = this.#components;
     const encryption = encryptionOf(options);
-    if (encryption === 'wireguard') return wireguard.protect(name);
+    await filter.protect();
+    if (encryption === 'wireguard' || encryptionStage) return wireguard.protect(`network ${name}`);
     if (encryption === 'esp') await esp.protect(name);
     return [];
   }
@@ -370,7 +400,8 @@ export class Overlays {
   }
 
   #newOverlay(assigned: NetworkConfig, { adopted }: { adopted: boolean }): Overlay {
-    const network = meshNetwork(assigned, this.#components.ipv6 && carriesIpv6(assigned));
+    const staged = atStage(assigned, this.encryptionStage);
+    const network = meshNetwork(staged, this.#components.ipv6 && carriesIpv6(staged));
     const droppedFrames = this.#droppedFrames;
     const devices = new OverlayDevices({ ...this.#components, droppedFrames }, { network });
     return new Overlay({ ...this.#components, devices }, { network, adopted });
@@ -418,7 +449,8 @@ export class Overlays {
   #guardIngress(): Promise<void> {
     const network = this.ingress?.network;
     const vni = network?.subnets[0]?.vni;
-    const tunnel = vni ? { port: vxlanPort(network, this.dataPathPort), vni } : undefined;
+    const [sending] = network ? tunnelsOf(network, this.dataPathPort) : [];
+    const tunnel = vni && sending ? { port: sending.port, vni } : undefined;
     return this.#components.firewall.setIngressTunnel(tunnel);
   }
 

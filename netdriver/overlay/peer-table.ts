@@ -24,7 +24,7 @@ export class PeerTable {
     this.#netns = init.netns;
   }
 
-  enlarge(network: NetworkConfig): void {
+  setNetwork(network: NetworkConfig): void {
     this.#network = network;
   }
 
@@ -123,7 +123,7 @@ export class PeerTable {
 
   #devices(): string[] {
     return this.#network.subnets
-      .flatMap((_, index) => Object.values(deviceNames(index)))
+      .flatMap((_, index) => Object.values(deviceNames(index, this.#network)))
       .filter((name) => this.#kernel.hasLink(this.#netns, name));
   }
 }

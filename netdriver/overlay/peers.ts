@@ -49,7 +49,7 @@ export function peerState(
   const fdb = new Set<string>();
   for (const [ip, vtep] of vteps) {
     const mac = macOf(ip);
-    const { bridge, vxlan } = deviceNames(segmentIndexOf(network, ip));
+    const { bridge, vxlan } = deviceNames(segmentIndexOf(network, ip), network);
     // The bridge leads from one subnet to another, and believes no answer that comes by VXLAN.
     const asking = segmentsOf(network).length > 1 ? [vxlan, bridge] : [vxlan];
     for (const address of addressesOf(network, ip)) {

@@ -1,12 +1,10 @@
-import { encryptionOf } from '../../common/docker/network-options.ts';
-import { outerPort } from '../../common/net/data-path-ports.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
-import { WIREGUARD_NETNS } from '../base/names.ts';
-import { HOST, type Link, type LinkOp, type Netns } from '../kernel/types.ts';
+import type { Link, LinkOp, Netns } from '../kernel/types.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
+import { PREFIXES, prefixesOf, type Tunnel } from './tunnels.ts';
 
 /** One end of a pair of devices: the other one is a port of the overlay's bridge. */
 export interface LocalEndpoint {
@@ -38,24 +36,10 @@ export function onDataPath(network: NetworkConfig, dataPathAddr: string): Networ
   return isOverIpv6 ? { ...rest, isOverIpv6 } : rest;
 }
 
-/**
- * Networks encrypted by ESP have a port of their own. So policies of IPsec, which know ports but no VNIs, see to
- * it that nothing of theirs leaves or comes in clear, whatever firewalls do to each other's rules.
- */
-export function vxlanPort(network: Pick<NetworkConfig, 'options'>, dataPathPort: number): number {
-  return encryptionOf(network.options) === 'esp' ? outerPort('esp', dataPathPort) : dataPathPort;
-}
-
-/**
- * The namespace of the UDP sockets. That for WireGuard has no other way out than its device, so that nothing
- * leaves or comes in clear there.
- */
-export function vxlanNetns(network: Pick<NetworkConfig, 'options'>): Netns {
-  return encryptionOf(network.options) === 'wireguard' ? WIREGUARD_NETNS : HOST;
-}
-
 /** What determines the devices of a network. */
-export type Topology = Pick<NetworkConfig, 'subnets'> & { readonly ingress?: boolean };
+export type Topology = Pick<NetworkConfig, 'subnets' | 'encryptionStage'> & {
+  readonly ingress?: boolean;
+};
 
 /**
  * A segment is a bridge with its VXLAN device. Each subnet has one, but those of the ingress network share the
@@ -74,9 +58,18 @@ export function isEnlarged(old: Topology, next: Topology): boolean {
   return next.subnets.length > old.subnets.length;
 }
 
-/** Devices of the n-th segment of a network. */
-export function deviceNames(index: number): { bridge: string; vxlan: string } {
-  return { bridge: `br${index}`, vxlan: `vxlan${index}` };
+/** The bridge of the n-th segment of a network, and the VXLAN device that sends. */
+export function deviceNames(index: number, network: Topology): { bridge: string; vxlan: string } {
+  return { bridge: bridgeName(index), vxlan: `${prefixesOf(network)[0]}${index}` };
+}
+
+function bridgeName(index: number): string {
+  return `br${index}`;
+}
+
+/** The VXLAN devices that the n-th segment may have at its stage or an adjacent one. */
+export function vxlanNames(index: number, { encryptionStage }: Topology): string[] {
+  return (encryptionStage ? PREFIXES : PREFIXES.slice(0, 1)).map((prefix) => `${prefix}${index}`);
 }
 
 /** Which subnet an address belongs to, -1 for none. */
@@ -87,7 +80,7 @@ export function subnetIndexOf(network: Pick<NetworkConfig, 'subnets'>, ip: strin
 /** Inside the overlay's namespace, before the VXLAN devices come. */
 export function bridgeOps(network: NetworkConfig): LinkOp[] {
   return segmentsOf(network).flatMap((subnet, index): LinkOp[] => {
-    const { bridge } = deviceNames(index);
+    const bridge = bridgeName(index);
     const gateway = `${ipOf(subnet.gateway)}/${prefixOf(subnet.subnet)}`;
     return [
       { op: 'add-bridge', name: bridge, mac: macOf(ipOf(gateway)) },
@@ -106,14 +99,14 @@ function ipv6Gateway({ ipv6 }: SubnetConfig, dev: string): LinkOp[] {
   return [{ op: 'add-address', dev, address: `${ipv6.gateway}/${prefix}` }];
 }
 
-/** In `vxlanNetns`, so that the UDP sockets stay there. */
-export function vxlanOps(network: NetworkConfig, netns: Netns, port: number): VxlanOp[] {
+/** In the tunnel's `outside` namespace, so that the UDP sockets stay there. */
+export function vxlanOps(network: NetworkConfig, netns: Netns, tunnel: Tunnel): VxlanOp[] {
   return segmentsOf(network).map((subnet, index) => ({
     op: 'add-vxlan',
-    name: deviceNames(index).vxlan,
+    name: `${tunnel.prefix}${index}`,
     netns,
     vni: vniOf(subnet),
-    port,
+    port: tunnel.port,
     mtu: overlayMtu(network),
     ...(network.isOverIpv6 ? { isIpv6: true } : {}),
   }));
@@ -121,11 +114,13 @@ export function vxlanOps(network: NetworkConfig, netns: Netns, port: number): Vx
 
 /** Inside the overlay's namespace, once all devices are there. */
 export function joinBridgeOps(network: NetworkConfig): LinkOp[] {
-  return segmentsOf(network).map((_, index) => {
-    const { bridge, vxlan } = deviceNames(index);
-    const port = { master: bridge, isolated: false, up: true };
-    return { op: 'set-link', name: vxlan, mtu: overlayMtu(network), ...port };
-  });
+  return segmentsOf(network).flatMap((_, index) =>
+    prefixesOf(network).map((prefix, at): LinkOp => {
+      const port = { master: bridgeName(index), isolated: false, up: true };
+      const link = { name: `${prefix}${index}`, mtu: overlayMtu(network), ...port };
+      return { op: 'set-link', ...link, ...(at > 0 && { receivesOnly: true }) };
+    }),
+  );
 }
 
 /** Inside the overlay's namespace; the container's end is still down afterwards. */
@@ -135,7 +130,7 @@ export function attachOps(network: NetworkConfig, endpoint: LocalEndpoint): Link
     {
       op: 'add-veth',
       name: `${portPrefix(index)}%d`,
-      master: deviceNames(index).bridge,
+      master: bridgeName(index),
       mtu: overlayMtu(network),
       peer: { name: endpoint.ifname, netns: endpoint.netns, mac: endpoint.mac },
     },
@@ -146,7 +141,7 @@ export function attachOps(network: NetworkConfig, endpoint: LocalEndpoint): Link
 export function portOps(network: NetworkConfig, ports: readonly Link[]): LinkOp[] {
   return ports.map(({ name, master }) => {
     const index = network.subnets.findLastIndex((_, i) => name.startsWith(portPrefix(i)));
-    const joined = master === 0 ? { master: deviceNames(index).bridge } : {};
+    const joined = master === 0 ? { master: bridgeName(index) } : {};
     return { op: 'set-link', name, mtu: overlayMtu(network), up: true, isolated: false, ...joined };
   });
 }

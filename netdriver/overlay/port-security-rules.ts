@@ -15,7 +15,7 @@ import {
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
-import { deviceNames, type LocalEndpoint, segmentsOf } from './plan.ts';
+import { type LocalEndpoint, segmentsOf, vxlanNames } from './plan.ts';
 
 /** Questions for neighbours and routers, answers, and better advice. */
 const NEIGHBOUR_DISCOVERY = rule`icmpv6 type { nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert, nd-redirect }`;
@@ -35,13 +35,10 @@ export function portSecurityRules(
   exempt: Iterable<string> = [],
 ): Ruleset {
   const chains = new Map<string, NftChain>([
-    ...segmentsOf(network).map(
-      (subnet, index) =>
-        [
-          deviceNames(index).vxlan,
-          { rules: tunnelRules(network.ingress ? network.subnets : [subnet]) },
-        ] as const,
-    ),
+    ...segmentsOf(network).flatMap((subnet, index) => {
+      const rules = tunnelRules(network.ingress ? network.subnets : [subnet]);
+      return vxlanNames(index, network).map((name) => [name, { rules }] as const);
+    }),
     ...[...ports].map(
       ([port, endpoint]) => [port, { rules: endpointRules(network, endpoint) }] as const,
     ),
@@ -76,7 +73,7 @@ export function portSecurityRules(
           rule`iifname "vxlan*" ${NEIGHBOUR_DISCOVERY} drop`,
         ],
       },
-      ...(network.ingress && { isolation: isolationChain([deviceNames(0).vxlan, ...exempt]) }),
+      ...(network.ingress && { isolation: isolationChain([...vxlanNames(0, network), ...exempt]) }),
       ...Object.fromEntries(chains),
     },
   };

@@ -5,7 +5,7 @@ import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import type { NetworkConfig } from '../types.ts';
 import type { DroppedFrames, Sender } from './dropped-frames.ts';
-import { deviceNames, type LocalEndpoint } from './plan.ts';
+import { type LocalEndpoint, vxlanNames } from './plan.ts';
 import { portSecurityRules } from './port-security-rules.ts';
 
 /** Between two writes: many containers may come at once, and each write starts a program. */
@@ -54,7 +54,7 @@ export class PortSecurity {
   }
 
   /** Takes effect with the next write or `repair`. */
-  enlarge(network: NetworkConfig): void {
+  setNetwork(network: NetworkConfig): void {
     this.#init = { ...this.#init, network };
   }
 
@@ -119,7 +119,7 @@ export class PortSecurity {
   #senders(): Sender[] {
     const { netns, network } = this.#init;
     const counts = this.#kernel.nftCounts(netns, `bridge ${TABLE}`);
-    const devices = network.subnets.map((_, index) => deviceNames(index).vxlan);
+    const devices = network.subnets.flatMap((_, index) => vxlanNames(index, network));
     return [
       ...devices.map((device): Sender => {
         const names = { network: network.name, device };

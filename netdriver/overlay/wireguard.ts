@@ -84,11 +84,11 @@ export class Wireguard {
   }
 
   /** As `Esp.protect`. Resolves with what was missing. */
-  async protect(network: string): Promise<readonly Repair[]> {
+  async protect(subject: string): Promise<readonly Repair[]> {
     if (!this.#isPossible) {
       throw new SwarmError(
         'SWM_FAILED_PRECONDITION',
-        `network ${network} is encrypted with WireGuard, but this node's kernel does not support it`,
+        `${subject} is encrypted with WireGuard, but this node's kernel does not support it`,
         { hint: 'Load the wireguard kernel module.' },
       );
     }

@@ -46,6 +46,7 @@ function wrongOf(op: LinkOp & { op: 'set-link' }): string[] {
     ...(mtu ? [`without MTU ${mtu}`] : []),
     ...(mac ? [`without MAC address ${mac}`] : []),
     ...(isolated === undefined ? [] : [isolated ? 'not isolated' : 'isolated']),
+    ...(op.receivesOnly ? ['not receive-only'] : []),
     ...badSettings.map((one) => `with ${one}`),
   ];
 }

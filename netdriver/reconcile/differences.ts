@@ -8,6 +8,8 @@ import type { LinkOp, NamespaceState, PolicyRule, Route } from '../kernel/types.
 type SetLink = LinkOp & { op: 'set-link' };
 
 const TABLE_MAIN = 254;
+/** What `Link.badSettings` lists for a port that only receives. */
+const RECEIVE_ONLY = ['learning off', 'flood off'];
 
 /**
  * The operations that bring a namespace in line with `plan`, the ordered operations that build it from
@@ -83,11 +85,14 @@ function linkOps(wanted: SetLink, present: NamespaceState): LinkOp[] {
     keys.push('isolated');
   // A link that is being brought up is checked again later: a port forwards only once its bridge is up.
   const isUp = wanted.up && link.up && (!bridge || bridge.up);
-  const badSettings = isUp ? link.badSettings : [];
-  if (keys.length + badSettings.length === 0) return [];
+  const intended = wanted.receivesOnly ? RECEIVE_ONLY : [];
+  const badSettings = isUp ? link.badSettings.filter((one) => !intended.includes(one)) : [];
+  const sends = intended.some((one) => !link.badSettings.includes(one));
+  if (keys.length + badSettings.length === 0 && !sends) return [];
   const { op, name } = wanted;
   const values = Object.fromEntries(keys.map((key) => [key, wanted[key]]));
-  return [{ op, name, ...values, ...(badSettings.length > 0 ? { badSettings } : {}) }];
+  const port = sends ? ({ receivesOnly: true } as const) : {};
+  return [{ op, name, ...values, ...port, ...(badSettings.length > 0 ? { badSettings } : {}) }];
 }
 
 /** The kernel adds an address's subnet route, but does not restore it after deletion. */

@@ -12,6 +12,7 @@ import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Kernel, type LinkOp } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { configureOps, isEnlarged } from '../overlay/plan.ts';
+import { atStage } from '../overlay/tunnels.ts';
 import { differences } from '../reconcile/differences.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { restore } from '../reconcile/restore.ts';
@@ -276,6 +277,30 @@ export class Wiring {
         ...clientRouteOps(new Set(), sandbox.clientRoutes, device).additions,
       ]);
       await applyRules(kernel, sandbox);
+    };
+    return this.#wiring.run(sandbox.id, () => this.#routing.run(sandbox.id, follow));
+  }
+
+  /** Gives a container the MTU of the overlays' stage of encryption, also one that configures its network. */
+  followStage(sandbox: Sandbox): Promise<void> {
+    const { kernel, overlays } = this.#components;
+    const follow = async () => {
+      const { netns, config, endpoints } = sandbox;
+      const onOverlays = [...endpoints.values()].filter(
+        (one) => one.config.network.driver === 'overlay',
+      );
+      if (onOverlays.length === 0) return;
+      for (const old of onOverlays) {
+        const network = atStage(old.config.network, overlays.encryptionStage);
+        endpoints.set(network.id, { ...old, config: { ...old.config, network } });
+      }
+      const isThere = (ifname: string) => kernel.hasLink(netns, ifname);
+      const { ops } = sandboxPlan(sandbox, { ordered: this.#ordersMarks, isThere });
+      const setsMtu = (op: LinkOp) =>
+        op.op === 'set-link'
+          ? op.mtu && onOverlays.some(({ ifname }) => ifname === op.name)
+          : op.op === 'set-route' && op.mtu && !config.configuresNetwork;
+      await kernel.tryApply(netns, ops.filter(setsMtu));
     };
     return this.#wiring.run(sandbox.id, () => this.#routing.run(sandbox.id, follow));
   }

@@ -46,6 +46,7 @@ function clusterLines(swarm: SwarmInfo, cluster: ClusterInfo): string[] {
     ...(pools.length > 0 ? [` Default Address Pool: ${pools.join('  ')}`] : []),
     ...(cluster.SubnetSize ? [` SubnetSize: ${cluster.SubnetSize}`] : []),
     ...(cluster.DataPathPort ? [` Data Path Port: ${cluster.DataPathPort}`] : []),
+    ...dataPathLines(cluster),
     ' Orchestration:',
     `  Task History Retention Limit: ${Orchestration.TaskHistoryRetentionLimit ?? 0}`,
     ' Raft:',
@@ -62,5 +63,14 @@ function clusterLines(swarm: SwarmInfo, cluster: ClusterInfo): string[] {
     ...external.map(({ Protocol, URL }) => `    ${Protocol}: ${URL}`),
     ` Autolock Managers: ${EncryptionConfig.AutoLockManagers ?? false}`,
     ` Root Rotation In Progress: ${cluster.RootRotationInProgress ?? false}`,
+  ];
+}
+
+function dataPathLines({ DataPathStatus: status }: ClusterInfo): string[] {
+  if (!status) return [];
+  const modes = { off: 'none', on: 'wireguard', receiving: 'switching', sending: 'switching' };
+  return [
+    ` Data Path Filter: ${status.Filter}`,
+    ` Data Path Encryption: ${modes[status.Encryption]}`,
   ];
 }

@@ -81,6 +81,6 @@ function hasIssuer(info: TlsInfo | undefined, wanted: TlsInfo | undefined): bool
   );
 }
 
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return isConnectionLost(error) || (error instanceof ApiError && error.status === 503);
 }

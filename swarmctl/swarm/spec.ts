@@ -1,5 +1,12 @@
 import { type Command, Option } from 'commander';
-import type { Swarm } from '../../common/docker/api-types.ts';
+import {
+  DATA_PATH_ENCRYPTIONS,
+  DATA_PATH_FEATURE_LEVEL,
+  DATA_PATH_FILTERS,
+  type DataPathSpec,
+} from '../../common/docker/api-data-path.ts';
+import type { Info, Swarm } from '../../common/docker/api-types.ts';
+import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseBoolean, parseCount, parseDuration, parseInteger } from '../options/parse.ts';
 import { type ExternalCaFlag, externalCaOption, readExternalCas } from './external-ca.ts';
@@ -8,6 +15,8 @@ import { unlockText, warnOfUnreachable } from './unlock-key.ts';
 export interface SpecFlags {
   autolock?: boolean;
   certExpiry?: number;
+  dataPathEncryption?: DataPathSpec['Encryption'];
+  dataPathFilter?: DataPathSpec['Filter'];
   dispatcherHeartbeat?: number;
   externalCa?: readonly ExternalCaFlag[];
   maxSnapshots?: number;
@@ -27,6 +36,18 @@ export function addSpecOptions(command: Command): Command {
       '--cert-expiry <duration>',
       'validity period of node certificates, e.g. 720h (initially 2160h)',
       parseDuration,
+    )
+    .addOption(
+      new Option(
+        '--data-path-encryption <mode>',
+        'encrypt all overlay traffic between nodes, on the data path port + 3 (initially none)',
+      ).choices(DATA_PATH_ENCRYPTIONS),
+    )
+    .addOption(
+      new Option(
+        '--data-path-filter <mode>',
+        'drop VXLAN from non-members, or only report it (initially enforce)',
+      ).choices(DATA_PATH_FILTERS),
     )
     .option(
       '--dispatcher-heartbeat <duration>',
@@ -87,7 +108,24 @@ export function specOf(flags: SpecFlags, spec: Spec): Spec {
       ...set('ExternalCAs', flags.externalCa),
     },
     EncryptionConfig: { ...spec.EncryptionConfig, ...set('AutoLockManagers', flags.autolock) },
+    ...(changesDataPath(flags) && {
+      DataPath: {
+        ...set('Filter', flags.dataPathFilter),
+        ...set('Encryption', flags.dataPathEncryption),
+      },
+    }),
   };
+}
+
+export function changesDataPath({ dataPathEncryption, dataPathFilter }: SpecFlags): boolean {
+  return (dataPathEncryption ?? dataPathFilter) !== undefined;
+}
+
+/** Throws if the daemon's release would ignore the data path flags. */
+export async function requireDataPath(context: Context): Promise<void> {
+  const { Swarm } = await context.api.get<Info>('/info');
+  if ((Swarm.NodeFeatureLevel ?? 0) >= DATA_PATH_FEATURE_LEVEL) return;
+  throw new CliError('--data-path-encryption and --data-path-filter require swarmd 0.4.0 or later');
 }
 
 export async function updateSwarm(

@@ -392,6 +392,7 @@ export class Membership {
           const paths = netdriver.mtuBlackHoles();
           return {
             ...sampleDisk(),
+            ...netdriver.dataPathCondition(),
             ...(raftFailure && { raftFailure }),
             ...(paths.length > 0 && { mtuBlackHoles: { paths } }),
           };
@@ -413,6 +414,7 @@ export class Membership {
       dataPathAddr: this.#record.dataPathAddr,
       espNonce: this.#components.netdriver.espNonce,
       routes: this.#components.netdriver.hostRoutes,
+      addresses: this.#components.netdriver.hostAddresses,
       portsInUse: this.#components.netdriver.portsInUse,
       listeners: [
         { name: 'Raft', ...raft },
@@ -431,6 +433,7 @@ export class Membership {
 
   #onSession(state: SessionState): void {
     const { netdriver } = this.#components;
+    netdriver.setDataPath(state.dataPath);
     netdriver.setPeers(state.gossipPeers, state.grantKeys, state.espKeys);
     this.#queue.add(() => this.securityConfig.trustRoots(state.rootCa));
     const { node } = state;

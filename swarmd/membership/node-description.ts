@@ -37,6 +37,7 @@ interface HostNetwork {
   readonly listeners?: readonly TcpListener[];
   readonly clones?: readonly string[] | undefined;
   readonly routes: readonly string[];
+  readonly addresses?: readonly string[];
   readonly portsInUse: readonly string[];
 }
 
@@ -46,6 +47,7 @@ export function describeNode(
   { routes, portsInUse, clones = [], listeners = [], ...gossip }: GossipAddresses & HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
+  const ips = gossip.addresses?.filter((ip) => ip !== gossip.dataPathAddr) ?? [];
   return {
     hostname: system.hostname,
     platform: { architecture: system.architecture, os: 'linux' },
@@ -65,6 +67,7 @@ export function describeNode(
     gossipPeerId: gossip.peerId,
     gossipAddr: gossip.addr,
     dataPathAddr: gossip.dataPathAddr,
+    ...(ips.length > 0 && { otherAddrs: { ips } }),
     gossipProof: gossip.proof,
     espNonce: gossip.espNonce,
     routes,

@@ -94,7 +94,15 @@ export interface AgentInit {
   readonly unreachablePeers?: () => string[];
   /** The state of the host's disk, manager and paths; sent with each heartbeat. */
   readonly hostCondition?: () => Partial<
-    Pick<HeartbeatRequest, 'diskUsedPercent' | 'diskFault' | 'raftFailure' | 'mtuBlackHoles'>
+    Pick<
+      HeartbeatRequest,
+      | 'diskUsedPercent'
+      | 'diskFault'
+      | 'raftFailure'
+      | 'mtuBlackHoles'
+      | 'dataPathReport'
+      | 'vxlanSenders'
+    >
   >;
   /** Why the managers will not hear of this node; undefined once they do again. */
   readonly onRefused?: (reason: string | undefined) => void;
@@ -431,6 +439,7 @@ export class Agent implements AgentApi {
       rootCa: Buffer.from(message.rootCa).toString('utf8'),
       gossipPeers: this.#peers.apply(message),
       vxlanUdpPort: message.vxlanUdpPort,
+      dataPath: message.dataPath,
       grantKeys: message.grantKeys,
       espKeys: message.espKeys,
       incompatibleNodes: message.incompatibleNodes?.names,

@@ -1,3 +1,4 @@
+import type { DataPath } from '../../proto/gen/swarm/data_path.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer, WeightedPeer } from '../../proto/gen/swarm/types.ts';
@@ -10,6 +11,7 @@ export interface SessionState {
   readonly rootCa: string; // PEM
   readonly gossipPeers: readonly GossipPeer[];
   readonly vxlanUdpPort: number;
+  readonly dataPath?: DataPath | undefined;
   /** Public keys of 32 bytes: the next, the one that managers sign grants with, the one before. */
   readonly grantKeys: readonly Uint8Array[];
   /** Secrets of 32 bytes, in the same order: those of encrypted networks are derived from them. */

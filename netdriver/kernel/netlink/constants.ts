@@ -75,6 +75,7 @@ export const BRPORT = {
   STATE: 1,
   LEARNING: 8,
   UNICAST_FLOOD: 9,
+  FLUSH: 24,
   MCAST_FLOOD: 27,
   BCAST_FLOOD: 30,
   ISOLATED: 33,

@@ -40,6 +40,7 @@ const SET = { TABLE: 1, NAME: 2, FLAGS: 3, KEY_SIZE: 5 } as const;
 const ELEMENTS = { TABLE: 1, SET: 2, LIST: 3 } as const;
 const GENERATION_ID = 1;
 const SET_ANONYMOUS = 1;
+const SET_EVAL = 0x20;
 
 export interface ChainEntry {
   readonly table: string;
@@ -58,6 +59,8 @@ export interface RuleEntry {
 /** A set or a map. */
 export interface SetEntry {
   readonly name: string;
+  /** Rules add its elements. */
+  readonly isDynamic: boolean;
   /** It belongs to a rule, and never changes. */
   readonly isAnonymous: boolean;
   /** Bytes. */
@@ -138,9 +141,11 @@ export function decodeRuleEntry(body: Buffer): RuleEntry {
 
 export function decodeSet(body: Buffer): SetEntry {
   const set = contents(body);
+  const flags = set.get(SET.FLAGS)?.readUInt32BE() ?? 0;
   return {
     name: decodeText(set.get(SET.NAME)),
-    isAnonymous: ((set.get(SET.FLAGS)?.readUInt32BE() ?? 0) & SET_ANONYMOUS) !== 0,
+    isAnonymous: (flags & SET_ANONYMOUS) !== 0,
+    isDynamic: (flags & SET_EVAL) !== 0,
     keySize: set.get(SET.KEY_SIZE)?.readUInt32BE() ?? 0,
   };
 }

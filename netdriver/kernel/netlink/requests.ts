@@ -148,6 +148,7 @@ function* setLink(op: LinkOp & { op: 'set-link' }, lookup: Lookup): Generator<Ne
   const port = [
     ...(op.isolated === undefined ? [] : [attribute(BRPORT.ISOLATED, u8(op.isolated ? 1 : 0))]),
     ...without.port,
+    ...(op.receivesOnly ? receiveOnlyPort() : []),
   ];
   if (port.length > 0) yield setPort(index, port);
 }
@@ -171,6 +172,12 @@ function* addVeth(op: LinkOp & { op: 'add-veth' }, lookup: Lookup): Generator<Ne
     ),
   ]);
   if (op.isolated) yield setPort(lookup.index(op.name), [attribute(BRPORT.ISOLATED, u8(1))]);
+}
+
+/** The flush makes the bridge forget what it has learned on the port. */
+function receiveOnlyPort(): Buffer[] {
+  const off = [BRPORT.LEARNING, BRPORT.UNICAST_FLOOD].map((flag) => attribute(flag, u8(0)));
+  return [...off, attribute(BRPORT.FLUSH, Buffer.alloc(0))];
 }
 
 /** What a device is as a port of its bridge. */

@@ -1,14 +1,16 @@
 import { paced, unpaced } from '../../base/steps.ts';
 import type { Namespaces } from '../namespaces.ts';
-import { decodeExpressions, packetsOf } from '../netlink/expressions.ts';
-import type { NetlinkRequest } from '../netlink/message.ts';
+import { decodeElement, decodeExpressions, packetsOf } from '../netlink/expressions.ts';
+import { ipText, type NetlinkRequest } from '../netlink/message.ts';
 import {
+  decodeElements,
   decodeRuleEntry,
   decodeTable,
   deleteTable,
   type Family,
   generationOf,
   getGeneration,
+  listElements,
   listRules,
   listTables,
   SUBSYSTEM,
@@ -114,6 +116,16 @@ export class Nft {
   async elements(netns: Netns, table: string, map: string) {
     const command = ['nft', '-j', 'list', 'map', ...table.split(' '), map];
     return parseElements(await this.#program(netns, command));
+  }
+
+  /** See `Kernel.nftAddresses`. */
+  addresses(netns: Netns, name: string, set: string): string[] {
+    const [family, table] = name.split(' ') as [Family, string];
+    const request = listElements(family, table, set);
+    return this.#read(netns, (socket) => socket.dump(request, `reading set ${set}`))
+      .flatMap(decodeElements)
+      .flatMap((element) => decodeElement(element) ?? [])
+      .map(({ key }) => ipText(key));
   }
 
   /** A rule as nft prints it; '' for a chain policy, or if nft cannot read it. */

@@ -38,7 +38,8 @@ export function* readTable(socket: NetlinkSocket, name: string): Steps<TableStat
   digest.update(rules.map(({ handle }) => handle).join());
   const maps = new Map<string, number>();
   for (const set of yield* socket.dumpSteps(listSets(family, table), what, decodeSet)) {
-    if (set.isAnonymous) continue;
+    if (set.isDynamic) maps.set(set.name, 0);
+    if (set.isAnonymous || set.isDynamic) continue;
     const lists = yield* socket.dumpSteps(listElements(family, table, set.name), what, (body) =>
       decodeElements(body).map(hashOf),
     );

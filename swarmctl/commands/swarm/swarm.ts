@@ -6,8 +6,10 @@ import { collectCsv, parseAvailability, parseCount } from '../../options/parse.t
 import { printVersionWarnings } from '../../output/version-warnings.ts';
 import {
   addSpecOptions,
+  changesDataPath,
   emptySpec,
   printUnlockKey,
+  requireDataPath,
   specOf,
   updateSwarm,
   withFiles,
@@ -56,6 +58,7 @@ function addInit(parent: Command, context: Context): void {
     )
     .option('--force-new-cluster', 'recover from quorum loss by making this node the only manager');
   addSpecOptions(command).action(async (flags) => {
+    if (changesDataPath(flags)) await requireDataPath(context);
     const body = {
       ListenAddr: flags.listenAddr,
       AdvertiseAddr: flags.advertiseAddr ?? '',

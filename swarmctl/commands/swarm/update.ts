@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { waitForDataPath } from '../../swarm/data-path-wait.ts';
 import {
   addSpecOptions,
+  changesDataPath,
+  requireDataPath,
   type SpecFlags,
   specOf,
   updateSwarm,
@@ -14,7 +17,9 @@ export function register(swarm: Command, context: Context): void {
   addSpecOptions(command).action(async (flags: SpecFlags) => {
     if (Object.keys(flags).length === 0) throw new CliError(command.helpInformation());
     const read = await withFiles(flags);
+    if (changesDataPath(flags)) await requireDataPath(context);
     await updateSwarm(context, (spec) => specOf(read, spec), {});
+    if (changesDataPath(flags)) await waitForDataPath(context);
     print(context, 'Swarm updated.');
   });
 }

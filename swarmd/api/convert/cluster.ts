@@ -1,3 +1,8 @@
+import {
+  DATA_PATH_ENCRYPTIONS,
+  DATA_PATH_FILTERS,
+  type DataPathStatus,
+} from '../../../common/docker/api-data-path.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import { durationNs, msToDuration, nsToDuration } from '../../../common/docker/duration.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
@@ -27,7 +32,7 @@ import {
 const protocols = words({ cfssl: Protocol.CFSSL }, { anyCase: true });
 
 /** `ClusterInfo` of GET /info: everything about the swarm but its tokens and keys. */
-export function clusterToApi(cluster: Cluster): Api.ClusterInfo {
+export function clusterToApi(cluster: Cluster, status?: DataPathStatus): Api.ClusterInfo {
   return {
     ID: cluster.id,
     ...metaToApi(cluster.meta),
@@ -37,14 +42,15 @@ export function clusterToApi(cluster: Cluster): Api.ClusterInfo {
     DefaultAddrPool: cluster.defaultAddressPool,
     SubnetSize: cluster.subnetSize,
     DataPathPort: cluster.vxlanUdpPort,
+    ...optional('DataPathStatus', status),
   };
 }
 
 /** GET /swarm, which shows the join tokens as well. */
-export function swarmToApi(cluster: Cluster): Api.Swarm {
+export function swarmToApi(cluster: Cluster, status?: DataPathStatus): Api.Swarm {
   const tokens = cluster.rootCa?.joinTokens;
   return {
-    ...clusterToApi(cluster),
+    ...clusterToApi(cluster, status),
     JoinTokens: { Worker: tokens?.worker ?? '', Manager: tokens?.manager ?? '' },
   };
 }
@@ -73,6 +79,10 @@ export function clusterSpecToApi(spec: ClusterSpec): Api.ClusterSpec {
     },
     TaskDefaults: optional('LogDriver', driverToApi(taskDefaults?.logDriver)),
     EncryptionConfig: { AutoLockManagers: spec.encryptionConfig?.autoLockManagers ?? false },
+    DataPath: {
+      Filter: spec.dataPath?.isFiltered ? 'enforce' : 'report',
+      Encryption: spec.dataPath?.isEncrypted ? 'wireguard' : 'none',
+    },
   };
 }
 
@@ -117,6 +127,20 @@ export function clusterSpecFromApi(json: JsonReader, { isUpdate = false } = {}):
     caConfig: caConfigFromApi(json.object('CAConfig')),
     taskDefaults: { logDriver },
     encryptionConfig: { autoLockManagers },
+    ...optional('dataPath', dataPathFromApi(json.object('DataPath'))),
+  };
+}
+
+function dataPathFromApi(json: JsonReader | undefined): ClusterSpec['dataPath'] {
+  if (!json) return undefined;
+  const isFirst = (key: string, choices: readonly string[]) => {
+    const word = json.string(key);
+    if (word === '') return undefined;
+    return choices.includes(word) ? word === choices[0] : json.fail(key, choices.join(' or '));
+  };
+  return {
+    isFiltered: isFirst('Filter', DATA_PATH_FILTERS),
+    isEncrypted: isFirst('Encryption', DATA_PATH_ENCRYPTIONS),
   };
 }
 

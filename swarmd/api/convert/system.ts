@@ -1,3 +1,4 @@
+import type { DataPathStatus } from '../../../common/docker/api-data-path.ts';
 import type * as Api from '../../../common/docker/api-types.ts';
 import { LOG_DRIVERS } from '../../../common/docker/logs/log-config.ts';
 import { maskProxy } from '../../../common/net/proxy.ts';
@@ -179,6 +180,7 @@ function registryConfig({ insecureRegistries: insecure, registryMirrors }: Syste
 /** What the managers' store says of the swarm's size. */
 export interface SwarmFacts {
   readonly cluster: Cluster | undefined;
+  readonly dataPath?: DataPathStatus | undefined;
   readonly nodes: number;
   readonly managers: number;
   readonly featureLevel: number;
@@ -209,7 +211,7 @@ export function swarmInfoToApi(
           Managers: facts.managers,
           FeatureLevel: facts.featureLevel,
           RequiredFeatureLevel: facts.requiredFeatureLevel,
-          ...(facts.cluster ? { Cluster: clusterToApi(facts.cluster) } : {}),
+          ...(facts.cluster ? { Cluster: clusterToApi(facts.cluster, facts.dataPath) } : {}),
           ...(warnings.length > 0 ? { Warnings: warnings } : {}),
         }
       : {}),

@@ -1,7 +1,7 @@
 import type { RemovalPreview } from '../../../common/docker/api-maintenance.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { conflict, invalid, SwarmError } from '../../../common/errors.ts';
-import { lastCopyWarnings } from '../../../manager/index.ts';
+import { admitDataPath, dataPathStatus, lastCopyWarnings } from '../../../manager/index.ts';
 import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,
@@ -67,7 +67,9 @@ export const swarmRoutes: RouteGroup = (app, components) => {
     return reply.send();
   });
 
-  app.get('/swarm', async () => swarmToApi(await requireManager(node).read(clusterOf)));
+  app.get('/swarm', async () =>
+    requireManager(node).read((tx) => swarmToApi(clusterOf(tx), dataPathStatus(tx, clusterOf(tx)))),
+  );
 
   app.get('/swarm/unlockkey', async () => ({ UnlockKey: await requireManager(node).unlockKey() }));
 
@@ -81,6 +83,8 @@ export const swarmRoutes: RouteGroup = (app, components) => {
     if (spec.annotations?.name !== 'default') {
       throw invalid('swarm spec must be named "default"');
     }
+    // Here too, since a leader of an earlier release would drop the field.
+    manager.readLocal((tx) => admitDataPath(tx, clusterOf(tx).spec?.dataPath, spec.dataPath));
     const rotation = {
       workerJoinToken: query.flag('rotateWorkerToken'),
       managerJoinToken: query.flag('rotateManagerToken'),

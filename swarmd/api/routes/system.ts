@@ -1,6 +1,8 @@
 import type { FastifyReply } from 'fastify';
 import {
   clusterLevel,
+  dataPathStatus,
+  dataPathWarnings,
   type ManagerApi,
   objectsOverLimits,
   requiredLevel,
@@ -70,6 +72,7 @@ export const systemRoutes: RouteGroup = (app, components) => {
       warnings: [
         ...versionWarnings,
         ...node.netdriver.warnings(),
+        ...(manager?.readLocal(dataPathWarnings) ?? []),
         ...shortened(node.engine.logWarnings(), 'problems with logs'),
         ...((await components.warnings?.()) ?? []),
         ...shortened(storage, 'nodes have disk problems'),
@@ -115,6 +118,7 @@ function ping(node: SwarmNodeApi, reply: FastifyReply): FastifyReply {
 function swarmFacts(manager: ManagerApi): SwarmFacts {
   return manager.readLocal((tx) => ({
     cluster: [...tx.all('cluster')][0],
+    dataPath: [...tx.all('cluster')].map((cluster) => dataPathStatus(tx, cluster))[0],
     nodes: tx.count('node'),
     featureLevel: clusterLevel(tx),
     requiredFeatureLevel: requiredLevel(tx),

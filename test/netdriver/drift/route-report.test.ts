@@ -31,7 +31,11 @@ test('routes to everywhere, to this host and over our bridges do not count', () 
 test('changes are told, and those that follow soon are told later', async () => {
   const clock = new VirtualClock();
   let routes = ['10.8.0.0/24', '10.0.0.0/8'];
-  const report = new RouteReport({ clock, networks: { routesElsewhere: () => [...routes] } });
+  const report = new RouteReport({
+    addresses: () => [],
+    clock,
+    networks: { routesElsewhere: () => [...routes] },
+  });
   const told: (readonly string[])[] = [];
   report.onChange(() => told.push(report.routes));
   report.follow();
@@ -50,7 +54,7 @@ test('changes are told, and those that follow soon are told later', async () => 
 test('of a router that knows the whole internet the shortest prefixes are told', () => {
   const many = Array.from({ length: 1000 }, (_, i) => `11.${i >> 8}.${i & 255}.0/24`);
   const networks = { routesElsewhere: () => [...many, '10.0.0.0/8'] };
-  const report = new RouteReport({ clock: new VirtualClock(), networks });
+  const report = new RouteReport({ addresses: () => [], clock: new VirtualClock(), networks });
   report.follow();
   assert.equal(report.routes.length, 256);
   assert.equal(report.routes[0], '10.0.0.0/8');

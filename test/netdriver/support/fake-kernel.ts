@@ -252,6 +252,10 @@ export class FakeKernel implements Kernel {
     return this.#devices.get(netns).nft.table(name);
   }
 
+  nftAddresses(): string[] {
+    return [];
+  }
+
   nftCounts(): ReadonlyMap<string, number> {
     return new Map();
   }

@@ -35,7 +35,9 @@ const cluster = {
     },
     TaskDefaults: { LogDriver: { $: 'Name', Options: hide } },
     EncryptionConfig: 'AutoLockManagers',
+    DataPath: 'Filter Encryption',
   },
+  DataPathStatus: { $: 'Filter Encryption', Waiting: { $: 'NodeID Reason', Message: message } },
 } as const;
 
 export const CLUSTER_FIELDS = {

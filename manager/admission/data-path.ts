@@ -1,0 +1,69 @@
+import { MTU_OPTION } from '../../common/docker/network-options.ts';
+import { SwarmError } from '../../common/errors.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
+import { carriesIpv6, checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
+import { type DataPathConfig, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
+import type { Network } from '../../proto/gen/swarm/objects.ts';
+import { switchingNodes } from '../model/data-path.ts';
+import { isIngress, isOverlay, networkName } from '../model/networks.ts';
+import { nodeName } from '../model/node-name.ts';
+import type { ReadTx } from '../store/types.ts';
+import { requireLevel } from './feature-gate.ts';
+
+const NAMED_MAX = 5;
+
+/**
+ * The stored settings with a request's changes; Docker's clients drop the fields. Throws
+ * SWM_FAILED_PRECONDITION if some node or network could not follow.
+ */
+export function admitDataPath(
+  tx: ReadTx,
+  stored: DataPathConfig | undefined,
+  asked: DataPathConfig | undefined,
+): DataPathConfig | undefined {
+  const isFiltered = asked?.isFiltered ?? stored?.isFiltered ?? false;
+  const isEncrypted = asked?.isEncrypted ?? stored?.isEncrypted ?? false;
+  const level = DATA_PATH_FEATURE_LEVEL;
+  if (isFiltered !== Boolean(stored?.isFiltered)) {
+    requireLevel(tx, { name: 'the VXLAN filter', level, scope: isFiltered ? 'nodes' : 'managers' });
+  }
+  if (isEncrypted && !stored?.isEncrypted) {
+    requireLevel(tx, { name: 'an encrypted data path', level, scope: 'nodes' });
+    checkEncryptable(tx);
+  }
+  return isFiltered || isEncrypted ? { isFiltered, isEncrypted } : undefined;
+}
+
+function checkEncryptable(tx: ReadTx): void {
+  const nodes = switchingNodes(tx);
+  const lacking = nodes.filter(({ description }) => !description?.wireguardKey.length);
+  if (lacking.length > 0) {
+    const names = lacking.slice(0, NAMED_MAX).map(({ id }) => nodeName(tx, id));
+    const more = lacking.length > NAMED_MAX ? ` and ${lacking.length - NAMED_MAX} more` : '';
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      `cannot encrypt the data path: the kernel lacks WireGuard on ${names.join(', ')}${more}`,
+      { hint: 'Install the wireguard kernel module there, and restart swarmd.' },
+    );
+  }
+  const isOverIpv6 = nodes.some(({ description }) => description?.dataPathAddr.includes(':'));
+  const narrow = [...tx.all('network')].find((one) => isOverlay(one) && !fits(one, isOverIpv6));
+  if (!narrow) return;
+  throw new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    `cannot encrypt the data path: WireGuard would leave network ${networkName(narrow)} too small an MTU`,
+    { hint: `Recreate it with a larger ${MTU_OPTION}.` },
+  );
+}
+
+function fits(network: Network, isOverIpv6: boolean): boolean {
+  const plain = { options: network.spec?.driverConfig?.options ?? {}, isOverIpv6 };
+  // The ingress network carries IPv6 wherever its MTU allows.
+  const ipv6 = isIngress(network) ? carriesIpv6(plain) : (network.spec?.ipv6Enabled ?? false);
+  try {
+    checkOverlayMtu({ ...plain, encryptionStage: EncryptionStage.ON }, { ipv6 });
+    return true;
+  } catch {
+    return false;
+  }
+}
