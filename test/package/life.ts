@@ -6,6 +6,7 @@ import { ask } from './requests.ts';
 
 /** The service of `formSwarm` publishes port 80. */
 const HTTP_PORT = 8080;
+const NEEDRESTART_FILE = '/etc/needrestart/conf.d/swarm-ts.conf';
 
 /** A swarm of two, the same package installed again, a power cut, removal and purge. */
 export async function live(suite: string, deb: string): Promise<void> {
@@ -29,6 +30,8 @@ export async function live(suite: string, deb: string): Promise<void> {
     await serves(machines);
     assert.equal(await proxyPid(first), proxy);
     step('an upgrade and a daemon restart leave containers and HAProxy running');
+    await survivesNeedrestart(first);
+    step('needrestart leaves swarmd running after a library upgrade');
     for (const machine of machines) await machine.powerOff();
     await Promise.all(machines.map((machine) => machine.boot()));
     await serves(machines);
@@ -69,6 +72,24 @@ function proxyPid(machine: Machine): Promise<string> {
   });
 }
 
+async function survivesNeedrestart(machine: Machine): Promise<void> {
+  const daemonPid = () => machine.run('systemctl', 'show', '--value', '-p', 'MainPID', 'swarmd');
+  const needrestart = () => machine.run('sh', '-c', 'needrestart -l -r a 2>&1');
+  const installation = ['apt-get', 'install', '-y', '--no-install-recommends', 'needrestart'];
+  await machine.run('env', 'NEEDRESTART_SUSPEND=1', ...installation);
+  // As dpkg does, this replaces a library that the daemon has mapped.
+  const replace = 'l=$(realpath /usr/lib/*/libstdc++.so.6); cp -p "$l" "$l.new"; mv "$l.new" "$l"';
+  await machine.run('sh', '-c', replace);
+  const before = await daemonPid();
+  assert.match(await needrestart(), /being deferred:.*systemctl restart swarmd\.service/s);
+  assert.equal(await daemonPid(), before);
+  // Shows that the exemption is what kept it running.
+  await machine.run('mv', NEEDRESTART_FILE, '/root/exemption');
+  await needrestart();
+  await machine.run('mv', '/root/exemption', NEEDRESTART_FILE);
+  assert.notEqual(await daemonPid(), before);
+}
+
 async function refusesDowngrade(machine: Machine, deb: string): Promise<void> {
   const format = '/var/lib/swarm/format';
   await machine.run('sh', '-c', `cp ${format} /root/ && echo 1000 >>${format}`);
@@ -92,7 +113,7 @@ async function leavesNothing(machine: Machine): Promise<void> {
     assert.equal(await machine.run(...question), '', question.join(' '));
   await machine.run('test', '-e', '/var/lib/swarm/engine.db');
   await machine.run('apt-get', 'purge', '-y', 'swarm-ts');
-  const places = '/etc/swarm /run/swarm /var/lib/swarm /usr/lib/swarm-ts';
+  const places = `/etc/swarm /run/swarm /var/lib/swarm /usr/lib/swarm-ts ${NEEDRESTART_FILE}`;
   const left = await machine.run(
     'sh',
     '-c',
