@@ -141,6 +141,12 @@ install_programs() { # install_programs HOST [CHECKOUT]
     printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$bin/$program"
     chmod +x "$bin/$program"
   done
+  # Releases up to 0.3.0 can throw while they format a line for the journal, so they log JSON.
+  if [ "$(realpath "${2:-$REPO}")" = "$(realpath "$REPO")" ] && [ -z "${SWARM_PACKAGE:-}" ]; then
+    touch "$bin/.journal"
+  else
+    rm -f "$bin/.journal"
+  fi
 }
 
 # A program that is bundled as a directory of chunks has a faster, CommonJS launcher.
@@ -272,16 +278,34 @@ in_host() {
       DOCKER_BUILDKIT=0 "$@"
 }
 
+# start_journal FIFO FILE: stands in for journald, so that swarmd logs as it does under systemd. It adds
+# the time to each line, and ends when the last writer has closed the FIFO.
+start_journal() {
+  rm -f "$1"; mkfifo "$1"
+  # shellcheck disable=SC2016 # The inner shell expands these.
+  TZ=UTC LC_ALL=C setsid -f bash -c 'while IFS= read -r line; do
+    now=$EPOCHREALTIME; printf "%(%FT%T)T.%.3sZ %s\n" "${now%.*}" "${now#*.}" "$line"
+  done <"$0"' "$1" </dev/null >>"$2" 2>&1
+}
+
+# The daemon gets no login's variables, like a service of systemd.
 start_daemon() {
-  local name=$1 home=$DIR/hosts/$1
+  local name=$1 home=$DIR/hosts/$1 output journal=
   rm -f "$home/run/swarm/swarmd.pid"
+  output=$home/swarmd.log
+  if [ -f "$home/bin/.journal" ]; then
+    output=$home/journal
+    start_journal "$output" "$home/swarmd.log"
+    journal=$(stat -c %d:%i "$output")
+  fi
   # The daemon must be a child of the host's PID 1, not of nsenter: a parent outside would be stopped
   # with it by freeze, and would then keep the host from ending.
   # shellcheck disable=SC2086 # SWARMD_FLAGS holds several words.
-  in_host "$name" sh -c 'setsid sh -c "echo \$\$ >/run/swarm/swarmd.pid; exec \"\$@\"" swarmd "$@" &' swarmd \
+  in_host "$name" env -u HOME -u USER -u LOGNAME -u SHELL -u TERM -u SWARM_HOST -u DOCKER_HOST "JOURNAL_STREAM=$journal" \
+    sh -c 'setsid sh -c "echo \$\$ >/run/swarm/swarmd.pid; exec \"\$@\"" swarmd "$@" &' swarmd \
     "${SWARM_LAB_DAEMON:-$home/bin/swarmd}" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
-    </dev/null >>"$home/swarmd.log" 2>&1
+    </dev/null >>"$output" 2>&1
   (wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name") ||
     { tail -n 5 "$home/swarmd.log" >&2; exit 1; }
 }

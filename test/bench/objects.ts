@@ -5,11 +5,13 @@
  *
  *   npm run bench -- objects [-- OBJECTS]
  */
+
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { logField } from '../e2e/log-field.ts';
 import { Api } from './support/api.ts';
 import { LAB_NAME, Lab } from './support/lab.ts';
 import { LoopFigures } from './support/loop-figures.ts';
@@ -106,9 +108,9 @@ function createConfig(name: string): Promise<unknown> {
 
 async function lastSnapshot(host: string): Promise<{ ms: number; bytes: number }> {
   const lines = (await lab.verb('logs', host)).split('\n');
-  const line = lines.filter((each) => each.includes('"snapshot taken"')).at(-1);
+  const line = lines.findLast((each) => each.includes('snapshot taken'));
   if (!line) throw new Error(`${host} does not say that it took a snapshot`);
-  return JSON.parse(line) as { ms: number; bytes: number };
+  return { ms: Number(logField(line, 'ms')), bytes: Number(logField(line, 'bytes')) };
 }
 
 async function listTasks(): Promise<void> {

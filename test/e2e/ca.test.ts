@@ -158,7 +158,9 @@ test('a node that was removed is locked out, and is told so', { skip }, async ()
     const info = await lab.swarmctl('worker-1', 'info', '--format', '{{.Swarm.Error}}');
     assert.match(info, new RegExp(message));
   });
-  assert.match(await lab.verb('logs', 'worker-1'), new RegExp(`Permission denied: ${message}`));
+  await converges(async () =>
+    assert.match(await lab.verb('logs', 'worker-1'), new RegExp(`Permission denied: ${message}`)),
+  );
   // Its gossip is refused by all the others.
   await converges(async () => {
     const members = await lab.exec(

@@ -42,7 +42,7 @@ test('labels of the file are known to the managers, also those of a reload', { s
   await write('label: {rack: a2}\\ngossip-port: 7947');
   await reload();
   await hasLabels({ rack: 'a2' });
-  await logs(/"gossip-port: requires a restart"/);
+  await logs(/<4>gossip-port: requires a restart/);
 });
 
 test('a file with a mistake changes nothing, and the log says where it is', { skip }, async () => {

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { logField } from '../../e2e/log-field.ts';
 import type { Api } from '../support/api.ts';
 import type { Lab } from '../support/lab.ts';
 import { daemonPid } from '../support/lab-swarm.ts';
@@ -78,7 +79,7 @@ export class Manager {
   markedDown(): string[] {
     const lines = readFileSync(this.#log, 'utf8').split('\n');
     return lines
-      .filter((line) => line.includes('"node is down"'))
-      .map((line) => JSON.parse(line).nodeId);
+      .filter((line) => line.includes('node is down'))
+      .map((line) => logField(line, 'nodeId'));
   }
 }
