@@ -9,4 +9,5 @@ export { checkRequestLimits } from './engine/container/check-limits.ts';
 export { sharedWith } from './engine/container/shared-namespaces.ts';
 export type { StandbySuccessor } from './engine/data/install-rules.ts';
 export * from './engine/index.ts';
+export { Binary } from './runtime/containerd/binary.ts';
 export { newDispatcher, trustingContext, UNKNOWN_AUTHORITY } from './runtime/http-dispatcher.ts';

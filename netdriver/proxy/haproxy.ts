@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { atNormalPriority } from '../../common/process/priority.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../common/required-programs.ts';
 import { openFileLimit } from '../kernel/descriptor-limit.ts';
 import { type Exit, runDetached, runProgram } from '../kernel/process/spawn.ts';
 import {
@@ -52,8 +53,10 @@ export class Haproxy {
         'HAProxy is not installed; install it, for example with "apt install haproxy"',
       );
     const version = parseVersion((await runProgram([program, '-v'], '')).output);
-    if (!version || version.major < 2 || (version.major === 2 && version.minor < 4)) {
-      throw new Error(`${program} is not a working HAProxy 2.4 or later; upgrade or reinstall it`);
+    if (!version || isTooOld('haproxy', `${version.major}.${version.minor}`)) {
+      throw new Error(
+        `${program} is not a working HAProxy ${REQUIRED_PROGRAMS.haproxy.minimum} or later; upgrade or reinstall it`,
+      );
     }
     return new Haproxy(components, program, version);
   }

@@ -1,6 +1,7 @@
 import { ownDiskWarnings } from '../../manager/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import { diskStateNow } from '../machine/disk-state.ts';
+import { ProgramWarnings } from '../machine/program-warnings.ts';
 import { createMoveCheck } from '../membership/data-ports.ts';
 import { metricsRoute } from '../metrics/index.ts';
 import { recoveryOpener } from '../recovery/wiring.ts';
@@ -19,6 +20,7 @@ export function createApi(
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
   const base = context.base('api');
+  const programs = new ProgramWarnings();
   return createApiServer(
     {
       ...base,
@@ -33,6 +35,10 @@ export function createApi(
       warnings: async () => [
         ...ownDiskWarnings(await diskStateNow(base.clock, context.options.stateDir)),
         ...staleMounts.warnings(),
+        ...(await programs.list({
+          containerd: node.systemInfo().containerdVersion,
+          runc: node.systemInfo().runcVersion,
+        })),
         ...(parts.userApi?.warnings() ?? []),
       ],
       openRecovery: recoveryOpener(context),

@@ -1,4 +1,5 @@
 import type { Info } from '../../../common/docker/api-types.ts';
+import type { Programs } from './programs.ts';
 
 export interface Address {
   readonly ip: string;
@@ -56,6 +57,8 @@ export interface Facts extends SystemFacts {
   /** Undefined unless swarmd runs and responds. */
   readonly info: Info | undefined;
   readonly isInDockerSwarm: boolean;
+  /** Undefined without apt. */
+  readonly programs?: Programs | undefined;
 }
 
 export function parseFacts(output: string): SystemFacts {

@@ -1,6 +1,7 @@
 import type { Info } from '../../../common/docker/api-types.ts';
 import type { Machine } from '../remote/machine.ts';
 import { type Facts, parseFacts } from './facts.ts';
+import { gatherPrograms } from './programs.ts';
 import { IN_NEW_NAMESPACE, KERNEL, NETWORK, SYSTEM } from './scripts.ts';
 
 /** Writes nothing on the machine, and starts no socket-activated daemon. Throws RemoteError. */
@@ -20,6 +21,7 @@ export async function gatherFacts(machine: Machine): Promise<Facts> {
     name: machine.name,
     user,
     sshAddress: address,
+    programs: has.has('apt-get') ? await gatherPrograms(machine) : undefined,
     clock: await readClock(machine),
     info: has.has('daemon') ? await infoAt() : undefined,
     isInDockerSwarm: (docker?.Swarm?.LocalNodeState || 'inactive') !== 'inactive',

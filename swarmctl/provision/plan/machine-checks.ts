@@ -5,6 +5,7 @@ import type { Facts } from '../facts/facts.ts';
 import { GOSSIP_PORT, MANAGER_PORT, PROBE_PROCESS } from '../network/probes.ts';
 import { isMember } from './membership.ts';
 import { error, type Problem, warning } from './problem.ts';
+import { programProblems } from './program-checks.ts';
 
 const OLDEST_SYSTEMS = new Map([
   ['debian', '12'],
@@ -31,6 +32,7 @@ export function* machineProblems(facts: Facts, dataPathPort: number): Iterable<P
   if (!canProbe(facts)) return;
   yield* kernelProblems(facts);
   yield* resourceProblems(facts);
+  yield* programProblems(facts);
   if (isMember(facts)) return;
   yield* versionProblems(facts);
   yield* dockerProblems(facts);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
+import { ToolVersion } from '../../../common/tool-version.ts';
 import { cachesCorrectly, checkDockerfile } from '../../../worker/engine/build/buildah-support.ts';
-import { ToolVersion } from '../../../worker/engine/build/tool-version.ts';
 
 const buildah = (version: string) =>
   new ToolVersion(`buildah version ${version} (image-spec 1.1.0)`);

@@ -9,6 +9,7 @@ import {
   type Instruction,
 } from '../../../common/dockerfile/parser.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import type { ToolVersion } from '../../../common/tool-version.ts';
 import { parsePlatform } from '../../runtime/image/platform.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
@@ -16,7 +17,6 @@ import type { BuildOptions, ImageDetail, ImagesApi, Progress } from '../types.ts
 import { type BaseImage, baseImages, contextName } from './base-images.ts';
 import type { Buildah, RunOptions } from './buildah.ts';
 import { checkTriggers } from './buildah-support.ts';
-import type { ToolVersion } from './tool-version.ts';
 
 export interface BaseInit extends RunOptions {
   readonly dockerfile: Dockerfile;

@@ -8,8 +8,8 @@ import {
 } from '../../../common/dockerfile/parser.ts';
 import { Variables } from '../../../common/dockerfile/variables.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import type { ToolVersion } from '../../../common/tool-version.ts';
 import { declareArguments, instructionsFor } from './base-images.ts';
-import type { ToolVersion } from './tool-version.ts';
 
 /** An instruction as buildah runs it: an ONBUILD trigger is unwrapped, and ADD sources are expanded. */
 interface Step extends Pick<Instruction, 'name' | 'flags' | 'hasHeredoc'> {

@@ -10,6 +10,7 @@ import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
 import { withPortableSecretMounts } from '../../../common/dockerfile/secret-mounts.ts';
 import { invalid } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
+import { ToolVersion } from '../../../common/tool-version.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
 import { diskUsage } from '../disk-usage.ts';
@@ -31,7 +32,6 @@ import { removePath } from './remove-path.ts';
 import { SecretFiles } from './secret-files.ts';
 import type { StepNetworks } from './step-networks.ts';
 import { nameOf } from './tags.ts';
-import { ToolVersion } from './tool-version.ts';
 
 export interface BuilderComponents {
   readonly clock: Clock;

@@ -8,16 +8,16 @@ import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/process/priority.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../../common/required-programs.ts';
 import { errorCode } from '../../../common/system-errors.ts';
+import { ToolVersion } from '../../../common/tool-version.ts';
 import { CERTIFICATES_DIR } from '../../runtime/image/registry-connection.ts';
 import { kill, runningPid } from '../../runtime/processes.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { StepNetwork, StepNetworks } from '../build/step-networks.ts';
-import { ToolVersion } from '../build/tool-version.ts';
 import { buildkitdConfig, cniFiles } from './config.ts';
 
 /** The first release with a list of exporters. It also has the fixes of CVE-2024-23651 to 23653. */
-const OLDEST_VERSION = '0.13';
 const IDLE_TIMEOUT_MS = 60_000;
 const START_TIMEOUT_MS = 120_000;
 const STOP_TIMEOUT_MS = 10_000;
@@ -169,11 +169,9 @@ export class Buildkitd {
         'building with buildx requires buildkitd, which is not installed on this node',
       );
     });
-    const version = new ToolVersion(stdout);
-    // A build from source without a version stamp reports 0.0.0.
-    if (version.isAtLeast(OLDEST_VERSION) || `${version}` === '0.0.0') return;
+    if (!isTooOld('buildkitd', stdout)) return;
     throw unusable(
-      `buildkitd ${OLDEST_VERSION} or later is required, and this node has ${version}`,
+      `buildkitd ${REQUIRED_PROGRAMS.buildkitd.minimum} or later is required, and this node has ${new ToolVersion(stdout)}`,
     );
   }
 

@@ -4,9 +4,9 @@ import { isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { errorMessage, failedPrecondition } from '../../../../common/errors.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../../../common/required-programs.ts';
 
-/** Earlier versions have the same exit code for a wrong password as for any failure. */
-const OLDEST = '0.17.1';
+const OLDEST = REQUIRED_PROGRAMS.restic.minimum;
 const REMEDY = `Install the swarm-ts package, which includes restic, or put restic ${OLDEST} or later in swarmd's PATH.`;
 /** The package has restic beside the daemon's bundle. */
 const OWN_DIRECTORY = fileURLToPath(new URL('.', import.meta.url));
@@ -34,6 +34,6 @@ async function checkVersion(path: string): Promise<void> {
   });
   const version = /^restic (\d+\.\d+\.\d+)/.exec(stdout)?.[1];
   if (!version) throw failedPrecondition(`${path} does not report a restic version`, REMEDY);
-  if (version.localeCompare(OLDEST, 'en', { numeric: true }) >= 0) return;
+  if (!isTooOld('restic', version)) return;
   throw failedPrecondition(`${path} is restic ${version}, but backups need ${OLDEST}`, REMEDY);
 }

@@ -7,6 +7,11 @@ export class ToolVersion {
     this.#numbers = numbersIn(output);
   }
 
+  /** False also for a build from source without a version stamp. */
+  get isKnown(): boolean {
+    return this.#numbers.some((number) => number > 0);
+  }
+
   isAtLeast(version: string): boolean {
     const differences = numbersIn(version).map((number, at) => (this.#numbers[at] ?? 0) - number);
     return (differences.find((difference) => difference !== 0) ?? 0) >= 0;
