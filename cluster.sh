@@ -306,6 +306,7 @@ start_daemon() {
     "${SWARM_LAB_DAEMON:-$home/bin/swarmd}" --state-dir /var/lib/swarm --run-dir /run/swarm \
     --cgroup-parent "/$LAB-lab/$name" --insecure-registry "$(registry)" ${SWARMD_FLAGS:-} \
     </dev/null >>"$output" 2>&1
+  rm -f "$home/journal" # Both ends are open.
   (wait_for "swarmd on $name (see: ./cluster.sh logs $name)" api_answers "$name") ||
     { tail -n 5 "$home/swarmd.log" >&2; exit 1; }
 }

@@ -25,8 +25,12 @@ export function withArgumentKeys(text: string, args: Readonly<Record<string, str
   const hashes = new Map<string, string>();
   const usedIn = (words: string) =>
     [...words.matchAll(/\$\{?(\w+)/g)].flatMap(([, name = '']) => hashes.get(name) ?? []);
-  for (const { argument, line, name } of instructions) {
-    for (const word of name === 'ARG' ? splitWords(argument, escapeChar) : []) {
+  for (const { argument, endLine, line, name } of instructions) {
+    const words = name === 'ARG' ? splitWords(argument, escapeChar) : [];
+    // Older versions of buildah accept one argument per ARG.
+    if (words.length > 1)
+      lines.fill('', line, endLine)[line - 1] = words.map((word) => `ARG ${word}`).join('\n');
+    for (const word of words) {
       const [key = ''] = word.split('=');
       hashes.set(key, hashOf([hashes.get(key), word, args[key], usedIn(word)]));
     }

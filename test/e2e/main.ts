@@ -45,6 +45,7 @@ const PINNED_PROGRAMS: Record<string, readonly string[]> = {
   'backup-node-faults': ['rclone'],
   'backup-target-faults': ['rclone'],
   'last-copies': ['rclone'],
+  'old-buildah': ['buildah'],
   'port-forward': ['sshd'],
   import: ['sshd'],
   'import-cases': ['sshd'],

@@ -16,6 +16,7 @@ declare -A PACKAGES=(
   # Newer versions require buildx 0.17, and conda-forge's build reports v0.0.0.
   [docker-compose]=docker-compose=2.40.1
   [buildkitd]=buildkit=0.35.1
+  [buildah]=buildah=1.23.1 # Ubuntu 22.04's
   [haproxy]=haproxy=trixie # 3.0
   # Debian's Pebble lacks ARI and profiles.
   [pebble]=pebble=2.10.3
@@ -36,6 +37,20 @@ build_buildkitd() { # build_buildkitd VERSION PREFIX
   go mod download "$module@v$1"
   CGO_ENABLED=0 nice go build -C "$(go env GOMODCACHE)/$module@v$1" -mod=readonly -o "$2/bin/buildkitd" \
     -ldflags "-s -w -X $module/version.Version=v$1" ./cmd/buildkitd
+}
+
+# The tags leave out what needs C libraries. Without optimization it compiles faster.
+build_buildah() { # build_buildah VERSION PREFIX
+  local module=github.com/containers/buildah
+  command -v go >/dev/null && command -v gcc >/dev/null || die "building buildah requires Go and gcc in PATH"
+  go mod download "$module@v$1"
+  mkdir -p "$2"
+  install -m 644 "$(go env GOMODCACHE)/$module@v$1"/go.{mod,sum} "$2"
+  local build=(-C "$(go env GOMODCACHE)/$module@v$1" -modfile="$2/go.mod" -mod=mod)
+  # Its own version of this library crashes with Go 1.18 and later.
+  go mod edit -require=github.com/json-iterator/go@v1.1.12 "$2/go.mod"
+  nice go build "${build[@]}" -o "$2/bin/buildah" -gcflags='all=-N -l' \
+    -tags containers_image_openpgp,exclude_graphdriver_btrfs,exclude_graphdriver_devicemapper ./cmd/buildah
 }
 
 # It needs its suite's libc. A reload executes argv[0], which must therefore be the wrapper.
@@ -89,6 +104,7 @@ for program in "$@"; do
     echo "==> installing $package"
     rm -rf "$prefix"
     case $program in
+      buildah) build_buildah "${package#*=}" "$prefix" ;;
       buildkitd) build_buildkitd "${package#*=}" "$prefix" ;;
       haproxy) unpack_haproxy "${package#*=}" "$prefix" ;;
       restic) install_restic "$prefix" ;;

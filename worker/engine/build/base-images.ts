@@ -21,6 +21,11 @@ export interface BaseImage {
   readonly instruction: Instruction;
 }
 
+export interface ImageUse extends BaseImage {
+  /** The index of the earlier stage that the reference names, if it does. */
+  readonly stage: number | undefined;
+}
+
 export interface DockerfileInit {
   readonly args: Readonly<Record<string, string>>;
   /** The stage to stop after; '' means the last. */
@@ -51,12 +56,22 @@ export function instructionsFor({ instructions }: Dockerfile, target: string): I
  * Throws SWM_INVALID_ARGUMENT.
  */
 export function baseImages(dockerfile: Dockerfile, init: DockerfileInit): BaseImage[] {
+  const found = imageUses(dockerfile, init).filter(
+    ({ reference, stage }) => stage === undefined && reference.toLowerCase() !== 'scratch',
+  );
+  const distinct = new Set(found.map(({ word, platform }) => `${word} ${platform}`));
+  checkLimit(BUILD_LIMITS.baseImages, 'Dockerfile', distinct.size);
+  return found;
+}
+
+/** Each use of an image or a stage, in order. Throws SWM_INVALID_ARGUMENT. */
+export function imageUses(dockerfile: Dockerfile, init: DockerfileInit): ImageUse[] {
   const variables = new Variables(Object.entries(platformVariables(init)), dockerfile.escape);
-  const found: BaseImage[] = [];
-  const stages = new Set(['scratch']);
+  const found: ImageUse[] = [];
+  const stages = new Map<string, number>();
   let count = 0;
   const add = (base: BaseImage) => {
-    if (!stages.has(base.reference.toLowerCase())) found.push(base);
+    found.push({ ...base, stage: stages.get(base.reference.toLowerCase()) });
   };
   const visit = (instruction: Instruction) => {
     const { name, argument, flags } = instruction;
@@ -70,17 +85,28 @@ export function baseImages(dockerfile: Dockerfile, init: DockerfileInit): BaseIm
         throw dockerfileError(instruction.line, `the base name ${word} is blank`);
       const platform = variables.expand(flagValues(flags, 'platform')[0] ?? '');
       add({ word, reference, platform, instruction });
-      stages.add(String(count++));
-      if (alias && !init.contexts?.has(contextName(alias))) stages.add(alias.toLowerCase());
+      if (alias && !init.contexts?.has(contextName(alias))) stages.set(alias.toLowerCase(), count);
+      stages.set(String(count), count++);
     }
     for (const word of sourcesOf(instruction)) {
       add({ word, reference: variables.expand(word), platform: '', instruction });
     }
   };
   for (const instruction of instructionsFor(dockerfile, init.target)) atLine(instruction, visit);
-  const distinct = new Set(found.map(({ word, platform }) => `${word} ${platform}`));
-  checkLimit(BUILD_LIMITS.baseImages, 'Dockerfile', distinct.size);
   return found;
+}
+
+/** The stage that each FROM names through a variable. buildah 1.28 would skip such a stage as unused. */
+export function parentStages(
+  dockerfile: Dockerfile,
+  init: DockerfileInit,
+): [Instruction, string][] {
+  return imageUses(dockerfile, init)
+    .filter(
+      ({ instruction, stage, word }) =>
+        instruction.name === 'FROM' && stage !== undefined && word.includes('$'),
+    )
+    .map(({ instruction, reference }) => [instruction, reference]);
 }
 
 /** `ARG a b=c`: a build argument overrides the default. */
@@ -136,7 +162,7 @@ function atLine(instruction: Instruction, visit: (instruction: Instruction) => v
   }
 }
 
-function platformVariables({ host, platform }: DockerfileInit): Record<string, string> {
+export function platformVariables({ host, platform }: DockerfileInit): Record<string, string> {
   return { ...named('BUILD', host), ...named('TARGET', platform) };
 }
 

@@ -14,7 +14,7 @@ import { parsePlatform } from '../../runtime/image/platform.ts';
 import { parseReference } from '../../runtime/image/reference.ts';
 import type { Platform } from '../../runtime/image/types.ts';
 import type { BuildOptions, ImageDetail, ImagesApi, Progress } from '../types.ts';
-import { type BaseImage, baseImages, contextName } from './base-images.ts';
+import { type BaseImage, baseImages, contextName, type DockerfileInit } from './base-images.ts';
 import type { Buildah, RunOptions } from './buildah.ts';
 import { checkTriggers } from './buildah-support.ts';
 
@@ -34,6 +34,8 @@ export interface ProvidedBases {
   /** By line, the image IDs of the FROM instructions that run no ONBUILD trigger. */
   readonly withoutTriggers: Map<number, string>;
   readonly layers: Set<string>;
+  /** By image ID. */
+  readonly images: Map<string, ImageDetail>;
 }
 
 /** Gives buildah its base images from ours, so that it needs no login and finds local-only images. */
@@ -60,6 +62,7 @@ export class BaseProvider {
       otherPlatforms: new Map(),
       withoutTriggers: new Map(),
       layers: new Set(),
+      images: new Map(),
     };
     const found = new Map<string, ImageDetail>();
     // COPY and RUN first: only a FROM can be rewritten to another image.
@@ -74,6 +77,7 @@ export class BaseProvider {
       if (triggers.length === 0) provided.withoutTriggers.set(base.instruction.line, id);
       await this.#copyToBuildah(image, init);
       found.set(key, image);
+      provided.images.set(id, image);
       for (const layer of image.layers) provided.layers.add(layer);
       if ((provided.ids.get(base.word) ?? id) === id) provided.ids.set(base.word, id);
       else provided.otherPlatforms.set(base.instruction, id);
@@ -81,34 +85,33 @@ export class BaseProvider {
     return provided;
   }
 
+  dockerfileInit({ args, platform, target }: BuildOptions, inputs: BuildInputs): DockerfileInit {
+    const names = [...Object.keys(inputs.Images), ...Object.keys(inputs.Directories)];
+    const contexts = new Set(names.map(contextName));
+    return { args, contexts, target, host: this.#host, platform: this.#parse(platform || 'linux') };
+  }
+
   /** The images that the Dockerfile needs, after the additional contexts have replaced their names. */
   #bases(
     options: BuildOptions,
     { dockerfile, inputs }: BaseInit,
   ): (BaseImage & { pull: boolean })[] {
-    const { args, pull, target } = options;
+    const { pull } = options;
     const images = new Map(
       Object.entries(inputs.Images).map(([name, one]) => [contextName(name), one]),
     );
-    const contexts = new Set([
-      ...images.keys(),
-      ...Object.keys(inputs.Directories).map(contextName),
-    ]);
-    const platform = this.#parse(options.platform || 'linux');
-    return baseImages(dockerfile, { args, contexts, target, host: this.#host, platform }).flatMap(
-      (base) => {
-        const { instruction, reference } = base;
-        const image = images.get(contextName(reference));
-        if (image) return [{ ...base, reference: image.Image, pull: pull && !image.Local }];
-        if (!Object.hasOwn(inputs.Directories, reference)) return [{ ...base, pull }];
-        if (instruction.name !== 'FROM') return [];
-        const remedy = `use "FROM scratch" and "COPY --from=${reference} . /"`;
-        throw dockerfileError(
-          instruction.line,
-          `buildah cannot start a stage from a directory: ${remedy}`,
-        );
-      },
-    );
+    return baseImages(dockerfile, this.dockerfileInit(options, inputs)).flatMap((base) => {
+      const { instruction, reference } = base;
+      const image = images.get(contextName(reference));
+      if (image) return [{ ...base, reference: image.Image, pull: pull && !image.Local }];
+      if (!Object.hasOwn(inputs.Directories, reference)) return [{ ...base, pull }];
+      if (instruction.name !== 'FROM') return [];
+      const remedy = `use "FROM scratch" and "COPY --from=${reference} . /"`;
+      throw dockerfileError(
+        instruction.line,
+        `buildah cannot start a stage from a directory: ${remedy}`,
+      );
+    });
   }
 
   async #copyToBuildah({ id }: ImageDetail, init: RunOptions): Promise<void> {

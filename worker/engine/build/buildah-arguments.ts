@@ -15,6 +15,8 @@ export interface StepSources {
   /** Paths of additional contexts by name, and of secrets by ID. */
   readonly directories?: Readonly<Record<string, string>>;
   readonly secrets?: Readonly<Record<string, string>>;
+  /** For a buildah before 1.27, which gets no `bases` and no `directories`. */
+  readonly isLegacy?: boolean;
 }
 
 const LIMIT_OPTIONS = {
@@ -45,7 +47,7 @@ const STEP_CAPABILITIES = capabilities({
 export function buildArguments(
   options: BuildOptions,
   places: BuildPaths,
-  { bases, network, directories = {}, secrets = {} }: StepSources,
+  { bases, network, directories = {}, secrets = {}, isLegacy }: StepSources,
 ): string[] {
   const { args, extraHosts, labels, limits, noCache, platform, target } = options;
   const pairs = (name: string, values: Readonly<Record<string, string>>) =>
@@ -56,9 +58,10 @@ export function buildArguments(
     // In cgroups, with the runtime of the node's containers.
     '--isolation=oci',
     '--runtime=runc',
-    '--layers',
+    // buildah 1.23 refuses both flags together. BUILDAH_LAYERS then has the same effect.
+    ...(isLegacy && noCache ? [] : ['--layers']),
     '--force-rm',
-    '--identity-label=false',
+    ...(isLegacy ? [] : ['--identity-label=false']),
     '--pull-never',
     `--cap-add=${STEP_CAPABILITIES}`,
     ...network,
@@ -68,7 +71,9 @@ export function buildArguments(
     `--iidfile=${places.idFile}`,
     ...Object.entries(bases).map(([word, id]) => `--build-context=${word}=container-image://${id}`),
     ...pairs('build-context', directories),
-    ...Object.entries(secrets).map(([id, path]) => `--secret=id=${id},type=file,src=${path}`),
+    ...Object.entries(secrets).map(
+      ([id, path]) => `--secret=id=${id},${isLegacy ? '' : 'type=file,'}src=${path}`,
+    ),
     ...pairs('build-arg', args),
     ...pairs('label', labels),
     ...(target ? [`--target=${target}`] : []),

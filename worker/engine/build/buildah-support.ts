@@ -8,6 +8,7 @@ import {
 } from '../../../common/dockerfile/parser.ts';
 import { Variables } from '../../../common/dockerfile/variables.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../../common/required-programs.ts';
 import type { ToolVersion } from '../../../common/tool-version.ts';
 import { declareArguments, instructionsFor } from './base-images.ts';
 
@@ -30,6 +31,7 @@ const SAFE_MOUNT = /^--mount=([\w.=/-]+,)*type=(tmpfs|secret|ssh)(,[\w.=/-]+)*$/
 const FEATURES: readonly Feature[] = [
   { name: 'a heredoc', since: '1.33', isUsedBy: ({ hasHeredoc }) => hasHeredoc },
   { name: 'ADD of a Git repository', since: '1.38', isUsedBy: addsRepository },
+  { name: 'RUN --mount=type=tmpfs', since: '1.24', isUsedBy: mountsTmpfs },
   flag('RUN', 'network', '1.30'),
   flag('ADD', 'checksum', '1.33'),
   flag('HEALTHCHECK', 'start-interval', '1.37'),
@@ -52,6 +54,9 @@ export function checkDockerfile(
   dockerfile: Dockerfile,
   init: { text: string; target: string; args: Readonly<Record<string, string>> },
 ): void {
+  if (isTooOld('buildah', `${version}`)) {
+    throw refusal(version, `builds need buildah ${REQUIRED_PROGRAMS.buildah.minimum}`);
+  }
   const variables = new Variables([], dockerfile.escape);
   for (const instruction of instructionsFor(dockerfile, init.target)) {
     const step = stepOf(instruction, dockerfile.escape, variables, init.args);
@@ -83,6 +88,11 @@ export function checkTriggers(
     const parsed = { escape: '\\', instructions: [instruction] };
     if (!mountsSafely(version) && hidesMount(trigger, parsed)) throw unsafeMount(version, where);
   }
+}
+
+/** Before 1.27, buildah has no `--build-context`, and builds stages that nothing needs. */
+export function isLegacy(version: ToolVersion): boolean {
+  return version.isKnown && !version.isAtLeast('1.27');
 }
 
 /** Before 1.35, the layer cache does not notice that the text of a heredoc has changed. */
@@ -152,6 +162,10 @@ function stepOf(
 function unwrapped(instruction: Instruction, escapeChar: string) {
   const { name, argument } = instruction;
   return name === 'ONBUILD' ? splitInstruction(argument, escapeChar) : instruction;
+}
+
+function mountsTmpfs({ name, flags }: Step): boolean {
+  return name === 'RUN' && flags.some((one) => /^--mount=(.*,)?type=tmpfs/.test(one));
 }
 
 function addsRepository({ name, sources }: Step): boolean {

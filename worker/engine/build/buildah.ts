@@ -54,7 +54,7 @@ export class Buildah {
     const start = () =>
       spawn(program, [...storage, ...args], {
         stdio: ['ignore', 'pipe', 'pipe'],
-        env: { PATH: process.env['PATH'], HOME: root, TMPDIR: tmpDir },
+        env: { PATH: process.env['PATH'], HOME: root, TMPDIR: tmpDir, BUILDAH_LAYERS: 'true' },
         // A group of its own, with all that it starts.
         detached: true,
       });

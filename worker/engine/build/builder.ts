@@ -16,17 +16,18 @@ import { unmountBelow } from '../../runtime/rootfs.ts';
 import { diskUsage } from '../disk-usage.ts';
 import type { EventBus } from '../events.ts';
 import type { BuildCache, BuilderApi, BuildOptions, BuiltImage, ImagesApi } from '../types.ts';
-import { withImageIds } from './base-images.ts';
+import { parentStages, withImageIds } from './base-images.ts';
 import { type BaseInit, BaseProvider } from './base-provider.ts';
 import { unpackContext } from './build-context.ts';
 import { checkBuildLimits } from './build-limits.ts';
 import { Buildah } from './buildah.ts';
-import { buildArguments } from './buildah-arguments.ts';
-import { cachesCorrectly, checkDockerfile } from './buildah-support.ts';
+import { buildArguments, type StepSources } from './buildah-arguments.ts';
+import { cachesCorrectly, checkDockerfile, isLegacy } from './buildah-support.ts';
 import { nextCheckpoint } from './checkpoints.ts';
 import { ContextCache } from './context/context-cache.ts';
 import { Exporter } from './exporter.ts';
 import { FailedStep } from './failed-step.ts';
+import { LegacyBuild } from './legacy-build.ts';
 import { RecentMap } from './recent-map.ts';
 import { removePath } from './remove-path.ts';
 import { SecretFiles } from './secret-files.ts';
@@ -198,10 +199,8 @@ export class Builder implements BuilderApi {
   async #build(options: BuildOptions, init: Received): Promise<string> {
     const { dockerfile, inputs, progress, signal, tmpDir, version } = init;
     const { context, directories, manifest } = await this.#checkOut(init);
-    const { ids, otherPlatforms, layers, withoutTriggers } = await this.#bases.provide(
-      options,
-      init,
-    );
+    const provided = await this.#bases.provide(options, init);
+    const { ids, otherPlatforms, layers, withoutTriggers } = provided;
     // buildah prints the IDs that it gets in place of the names.
     const output = (text: string) =>
       progress({
@@ -211,27 +210,45 @@ export class Builder implements BuilderApi {
       cachesCorrectly(version, dockerfile) && (await this.#bases.hasAny(options.cacheFrom));
     const noCache = options.noCache || !usesCache;
     if (noCache) this.#checkpoints.clear();
-    const paths = { context, dockerfile: join(tmpDir, 'Dockerfile'), idFile: join(tmpDir, 'id') };
+    const paths = { dockerfile: join(tmpDir, 'Dockerfile'), idFile: join(tmpDir, 'id') };
     const secrets = await this.#secrets.write(inputs.Secrets);
-    const network = await this.#parts.networks.open(options.network);
-    const sources = {
-      bases: Object.fromEntries(ids),
-      directories,
-      network: network.arguments,
-      secrets,
-    };
-    const runSteps: RunSteps = async (text, overrides) => {
+    const network = await this.#parts.networks.open(options.network, {
+      isLegacy: isLegacy(version),
+    });
+    const run = async (
+      text: string,
+      given: BuildOptions,
+      sources: Partial<StepSources>,
+      dir = context,
+    ) => {
       await writeFile(paths.dockerfile, withArgumentKeys(text, options.args));
-      const args = buildArguments({ ...options, noCache, ...overrides }, paths, sources);
+      const all = { bases: {}, network: network.arguments, secrets, ...sources };
+      const args = buildArguments({ ...given, noCache }, { ...paths, context: dir }, all);
       await this.#buildah.run(args, { output, signal, tmpDir });
       return (await readFile(paths.idFile, 'utf8')).trim().replace('sha256:', '');
     };
+    const dockerfileInit = this.#bases.dockerfileInit(options, inputs);
+    const legacy = isLegacy(version)
+      ? new LegacyBuild({
+          run: (text, given, dir) => run(text, given, { isLegacy: true }, dir),
+          dockerfileInit,
+          directories,
+          provided,
+        })
+      : undefined;
+    const runSteps: RunSteps = (text, overrides) =>
+      legacy?.run(text, { ...options, ...overrides }) ??
+      run(text, { ...options, ...overrides }, { bases: Object.fromEntries(ids), directories });
     try {
-      const text = withImageIds(init.text, otherPlatforms);
+      const text = withImageIds(
+        init.text,
+        new Map([...otherPlatforms, ...parentStages(dockerfile, dockerfileInit)]),
+      );
       const split = { bases: withoutTriggers, output, runSteps };
       const rest =
         manifest && !noCache ? await this.#skipToCheckpoints(text, options, manifest, split) : text;
-      return await this.#exporter.export(await runSteps(rest), layers, init);
+      const amend = legacy?.amendment(text, options, version);
+      return await this.#exporter.export(await runSteps(rest), layers, { ...init, amend });
     } finally {
       await network.close();
     }

@@ -2,11 +2,13 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import type { ToolVersion } from '../../../common/tool-version.ts';
 import { decompressed } from '../../runtime/image/compression.ts';
 import { parseIndex, parseManifest } from '../../runtime/image/documents.ts';
 import type { Descriptor, ImageConfig } from '../../runtime/image/types.ts';
 import type { ImagesApi, LayerWriter } from '../image/types.ts';
 import type { Buildah, RunOptions } from './buildah.ts';
+import { isLegacy } from './buildah-support.ts';
 import { withoutMountPoints } from './mount-points.ts';
 import { RecentMap } from './recent-map.ts';
 
@@ -23,6 +25,12 @@ interface StoredLayer extends Descriptor {
   readonly runDir?: string | undefined;
 }
 
+export interface ExportOptions extends RunOptions {
+  readonly version: ToolVersion;
+  /** Corrects the configuration that buildah wrote. */
+  readonly amend?: ((config: ImageConfig) => ImageConfig) | undefined;
+}
+
 /** Copies images from buildah's storage to ours, without the layers that ours has. */
 export class Exporter {
   readonly #buildah: Buildah;
@@ -36,9 +44,10 @@ export class Exporter {
   }
 
   /** `inherited` are the diff IDs of the base images. Resolves with our ID of the image. */
-  async export(id: string, inherited: ReadonlySet<string>, run: RunOptions): Promise<string> {
+  async export(id: string, inherited: ReadonlySet<string>, run: ExportOptions): Promise<string> {
     const inspect = ['inspect', '--type=image', '--format={{.Config}}', id];
-    const text = (await this.#buildah.run(inspect, run)).trimEnd();
+    const written = (await this.#buildah.run(inspect, run)).trimEnd();
+    const text = run.amend ? JSON.stringify(run.amend(JSON.parse(written))) : written;
     const config = JSON.parse(text) as ImageConfig;
     const layers = layersOf(config, inherited);
     return this.#images.assemble(async (writer) => {
@@ -67,13 +76,14 @@ export class Exporter {
   }
 
   /** Resolves with the file of each layer. buildah skips a blob whose name exists in an OCI layout. */
-  async #push(id: string, skipped: readonly Layer[], run: RunOptions): Promise<string[]> {
+  async #push(id: string, skipped: readonly Layer[], run: ExportOptions): Promise<string[]> {
     const dir = join(run.tmpDir, 'image');
     const pathOf = (digest: string) => join(dir, 'blobs', ...digest.split(':'));
     await mkdir(pathOf('sha256'), { recursive: true });
     for (const { diffId } of skipped) await writeFile(pathOf(diffId), '');
     // A layout always gets gzip, and level 0 only adds its framing.
-    const flags = ['--quiet', '--format=v2s2', '--disable-compression', '--compression-level=0'];
+    const flags = ['--quiet', '--format=v2s2', '--disable-compression'];
+    if (!isLegacy(run.version)) flags.push('--compression-level=0');
     await this.#buildah.run(['push', ...flags, id, `oci:${dir}`], run);
     const [image] = parseIndex(await readFile(join(dir, 'index.json'))).manifests;
     const { layers } = parseManifest(await readFile(pathOf(image?.digest ?? '')));

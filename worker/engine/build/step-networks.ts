@@ -34,7 +34,9 @@ export class StepNetworks {
   }
 
   /** `mode` is as in `HostConfig.NetworkMode`. A sandbox that outlives this daemon is removed by the next. */
-  async open(mode: string): Promise<StepNetwork> {
+  async open(mode: string, { isLegacy = false } = {}): Promise<StepNetwork> {
+    // With `--network=none`, a buildah before 1.27 may still connect the steps to its CNI bridge.
+    if (mode === 'none' && isLegacy) return this.#inSandbox(undefined);
     if (mode === 'host' || mode === 'none') return withoutSandbox(`--network=${mode}`);
     const container = sharedWith(mode);
     if (container !== undefined) return withoutSandbox(`--network=ns:${this.#netnsOf(container)}`);
@@ -50,14 +52,18 @@ export class StepNetworks {
   }
 
   async #onNetwork(name: string): Promise<StepNetwork> {
-    const { netdriver, random, sandboxes } = this.#components;
-    const network = sandboxes.findLocal(name);
+    const network = this.#components.sandboxes.findLocal(name);
     if (!network) {
       throw new SwarmError('SWM_NOT_FOUND', `this node has no network ${name} for build steps`, {
         hint: 'Build steps can use node-local networks, "host" and "none", but not swarm-scoped networks.',
       });
     }
     checkAcceptsContainers(network);
+    return this.#inSandbox(network);
+  }
+
+  async #inSandbox(network: ReturnType<Sandboxes['findLocal']>): Promise<StepNetwork> {
+    const { netdriver, random } = this.#components;
     const containerId = newHexId(random);
     const close = () => netdriver.removeSandbox(containerId);
     try {
@@ -65,14 +71,14 @@ export class StepNetworks {
         containerId,
         containerName: `build-${containerId.slice(0, 12)}`,
         hostname: containerId.slice(0, 12),
-        mode: 'container',
+        mode: network ? 'container' : 'none',
         ports: [],
         dns: { nameservers: [], search: [], options: [] },
         extraHosts: [],
         sysctls: UNPRIVILEGED_SYSCTLS,
       });
-      const endpoint = { endpointId: newHexId(random), network, addresses: [], aliases: [] };
-      await netdriver.connect(containerId, endpoint);
+      const endpoint = { endpointId: newHexId(random), addresses: [], aliases: [] };
+      if (network) await netdriver.connect(containerId, { ...endpoint, network });
       const { netnsPath = '', resolvConf = '' } = netdriver.sandbox(containerId)?.info ?? {};
       const place = netnsPath ? `ns:${netnsPath}` : 'host';
       return {
