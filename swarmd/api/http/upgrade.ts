@@ -1,10 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { systemClock } from '../../../common/async/clock.ts';
 import { invalid } from '../../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { refuseConnection } from './early-response.ts';
+import { headerRead } from './header-read.ts';
 import { detachResponse, markAsUpgrade, responseOn } from './node-internals.ts';
 
 /** A request to turn its connection into a stream. Node leaves its body to whoever takes it. */
@@ -89,20 +91,32 @@ export function hijack(
   return upgrade.socket;
 }
 
+/** `hijack` and `splice`, for the streams of a process. */
+export function serveStream(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  contentType: string,
+  inner: Duplex,
+): Promise<void> {
+  const client = hijack(request, reply, contentType);
+  return splice(client, inner, headerRead(systemClock, request.raw, client));
+}
+
 /**
  * Joins the client's stream and the process's until the process's ends, and then closes the
  * connection. The end of the client's input is passed on as a half close; a client that is gone ends
- * the process's stream. Resolves when both are closed.
+ * the process's stream. The output waits for `ready`. Resolves when both are closed.
  */
-export async function splice(client: Duplex, inner: Duplex): Promise<void> {
+export async function splice(client: Duplex, inner: Duplex, ready?: Promise<void>): Promise<void> {
   inner.on('error', () => client.destroy());
   client.on('error', () => inner.destroy());
   client.pipe(inner);
-  inner.pipe(client, { end: false });
   inner.once('end', () => closeSoon(client));
   client.once('close', () => inner.destroy());
   inner.once('close', () => closeSoon(client));
   if (client.destroyed) inner.destroy();
+  if (ready) await ready;
+  if (!inner.destroyed) inner.pipe(client, { end: false });
   await Promise.all([closed(client), closed(inner)]);
 }
 

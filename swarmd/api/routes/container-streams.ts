@@ -17,7 +17,7 @@ import {
   RAW_STREAM,
   streamReply,
 } from '../http/stream-reply.ts';
-import { hijack, splice } from '../http/upgrade.ts';
+import { serveStream } from '../http/upgrade.ts';
 import { withPrevious } from '../stats.ts';
 
 const WAIT_CONDITIONS = ['not-running', 'next-exit', 'removed'] as const;
@@ -30,7 +30,7 @@ export const containerStreamRoutes: RouteGroup = (app, components) => {
   app.post<ByName>('/containers/:name/attach', async (request, reply) => {
     const { config } = engine.get(request.params.name);
     const stream = await engine.attach(request.params.name, attachOptions(request));
-    await splice(hijack(request, reply, config.Tty ? RAW_STREAM : MULTIPLEXED_STREAM), stream);
+    await serveStream(request, reply, config.Tty ? RAW_STREAM : MULTIPLEXED_STREAM, stream);
   });
 
   app.get<ByName>('/containers/:name/logs', async (request, reply) => {

@@ -6,7 +6,7 @@ import { integers, readFields } from '../convert/json-fields.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import type { ById, ByName } from '../http/params.ts';
 import { MULTIPLEXED_STREAM, RAW_STREAM } from '../http/stream-reply.ts';
-import { hijack, splice } from '../http/upgrade.ts';
+import { serveStream } from '../http/upgrade.ts';
 import { sizeOf } from './containers.ts';
 
 /** Commands in running containers. */
@@ -26,7 +26,7 @@ export const execRoutes: RouteGroup = (app, { node }) => {
     const consoleSize = body && consoleSizeOf(body).ConsoleSize;
     const stream = await engine.execStart(request.params.id, { detach, tty, consoleSize });
     if (!stream) return reply.send();
-    return splice(hijack(request, reply, tty ? RAW_STREAM : MULTIPLEXED_STREAM), stream);
+    return serveStream(request, reply, tty ? RAW_STREAM : MULTIPLEXED_STREAM, stream);
   });
 
   app.post<ById>('/exec/:id/resize', async (request, reply) => {
