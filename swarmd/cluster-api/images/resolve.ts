@@ -37,7 +37,9 @@ export function resolveImage(
 /** Whether the reference resolves to this image on its node. */
 export function matchesReference({ id, names }: ImageFacts, reference: string): boolean {
   const hex = reference.replace(/^sha256:/, '');
+  const withId = (name: string) => name.replace(/[:@][^/]*$/, `@${id}`);
   return (
+    (reference.endsWith(`@${id}`) && names.map(withId).flatMap(spellings).includes(reference)) ||
     names.flatMap(spellings).includes(reference) ||
     (/^[0-9a-f]{12,64}$/.test(hex) && id.startsWith(`sha256:${hex}`))
   );
@@ -103,7 +105,7 @@ export function nameToFetch(
   const [full = ''] = isId ? names : familiarNames(reference);
   // Nodes fetch by manifest digest, which the image ID is not.
   if (full === '') return { name: `sha256@${manifest}` };
-  if (full.includes('@')) return { name: full };
+  if (full.includes('@')) return { name: full.replace(`@${id}`, `@${manifest}`) };
   const colon = full.lastIndexOf(':');
   const repo = full.slice(0, colon);
   const name = `${repo}@${manifest}`;

@@ -30,7 +30,7 @@ import type {
 import { ImageCollector } from './collector.ts';
 import { type CommitComponents, commitContainer } from './commit.ts';
 import { LayerSizes } from './layer-sizes.ts';
-import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave } from './names.ts';
+import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave, spareTags } from './names.ts';
 import { Uploads } from './uploads.ts';
 import type { ImageUsage } from './usage.ts';
 import { digestOf, imageDetail, imageSummary } from './view.ts';
@@ -236,7 +236,7 @@ export class Images implements ImagesApi {
   ): Promise<Removed[]> {
     const { images } = this.#parts.runtime;
     const image = await this.#named(await images.resolve(reference));
-    const names = namesToRemove(image.names, reference);
+    const names = namesToRemove(image.names, reference, image.id);
     if (names.length === 0 && reference.includes('@')) return this.#forgetDigest(image, reference);
     if (names.length === 0) return this.#removeWhole(image, reference, options);
     const last = names.length === image.names.length;
@@ -276,7 +276,25 @@ export class Images implements ImagesApi {
 
   async prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {
     await this.#parts.runtime.puller.dropUnfinished();
-    return this.#prune(options);
+    const untagged = options.dangling ? [] : await this.#pruneSpareTags(options);
+    const { deleted, reclaimed } = await this.#prune(options);
+    return { deleted: [...untagged, ...deleted], reclaimed };
+  }
+
+  /** Of the images that containers use. A tag that a service names stays. */
+  async #pruneSpareTags({ selects }: PruneOptions): Promise<Removed[]> {
+    const { imageUsage, runtime } = this.#parts;
+    const removed: Removed[] = [];
+    for (const image of await runtime.images.list()) {
+      const references = this.#users(image).map(({ config }) => config.Image);
+      const spare = references.length > 0 ? spareTags(image.names, references) : [];
+      if (spare.length === 0 || !selects(imageSummary(image, await this.#size(image)))) continue;
+      const keys = spare.map(({ name }) => name);
+      const needed = await imageUsage.needed(keys, true).catch(() => keys);
+      const unneeded = spare.filter(({ name }) => !needed.includes(name));
+      removed.push(...(await this.#untag(image, unneeded)));
+    }
+    return removed;
   }
 
   async #prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {

@@ -1,7 +1,8 @@
+import { imageKey } from '../../../common/docker/image-keys.ts';
 import { canonicalName } from '../../../common/docker/image-reference.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { isDigest, isIdAsName, parseReference } from '../../runtime/image/reference.ts';
-import type { ImageName } from '../../runtime/image/store.ts';
+import { type ImageName, repositoryOf } from '../../runtime/image/store.ts';
 
 /** Builds an image name from a user's repository and tag. Throws SWM_INVALID_ARGUMENT. */
 export function nameFor(repo: string, tag: string | undefined): string {
@@ -29,18 +30,34 @@ export function namesToSave(names: readonly ImageName[], reference: string): str
 
 /**
  * The names to remove along with `reference`; none if it is an ID. Removing a repository's last tag
- * also removes the image's digest references in that repository.
+ * also removes the image's digest references in that repository. `NAME@ID` means all names in it.
  */
-export function namesToRemove(names: readonly ImageName[], reference: string): ImageName[] {
+export function namesToRemove(
+  names: readonly ImageName[],
+  reference: string,
+  id?: string,
+): ImageName[] {
   if (isId(reference)) return [];
   const wanted = canonicalName(parseReference(reference));
   const meant = names.find(({ name }) => name === wanted);
-  if (!meant) return [];
+  if (!meant) return names.filter((name) => `${repositoryOf(name)}@${id}` === wanted);
   const related = names.filter(
     (name) => name !== meant && repositoryOf(name) === repositoryOf(meant),
   );
   const isLastTag = isTag(meant) && !related.some(isTag);
   return isLastTag ? [meant, ...related] : [meant];
+}
+
+/**
+ * The tags that a prune removes from an image that containers use: all but those that they were created
+ * from. If that would leave none, the last one stays, as in Docker.
+ */
+export function spareTags(names: readonly ImageName[], references: readonly string[]): ImageName[] {
+  // A task's reference has a tag and a digest.
+  const used = new Set(references.map((reference) => imageKey(reference.split('@')[0] as string)));
+  const tags = names.filter(isTag);
+  const spare = tags.filter(({ name }) => !used.has(name));
+  return spare.length < tags.length ? spare : spare.slice(0, -1);
 }
 
 /** An image with several tags, or names in several repositories, cannot be removed by ID. */
@@ -52,5 +69,3 @@ const isId = (reference: string): boolean =>
   isDigest(reference) || /^[0-9a-f]{64}$/.test(reference);
 
 export const isTag = ({ name }: ImageName): boolean => !name.includes('@');
-
-const repositoryOf = ({ name }: ImageName): string => name.replace(/[:@][^/]*$/, '');

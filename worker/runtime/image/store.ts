@@ -241,7 +241,15 @@ export class ImageStore {
       throw error;
     }
     const found = (await this.get(name)) ?? (await this.#byDigest(name));
-    return found && this.load(found.target);
+    return found ? this.load(found.target) : this.#byRepositoryAndId(name);
+  }
+
+  /** `NAME@ID`, if the image has a name in that repository. Clients take an ID for a digest. */
+  async #byRepositoryAndId(name: string): Promise<StoredImage | undefined> {
+    const [repository, id] = name.split('@');
+    if (!id || !(await this.get(id))) return undefined;
+    const image = (await this.list()).find((one) => one.id === id);
+    return image?.names.some((one) => repositoryOf(one) === repository) ? image : undefined;
   }
 
   /** A tag that was pulled answers to its digest as well. */
@@ -254,6 +262,9 @@ export class ImageStore {
     return records.map(nameOf).find((record) => record.name.startsWith(`${repository}:`));
   }
 }
+
+export const repositoryOf = ({ name }: Pick<ImageName, 'name'>): string =>
+  name.replace(/[:@][^/]*$/, '');
 
 /** The message that makes the Docker CLI pull the image and try again. */
 function noSuchImage(text: string): SwarmError {

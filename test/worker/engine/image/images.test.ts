@@ -365,6 +365,21 @@ describe('images', { skip: skipReason }, () => {
     await engine.remove(id, { force: false, volumes: false });
   });
 
+  it('finds NAME@ID, and prunes the spare tags of an image that a container uses', async () => {
+    const { images } = lab.engine;
+    const { id } = await images.inspect('busybox');
+    const container = await lab.engine.create({ Image: `busybox@${id}` }, {});
+    await assert.rejects(images.inspect(`spare@${id}`), /No such image/);
+    for (const name of ['spare', 'zz']) await images.tag('busybox', name, 'v1');
+    assert.deepEqual(await images.remove(`spare@${id}`, { force: false, noprune: false }), [
+      { Untagged: 'spare:v1' },
+    ]);
+    const { deleted } = await images.prune({ dangling: false, selects: (one) => one.id === id });
+    assert.deepEqual(deleted, [{ Untagged: 'zz:v1' }]);
+    assert.deepEqual((await images.inspect(id)).repoTags, ['busybox:latest']);
+    await lab.engine.remove(container.id, { force: false, volumes: false });
+  });
+
   it('prunes images that have lost their names', async () => {
     const { engine } = lab;
     // Earlier tests leave images that have only a digest.
