@@ -220,6 +220,21 @@ export function nodeCaService({
   };
 }
 
+/** Tells a member which role a join token is for, and its own role and availability. */
+export function checkJoinHandler(store: Pick<Store, 'view'>): NodeCAServer['checkJoin'] {
+  return unaryHandler(async (call) =>
+    store.view((tx) => {
+      const { spec } = memberIn(tx, callerOf(call).nodeId);
+      const [cluster] = tx.all('cluster');
+      return {
+        tokenRole: cluster && findRoleOfToken(cluster, call.request.token),
+        role: spec?.desiredRole ?? NodeRole.WORKER,
+        availability: spec?.availability ?? NodeSpec_Availability.ACTIVE,
+      };
+    }),
+  );
+}
+
 function clusterIn(tx: ReadTx, clusterId: string): Cluster {
   const cluster = tx.get('cluster', clusterId);
   if (!cluster) throw new SwarmError('SWM_UNAVAILABLE', 'the cluster is still being set up');
@@ -239,10 +254,16 @@ function memberIn(tx: ReadTx, nodeId: string): Node {
 }
 
 function roleOfToken(cluster: Cluster, token: string): NodeRole {
+  const role = findRoleOfToken(cluster, token);
+  if (role === undefined) throw tokenNeeded();
+  return role;
+}
+
+function findRoleOfToken(cluster: Cluster, token: string): NodeRole | undefined {
   const { worker = '', manager = '' } = cluster.rootCa?.joinTokens ?? {};
   const forWorker = constantTimeEqual(token, worker);
   const forManager = constantTimeEqual(token, manager);
-  if (token === '' || !(forWorker || forManager)) throw tokenNeeded();
+  if (token === '' || !(forWorker || forManager)) return undefined;
   return forManager ? NodeRole.MANAGER : NodeRole.WORKER;
 }
 

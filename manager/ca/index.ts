@@ -1,6 +1,6 @@
 export { AnonymousRateLimit } from './anonymous-rate-limit.ts';
 export { authorizationInterceptor } from './authorization.ts';
-export { CertificateAuthority, caService, nodeCaService } from './ca-service.ts';
+export { CertificateAuthority, caService, checkJoinHandler, nodeCaService } from './ca-service.ts';
 export { type Caller, callerOf, findCaller, forwardedBy, forwardingMetadata } from './caller.ts';
 export type { Validity } from './clock-skew.ts';
 export { trustBundleOf, wantedIssuer } from './cluster-root.ts';

@@ -39,6 +39,7 @@ export const METHOD_RULES: Readonly<Record<string, MethodRule>> = {
   // Always refused. Only a joining node knows the id of its record before it registers.
   '/swarm.NodeCA/NodeCertificateStatus': { who: 'anyone', about: 'itself', bytes: SMALL },
   '/swarm.NodeCA/Withdraw': { who: 'node', about: 'itself', bytes: SMALL },
+  '/swarm.NodeCA/CheckJoin': { who: 'node', about: 'itself', bytes: SMALL },
   '/swarm.Dispatcher/Session': { who: 'node', about: 'itself', bytes: 256 * KIB },
   '/swarm.Dispatcher/Heartbeat': { who: 'node', about: 'itself', bytes: 32 * KIB },
   '/swarm.Dispatcher/UpdateTaskStatus': { who: 'node', about: 'its own tasks', bytes: 4 * MIB },

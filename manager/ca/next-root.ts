@@ -35,9 +35,7 @@ export async function nextRootCa(
   if (!rootCa || !config) return undefined;
   const next = { ...cluster, spec };
   const lastForcedRotation = config.forceRotate || rootCa.lastForcedRotation;
-  if (config.signingCaKey.length > 0 && config.signingCaCert.length === 0) {
-    throw invalid('if a signing CA key is provided, the signing CA cert must also be provided');
-  }
+  requireCertificateOfKey(config);
   if (config.signingCaCert.length === 0) {
     if (lastForcedRotation === rootCa.lastForcedRotation) {
       await requireSigner(components, cluster, next);
@@ -48,6 +46,12 @@ export async function nextRootCa(
   }
   const root = await checkedRoot(components, next, config);
   return { ...(await withRoot(components, next, root)), lastForcedRotation };
+}
+
+export function requireCertificateOfKey({ signingCaCert, signingCaKey }: CAConfig): void {
+  if (signingCaKey.length > 0 && signingCaCert.length === 0) {
+    throw invalid('if a signing CA key is provided, the signing CA cert must also be provided');
+  }
 }
 
 async function withRoot(
@@ -103,7 +107,8 @@ async function crossSigned(
   return ca.crossSign(csrPem, next.certificatePem);
 }
 
-async function checkedRoot(
+/** Throws like `nextRootCa`. */
+export async function checkedRoot(
   components: NextRootComponents,
   cluster: Cluster,
   { signingCaCert, signingCaKey }: CAConfig,

@@ -1,12 +1,16 @@
-import type { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
+import { type ChannelCredentials, Client, type ServerCredentials } from '@grpc/grpc-js';
 import type { Timer } from '../../common/async/clock.ts';
 import { Listeners } from '../../common/async/listeners.ts';
 import { Mutex } from '../../common/async/semaphore.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { newId } from '../../common/ids.ts';
 import { shuffled } from '../../common/random.ts';
+import { type CheckJoinResponse, NodeCAService } from '../../proto/gen/swarm/ca.ts';
+import type { CAConfig } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
+import { callAndClose } from '../rpc/unary.ts';
 import { isValidAt, type Validity, validityOf } from './clock-skew.ts';
 import {
   CredentialSource,
@@ -14,16 +18,20 @@ import {
   createServerCredentials,
 } from './credentials.ts';
 import { type EnrollmentRequest, enroll } from './enrollment.ts';
+import { firstCertificate } from './first-certificate.ts';
+import { httpsPost } from './https-post.ts';
 import { identityOfCertificate } from './identity.ts';
 import { type Issuer, issuerOfChain } from './issuer.ts';
 import { type LocalSigner, nextCertificate } from './next-certificate.ts';
 import { decryptKey, encryptKey, isEncryptedKey } from './private-key.ts';
 import { checkDelay, renewalTime, retryDelay, SKEW_HOLD_MS, urgentRetryDelay } from './renewal.ts';
-import { createRootCa, DEFAULT_CERTIFICATE_VALIDITY_MS, RootCa } from './root-ca.ts';
+import { RootCa } from './root-ca.ts';
 import { type NodeFiles, readNodeFiles, writeNodeFiles } from './state-files.ts';
+import { tryEach } from './try-each.ts';
 import type { CertificateIdentity, SecurityConfigApi } from './types.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
-import { createCertificateRequest } from './x509.ts';
+
+const CHECK_JOIN_TIMEOUT_MS = 3_000;
 
 export interface SecurityConfigComponents extends JoinComponents {
   /** The managers known now, `host:port`: whom to ask for a renewal. */
@@ -37,7 +45,7 @@ export interface SecurityConfigInit {
 }
 
 export interface BootstrapInit extends SecurityConfigInit {
-  readonly certificateValidityMs?: number;
+  readonly caConfig?: CAConfig | undefined;
 }
 
 /** What is on disk: the TLS key encrypted if there is a passphrase. */
@@ -108,21 +116,18 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
     return files && identityOfCertificate(files.certificatePem);
   }
 
-  /** A new cluster: a new root, and this node its first manager. */
+  /** A new cluster, with this node as its first manager. See `firstCertificate` for its root. */
   static async bootstrap(
     components: SecurityConfigComponents,
     init: BootstrapInit,
   ): Promise<SecurityConfig> {
     const { clock, random } = components;
-    const rootCa = await createRootCa(clock.now());
-    const { csrPem, privateKeyPem } = await createCertificateRequest();
-    const certificatePem = await rootCa.issue({
-      csrPem,
-      identity: { nodeId: newId(random), role: NodeRole.MANAGER, clusterId: newId(random) },
-      validityMs: init.certificateValidityMs ?? DEFAULT_CERTIFICATE_VALIDITY_MS,
-      now: clock.now(),
-    });
-    const files = { rootCaPem: rootCa.certificatePem, certificatePem, keyPem: privateKeyPem };
+    const identity = { nodeId: newId(random), role: NodeRole.MANAGER, clusterId: newId(random) };
+    const { rootCa, files } = await firstCertificate(
+      { clock, post: httpsPost },
+      identity,
+      init.caConfig,
+    );
     await writeNodeFiles(init.stateDir, files);
     return new SecurityConfig(components, { ...init, files, rootCa });
   }
@@ -267,6 +272,18 @@ export class SecurityConfig implements SecurityConfigApi, Startable {
    */
   async withdraw(): Promise<void> {
     await withdraw(this.#components, { files: this.#files, remotes: this.remotes() });
+  }
+
+  /** Asks the first of `remotes` that answers. Undefined if none does, or if its release is before 0.4.0. */
+  async checkJoin(
+    remotes: readonly string[],
+    token: string,
+  ): Promise<CheckJoinResponse | undefined> {
+    const options = { clock: this.#components.clock, timeoutMs: CHECK_JOIN_TIMEOUT_MS };
+    return tryEach(remotes, (remote) => {
+      const client = new Client(remote, this.clientCredentials(NodeRole.MANAGER), GRPC_OPTIONS);
+      return callAndClose(client, NodeCAService.checkJoin, { token }, options);
+    }).catch(() => undefined);
   }
 
   /** Trusts `pem`, which came over a connection verified by the roots so far. */

@@ -77,7 +77,7 @@ const INGRESS = { name: 'ingress' };
 function newCluster(setup: ClusterSetup): Cluster {
   const { bootstrap, random, securityConfig } = setup;
   const { rootCa } = securityConfig;
-  if (!bootstrap || !rootCa.keyPem) {
+  if (!bootstrap || !(rootCa.keyPem || bootstrap.spec.caConfig?.externalCas.length)) {
     throw new SwarmError(
       'SWM_INTERNAL',
       'the cluster of this manager was never fully initialized',
@@ -86,7 +86,7 @@ function newCluster(setup: ClusterSetup): Cluster {
       },
     );
   }
-  const { digest, certificatePem, keyPem } = rootCa;
+  const { digest, certificatePem, keyPem = '' } = rootCa;
   const { isFiltered = true, isEncrypted = false } = bootstrap.spec.dataPath ?? {};
   const dataPath = isFiltered || isEncrypted ? { isFiltered, isEncrypted } : undefined;
   return Cluster.fromPartial({
@@ -130,10 +130,11 @@ export function completeSpec(spec: ClusterSpec): ClusterSpec {
     },
     caConfig: {
       externalCas: [],
-      signingCaCert: Buffer.alloc(0),
-      signingCaKey: Buffer.alloc(0),
       forceRotate: 0,
       ...spec.caConfig,
+      // A root that the spec brings is stored as the cluster's root, and nowhere else.
+      signingCaCert: Buffer.alloc(0),
+      signingCaKey: Buffer.alloc(0),
       nodeCertExpiry: spec.caConfig?.nodeCertExpiry ?? msToDuration(2160 * HOUR_MS),
     },
   };

@@ -12,6 +12,7 @@ import {
   type Caller,
   callerOf,
   caService,
+  checkJoinHandler,
   nodeCaService,
   refuseIncompatibleNode,
   trustBundleOf,
@@ -100,6 +101,7 @@ export function addManagerServices(components: ManagerServicesComponents): void 
   const nodeCa = nodeCaService({ authority, forget: (nodeId) => forgetNode(components, nodeId) });
   server.add(NodeCAService, {
     ...leaderProxy(components, NodeCAService, nodeCa),
+    checkJoin: checkJoinHandler(store),
     // Not forwarded: a leader of release 333c462d does not have this method.
     nodeCertificateStatus: refuseIncompatibleNode({
       ...components,

@@ -1,4 +1,4 @@
-import { invalid, SwarmError } from '../../common/errors.ts';
+import { invalid } from '../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { parseCidr } from '../../common/net/cidr.ts';
@@ -24,18 +24,16 @@ export function checkInit(init: InitRequest): void {
   checkPools(init);
 }
 
-/** The root of a new swarm is made with it, and no other CA can sign for that one. */
+/** No external CA can sign for a root that the swarm generates. */
 function checkRoot({ caConfig }: ClusterSpec): void {
-  const { externalCas = [], signingCaCert, signingCaKey } = caConfig ?? {};
-  const hint = 'Initialize the swarm without it, then run "swarmctl ca --rotate --ca-cert FILE …".';
-  if (signingCaCert?.length || signingCaKey?.length) {
-    const message = 'a root CA cannot be supplied at init: a new swarm generates its own';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
-  }
-  const unnamed = externalCas.find(({ caCert }) => caCert.length === 0);
-  if (!unnamed) return;
-  const message = `the external CA at ${unnamed.url} has no cacert, and cannot sign for the root CA that a new swarm generates`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+  const { externalCas = [], signingCaCert } = caConfig ?? {};
+  const [first] = externalCas;
+  if (!first || signingCaCert?.length || externalCas.some(({ caCert }) => caCert.length > 0))
+    return;
+  throw invalid(
+    `the external CA at ${first.url} has no cacert, and cannot sign for the root CA that a new swarm generates`,
+    'Add cacert=FILE, with the root certificate that it signs for.',
+  );
 }
 
 function checkPools({ defaultAddrPool, subnetSize }: InitRequest): void {

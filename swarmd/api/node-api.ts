@@ -48,7 +48,8 @@ export interface JoinRequest {
   readonly dataPathAddr: string;
   readonly remoteAddrs: readonly string[];
   readonly joinToken: string;
-  readonly availability: NodeSpec_Availability;
+  /** Undefined is `active` for a new node, and keeps that of a member. */
+  readonly availability: NodeSpec_Availability | undefined;
 }
 
 /** POST /swarm/recover. */
@@ -135,6 +136,7 @@ export interface SwarmNodeApi {
   /**
    * Gives a member new addresses, its own or its managers', and keeps its identity. Resolves with false
    * if the token is of another swarm, or if the node is connected and the request changes nothing.
+   * Throws SWM_UNAVAILABLE if it asks for another role or availability.
    */
   repoint(request: JoinRequest): Promise<boolean>;
   /** Leaves and removes all state of the swarm. The API has asked for `force` where it is needed. */

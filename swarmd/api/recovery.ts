@@ -1,9 +1,11 @@
 import type { RecoveryPlan, RecoveryProgress } from '../../common/docker/api-recovery.ts';
 import type { BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
+import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import type { JoinRequest } from './node-api.ts';
 
 export interface RecoveryRequest
-  extends Pick<JoinRequest, 'listenAddr' | 'advertiseAddr' | 'dataPathAddr' | 'availability'> {
+  extends Pick<JoinRequest, 'listenAddr' | 'advertiseAddr' | 'dataPathAddr'> {
+  readonly availability: NodeSpec_Availability;
   readonly target: BackupTargetSpec;
   /** Prefixes of IDs; empty for the only cluster, and for its latest backup. */
   readonly clusterId: string;

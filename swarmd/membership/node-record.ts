@@ -5,6 +5,7 @@ import type { Logger } from '../../common/logger.ts';
 import {
   type AddressRequest,
   DEFAULT_DATA_PATH_PORT,
+  hostOf,
   joinHostPort,
   resolveAddresses,
   splitHostPort,
@@ -12,6 +13,9 @@ import {
 import { listInterfaces } from '../machine/interfaces.ts';
 import { type NodeRecord, writeNodeRecord } from './node-files.ts';
 import { followInterface, movedFrom } from './relocation.ts';
+
+/** What clients send without `--listen-addr`. */
+export const DEFAULT_LISTEN_ADDR = '0.0.0.0:2377';
 
 /**
  * The record of a node that is to have these addresses. One that joins managers by IPv6 is of that family
@@ -48,17 +52,18 @@ export async function relocated(
 }
 
 /** For `--force-new-cluster` and `join` on a member: fields that the request omits keep their stored values. */
-export function amendedRecord(
-  stored: NodeRecord,
-  request: AddressRequest & { readonly dataPathPort: number },
-): NodeRecord {
+export function amendedRecord(stored: NodeRecord, request: AddressRequest): NodeRecord {
   const { advertiseAddr, listenAddr, dataPathAddr, dataPathPort } = stored;
+  // A new advertised address may need the default, since the stored listen address may be the old one.
+  const isMoving = ![advertiseAddr, hostOf(advertiseAddr), ''].includes(request.advertiseAddr);
+  const isDefault = request.listenAddr === DEFAULT_LISTEN_ADDR && !isMoving;
   const kept = {
     advertiseAddr: request.advertiseAddr || advertiseAddr,
-    listenAddr: request.listenAddr || listenAddr,
-    dataPathAddr: request.dataPathAddr || (request.advertiseAddr ? '' : dataPathAddr),
+    listenAddr: (!isDefault && request.listenAddr) || listenAddr,
+    dataPathAddr:
+      request.dataPathAddr || (dataPathAddr === hostOf(advertiseAddr) ? '' : dataPathAddr),
   };
-  const record = nodeRecord(kept, request.dataPathPort || dataPathPort, []);
+  const record = nodeRecord(kept, dataPathPort, []);
   requireSameAddressFamily(stored, record);
   return movedFrom(stored, record);
 }

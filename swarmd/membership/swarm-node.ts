@@ -1,5 +1,4 @@
 import { unlessAborted } from '../../common/async/abort.ts';
-import { durationMs } from '../../common/docker/duration.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import {
   type ManagerApi,
@@ -9,6 +8,7 @@ import {
   unlockKeyNeeded,
 } from '../../manager/index.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
+import { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import { type AgentApi, type EngineApi, sweepContainers } from '../../worker/index.ts';
 import type {
@@ -20,7 +20,7 @@ import type {
   SystemInfo,
 } from '../api/node-api.ts';
 import { extendSession } from './addresses/extend-session.ts';
-import { connectTo, isTokenOf, repointedRecord } from './addresses/repoint.ts';
+import { connectTo, isTokenOf, refuseOtherSpec, repointedRecord } from './addresses/repoint.ts';
 import { Changes } from './changes.ts';
 import type { Membership, MembershipComponents } from './membership.ts';
 import { MembershipFactory } from './membership-factory.ts';
@@ -190,14 +190,10 @@ export class SwarmNode implements SwarmNodeApi {
       }
       const record = nodeRecord(request, request.dataPathPort, []);
       const { stateDir } = this.#init;
-      const validity = request.spec.caConfig?.nodeCertExpiry;
       await removeMembership(stateDir);
       const securityConfig = await SecurityConfig.bootstrap(
         this.#factory.securityComponents(record),
-        {
-          stateDir: swarmDir(stateDir),
-          ...(validity ? { certificateValidityMs: durationMs(validity, 0) } : {}),
-        },
+        { stateDir: swarmDir(stateDir), caConfig: request.spec.caConfig },
       );
       const membership = this.#factory.create(record, securityConfig, {
         type: 'bootstrap',
@@ -226,7 +222,7 @@ export class SwarmNode implements SwarmNodeApi {
           stateDir: swarmDir(stateDir),
           remotes: record.managers,
           token: request.joinToken,
-          availability: request.availability,
+          availability: request.availability ?? NodeSpec_Availability.ACTIVE,
           signal,
         });
         const mode: ManagerMode = { type: 'join', remotes: record.managers };
@@ -258,13 +254,16 @@ export class SwarmNode implements SwarmNodeApi {
     const needsRestart = status.phase !== 'active' || !hasSameAddresses(record, old.record);
     const isKnown = remotes.every((addr) => record.managers.includes(addr));
     if (!needsRestart && isKnown && old.agent?.isConnected) return false;
+    const check = { remotes, isNeeded: needsRestart || !old.agent?.isConnected };
     await this.#changes.run(async (signal) => {
+      const isChecked = await refuseOtherSpec(old, request, check);
       if (needsRestart) {
         await this.#restart(record);
         if (status.phase === 'pending') await this.#attempted(signal);
       } else old.agent?.reconnect();
       if (!status.membership) throw status.damage ?? unlockKeyNeeded();
       await connectTo(this.#components.clock, status.membership, remotes, signal);
+      if (!isChecked) await refuseOtherSpec(status.membership, request, check);
     });
     return true;
   }

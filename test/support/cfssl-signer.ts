@@ -48,7 +48,7 @@ export class CfsslSigner {
     return signer;
   }
 
-  /** Its own certificate is signed by `root`; those of its clients must be of `clientRootsPem`. */
+  /** Its own certificate is signed by `root`; those of its clients must be of `clientRootsPem`, if any. */
   static async listen(
     root: RootCa,
     { clientRootsPem, host, port }: { clientRootsPem: string; host: string; port: number },
@@ -63,11 +63,11 @@ export class CfsslSigner {
       key: privateKeyPem,
       ca: clientRootsPem,
       requestCert: true,
-      rejectUnauthorized: true,
+      rejectUnauthorized: clientRootsPem !== '',
     };
     const server = createServer(options, async (request, response) => {
       const { socket } = request;
-      signer.clients.push(String((socket as TLSSocket).getPeerCertificate().subject.CN));
+      signer.clients.push(String((socket as TLSSocket).getPeerCertificate().subject?.CN));
       const { status = 200, body } = await signer.#answer(await text(request));
       response.writeHead(status, { 'content-type': 'application/json' });
       response.end(typeof body === 'string' ? body : JSON.stringify(body));

@@ -93,7 +93,7 @@ testCases('the swarm', [
         DataPathPort: 0,
         ForceNewCluster: false,
         AutoLockManagers: false,
-        Availability: 'active',
+        Availability: '',
         DefaultAddrPool: [],
         SubnetSize: 24,
         Spec: {
@@ -154,7 +154,7 @@ testCases('the swarm', [
         DataPathAddr: '',
         RemoteAddrs: ['10.0.0.2:2377'],
         JoinToken: 'T',
-        Availability: 'active',
+        Availability: '',
       },
     },
     stdout: 'This node joined a swarm as a manager.\n',

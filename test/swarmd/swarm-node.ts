@@ -61,7 +61,7 @@ export function startable(
 /** Resolves with the address of its manager; one that is made the only manager keeps its own. */
 export async function beginSwarm(
   node: SwarmNode,
-  { autolock = false, forceNewCluster = false, dataPathPort = 0 } = {},
+  { autolock = false, forceNewCluster = false, dataPathPort = 0, caConfig = {} } = {},
 ): Promise<string> {
   const addr = forceNewCluster ? '' : await freeAddr();
   await node.init({
@@ -70,7 +70,11 @@ export async function beginSwarm(
     dataPathAddr: '',
     dataPathPort,
     forceNewCluster,
-    spec: { ...defaultClusterSpec, encryptionConfig: { autoLockManagers: autolock } },
+    spec: {
+      ...defaultClusterSpec,
+      caConfig: { ...defaultClusterSpec.caConfig!, ...caConfig },
+      encryptionConfig: { autoLockManagers: autolock },
+    },
     availability: NodeSpec_Availability.ACTIVE,
     defaultAddrPool: [],
     subnetSize: 0,

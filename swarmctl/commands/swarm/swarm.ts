@@ -65,8 +65,9 @@ function addInit(parent: Command, context: Context): void {
       DataPathAddr: flags.dataPathAddr ?? '',
       DataPathPort: flags.dataPathPort,
       ForceNewCluster: flags.forceNewCluster ?? false,
-      AutoLockManagers: flags.autolock ?? false,
-      Availability: flags.availability,
+      // Beside this `false`, the one in the spec counts as unset.
+      AutoLockManagers: flags.autolock === false ? undefined : (flags.autolock ?? false),
+      Availability: givenAvailability(command),
       DefaultAddrPool: flags.defaultAddrPool,
       SubnetSize: flags.defaultAddrPoolMaskLength,
       Spec: specOf(await withFiles(flags), emptySpec()),
@@ -96,7 +97,7 @@ function addJoin(parent: Command, context: Context): void {
         DataPathAddr: flags.dataPathAddr ?? '',
         RemoteAddrs: [remote],
         JoinToken: flags.token,
-        Availability: flags.availability,
+        Availability: givenAvailability(command),
       };
       await context.api.post('/swarm/join', { body });
       const info = await context.api.get<Info>('/info');
@@ -150,6 +151,13 @@ export function addAddressOptions(command: Command): Command {
       parseAvailability,
       'active',
     );
+}
+
+/** Not the default, which would change or contradict the availability of a member. */
+function givenAvailability(command: Command): string {
+  return command.getOptionValueSource('availability') === 'default'
+    ? ''
+    : command.getOptionValue('availability');
 }
 
 export async function printJoinCommand(context: Context, role: Role): Promise<void> {

@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify';
 import type { RemovalPreview } from '../../../common/docker/api-maintenance.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { conflict, invalid, SwarmError } from '../../../common/errors.ts';
@@ -11,6 +12,7 @@ import type { RouteGroup } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { clusterSpecFromApi, defaultClusterSpec, swarmToApi } from '../convert/cluster.ts';
 import { availabilities } from '../convert/node.ts';
+import { forceNewCluster } from '../force-new-cluster.ts';
 import { alreadyInSwarm, noSwarm, requireManager } from '../guards.ts';
 import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
@@ -29,14 +31,19 @@ export const swarmRoutes: RouteGroup = (app, components) => {
     const json = await readJson(request);
     warnOfIgnoredFields(reply, 'POST /swarm/init', json);
     const init = initFromApi(json);
-    if (!init.forceNewCluster && node.state().localNodeState !== 'inactive') throw alreadyInSwarm();
-    checkInit(init);
+    const isMember = node.state().localNodeState !== 'inactive';
+    if (isMember && !init.forceNewCluster) throw alreadyInSwarm();
+    if (!isMember) checkInit(init);
+    const availability = givenAvailability(request, json);
+    const nodeId = await (isMember
+      ? forceNewCluster(components, request, { init, json, availability })
+      : node.init(init));
     // The body is a JSON string, which fastify would send without its quotes.
-    return JSON.stringify(await node.init(init));
+    return JSON.stringify(nodeId);
   });
 
   app.post('/swarm/join', async (request, reply) => {
-    const join = joinFromApi(await readJson(request));
+    const join = joinFromApi(request, await readJson(request));
     if (node.state().localNodeState !== 'inactive') {
       if (await node.repoint(join)) return reply.send();
       throw alreadyInSwarm();
@@ -141,15 +148,25 @@ function initFromApi(json: JsonReader): InitRequest {
   };
 }
 
-function joinFromApi(json: JsonReader): JoinRequest {
+function joinFromApi(request: FastifyRequest, json: JsonReader): JoinRequest {
   return {
     listenAddr: json.string('ListenAddr').trim(),
     advertiseAddr: json.string('AdvertiseAddr').trim(),
     dataPathAddr: json.string('DataPathAddr').trim(),
     remoteAddrs: json.strings('RemoteAddrs').map((address) => address.trim()),
     joinToken: unwrapped(json.string('JoinToken')),
-    availability: availabilities.fromField(json, 'Availability', Availability.ACTIVE),
+    availability: givenAvailability(request, json),
   };
+}
+
+/** swarmctl before 0.4.0, which has no User-Agent, sends `active` also when the user said nothing. */
+function givenAvailability(
+  { headers }: FastifyRequest,
+  json: JsonReader,
+): Availability | undefined {
+  const availability = availabilities.fromField(json, 'Availability', Availability.ACTIVE);
+  const isDefault = availability === Availability.ACTIVE && headers['user-agent'] === undefined;
+  return isDefault || json.string('Availability') === '' ? undefined : availability;
 }
 
 /** Pasting adds spaces, line breaks and zero-width characters, none of which a token or key contains. */

@@ -2,17 +2,16 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { parseJoinToken } from '../../../manager/index.ts';
+import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
+import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { JoinRequest } from '../../api/node-api.ts';
-import { hostOf } from '../../machine/addresses.ts';
 import type { Membership } from '../membership.ts';
 import type { NodeRecord } from '../node-files.ts';
-import { amendedRecord } from '../node-record.ts';
+import { amendedRecord, DEFAULT_LISTEN_ADDR } from '../node-record.ts';
 
 /** Covers the leader's wait for heartbeats from the node's former address. */
 const CONNECT_TIMEOUT_MS = 25_000;
 const RETRY_MS = 500;
-/** What clients send without `--listen-addr`. */
-const DEFAULT_LISTEN_ADDR = '0.0.0.0:2377';
 
 /** The token only names the swarm: the node's certificate authenticates it. */
 export function isTokenOf({ securityConfig }: Membership, token: string): boolean {
@@ -27,10 +26,36 @@ export function isTokenOf({ securityConfig }: Membership, token: string): boolea
 export function repointedRecord(stored: NodeRecord, request: JoinRequest): NodeRecord {
   const listenAddr = request.listenAddr === DEFAULT_LISTEN_ADDR ? '' : request.listenAddr;
   if (!listenAddr && !request.advertiseAddr && !request.dataPathAddr) return stored;
-  const isSeparate = stored.dataPathAddr !== hostOf(stored.advertiseAddr);
-  const dataPathAddr = request.dataPathAddr || (isSeparate ? stored.dataPathAddr : '');
-  const amended = amendedRecord(stored, { ...request, listenAddr, dataPathAddr, dataPathPort: 0 });
-  return { ...amended, managers: stored.managers };
+  return { ...amendedRecord(stored, { ...request, listenAddr }), managers: stored.managers };
+}
+
+/**
+ * Throws if the request asks for another role or availability than the node has: only managers change those.
+ * A manager that needs repointing may use the worker token. Returns false if no manager could be asked.
+ */
+export async function refuseOtherSpec(
+  { nodeId, securityConfig }: Membership,
+  request: JoinRequest,
+  { remotes, isNeeded }: { readonly remotes: readonly string[]; readonly isNeeded: boolean },
+): Promise<boolean> {
+  const answer = await securityConfig.checkJoin(remotes, request.joinToken);
+  if (!answer) return false;
+  const { role, tokenRole = role, availability } = answer;
+  const refuse = (state: string, command: string): never => {
+    throw new SwarmError('SWM_UNAVAILABLE', `This node is already part of a swarm, ${state}.`, {
+      hint: `To change that, run "swarmctl node ${command} ${nodeId}" on a manager.`,
+    });
+  };
+  if (role === NodeRole.WORKER && tokenRole !== role) refuse('as a worker', 'promote');
+  if (role === NodeRole.MANAGER && tokenRole !== role && !isNeeded)
+    refuse('as a manager', 'demote');
+  if (request.availability !== undefined && request.availability !== availability) {
+    const [has, wanted] = [availability, request.availability].map((one) =>
+      Availability[one].toLowerCase(),
+    );
+    refuse(`with the availability ${has}`, `update --availability ${wanted}`);
+  }
+  return true;
 }
 
 /** Resolves once the node has a session. A manager need only reach another: the quorum may come later. */

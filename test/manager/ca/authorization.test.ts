@@ -51,6 +51,7 @@ NodeCA/IssueNodeCertificate            yes      yes    yes     yes     yes      
 NodeCA/RenewExpiredCertificate         yes      yes    yes     yes     yes      no      no      yes
 NodeCA/NodeCertificateStatus           yes      yes    yes     yes     yes      no      no      yes
 NodeCA/Withdraw                        no       yes    yes     yes     yes      no      no      no
+NodeCA/CheckJoin                       no       yes    yes     yes     yes      no      no      no
 Dispatcher/Session                     no       yes    yes     yes     yes      no      no      no
 Dispatcher/Heartbeat                   no       yes    yes     yes     yes      no      no      no
 Dispatcher/UpdateTaskStatus            no       yes    yes     yes     yes      no      no      no

@@ -346,3 +346,11 @@ export async function addNode(
   });
   await store.update((tx) => tx.create('node', node));
 }
+
+/** Sets the feature level of the bench's manager. */
+export async function setLevel({ control }: ApiBench, featureLevel: number): Promise<void> {
+  await control.store.update((tx) => {
+    const node = tx.get('node', NODE_ID)!;
+    tx.update('node', { ...node, description: { ...node.description!, featureLevel } });
+  });
+}

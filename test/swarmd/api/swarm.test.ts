@@ -84,7 +84,6 @@ test('init refuses what can never be right', async () => {
     await caConfig({ ExternalCAs: [{ Protocol: 'cfssl', URL: 'http://ca.example/sign' }] }),
     /invalid URL of an external CA/,
   );
-  assert.match(await caConfig({ SigningCACert: 'x' }), /a root CA cannot be supplied at init/);
 });
 
 const ALREADY =
@@ -116,7 +115,7 @@ test('join passes its request on, and needs an address', async () => {
     dataPathAddr: '',
     remoteAddrs: ['a:1'],
     joinToken: 't',
-    availability: Availability.ACTIVE,
+    availability: undefined,
   });
   const nowhere = await call('POST', '/swarm/join', { JoinToken: 't' });
   assert.equal(nowhere.json.message, 'at least 1 RemoteAddr is required to join');
