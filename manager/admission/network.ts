@@ -67,8 +67,6 @@ export function validateNetwork(spec: NetworkSpec): void {
       'Omit --internal.',
     );
   }
-  if (spec.configFrom)
-    throw invalid('a swarm network cannot take its configuration from another network');
 }
 
 function validateIpv6Alone({ driverConfig, ingress, ipv6Enabled }: NetworkSpec): void {

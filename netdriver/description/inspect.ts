@@ -54,11 +54,19 @@ function containersOn(
   return result;
 }
 
+/** How a view lists an overlay's load balancer among its containers. */
+export function loadBalancerNames(network: Pick<NetworkConfig, 'ingress' | 'name'>): {
+  readonly key: string;
+  readonly name: string;
+} {
+  const key = network.ingress ? INGRESS_SANDBOX_KEY : `lb-${network.name}`;
+  return { key, name: balancerName(network) };
+}
+
 function balancerView({ network, balancer }: Overlay): Record<string, ContainerView> {
   if (!balancer) return {};
   const { id, mac, address } = balancer.endpoint;
-  const key = network.ingress ? INGRESS_SANDBOX_KEY : `lb-${network.name}`;
-  const name = balancerName(network);
+  const { key, name } = loadBalancerNames(network);
   const addresses = addressesIn(network, { address });
   return { [key]: { name, endpointId: id, macAddress: mac, ...addresses } };
 }

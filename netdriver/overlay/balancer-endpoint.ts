@@ -23,7 +23,7 @@ export function balancerNetnsOf(network: NetworkConfig): Netns {
 }
 
 /** What others on the network see of it. */
-export function balancerName({ ingress, name }: NetworkConfig): string {
+export function balancerName({ ingress, name }: Pick<NetworkConfig, 'ingress' | 'name'>): string {
   return ingress ? INGRESS_ENDPOINT : balancerEndpoint(name);
 }
 

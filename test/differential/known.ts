@@ -112,7 +112,7 @@ export const reasons: Readonly<Record<string, Reason>> = {
   },
   specAsSent: {
     where: '`GET /services/{id}`',
-    reason: 'Mount options are returned as sent, and negative limits as unset.',
+    reason: '`Consistency` is returned, and empty `BindOptions` have their propagation.',
   },
   bridgeName: {
     where: '`GET /networks`, `GET /networks/{id}`',

@@ -39,7 +39,11 @@ export function presentNetworkToApi(network: NetworkConfig) {
 }
 
 /** What a node that has the network adds to its description. */
-export function networkViewToApi(view: NetworkView, verbose: boolean) {
+export function networkViewToApi(
+  view: NetworkView,
+  verbose: boolean,
+  ipam?: { Options?: unknown },
+) {
   const containers = Object.entries(view.containers).map(([id, container]) => [
     id,
     {
@@ -54,7 +58,12 @@ export function networkViewToApi(view: NetworkView, verbose: boolean) {
   return {
     Containers: Object.fromEntries(containers) as Record<string, object>,
     // Of a bridge of the swarm each node has its own.
-    ...optional('IPAM', view.config.driver === 'bridge' ? ipamToApi(view.config) : undefined),
+    ...optional(
+      'IPAM',
+      view.config.driver === 'bridge'
+        ? { ...ipamToApi(view.config), Options: ipam?.Options ?? null }
+        : undefined,
+    ),
     ...optional('Peers', view.config.driver === 'overlay' ? peers : undefined),
     ...optional('Services', verbose ? servicesToApi(view.services) : undefined),
   };

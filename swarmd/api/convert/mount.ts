@@ -80,9 +80,8 @@ function isUntypedVolume(json: JsonReader): boolean {
 }
 
 function bindToApi(bind: BindOptions): Api.Mount['BindOptions'] {
-  const usual = bind.propagation === Propagation.RPRIVATE;
   return {
-    ...optional('Propagation', usual ? undefined : propagations.toWord(bind.propagation)),
+    Propagation: propagations.toWord(bind.propagation),
     ...onlyTrue('NonRecursive', bind.nonrecursive),
     ...onlyTrue('CreateMountpoint', bind.createmountpoint),
     ...onlyTrue('ReadOnlyNonRecursive', bind.readonlynonrecursive),

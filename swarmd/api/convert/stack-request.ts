@@ -151,6 +151,9 @@ function pullOptionsOf(registryAuth: string | undefined): PullOptions | undefine
 
 function networkFromApi(json: JsonReader): NetworkSpec {
   const spec = networkSpecFromApi(json);
+  if (spec.configFrom) {
+    throw invalid(`network ${json.string('Name')}: a stack's network cannot have ConfigFrom`);
+  }
   const ipamDriver = spec.ipam?.driver?.name || 'default';
   if (ipamDriver !== 'default') {
     throw invalid(`network ${json.string('Name')}: IPAM driver "${ipamDriver}" is not supported`);

@@ -66,7 +66,7 @@ function containerFromApi(json: JsonReader) {
   const resources = json.object('Resources');
   const pids = resources?.object('Limits')?.integer('Pids') ?? 0;
   return {
-    container: container && containerSpecFromApi(container, Math.max(pids, 0)),
+    container: container && containerSpecFromApi(container, pids < 0 ? -1 : pids),
     resources: resources && unlessEmpty(ResourceRequirements, resourcesFromApi(resources)),
     logDriver: driverFromApi(json.object('LogDriver')),
   };

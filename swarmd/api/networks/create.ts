@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
 import { conflict, forbidden, invalid } from '../../../common/errors.ts';
-import { routeConflicts } from '../../../manager/index.ts';
+import { routeConflicts, supportsLevel } from '../../../manager/index.ts';
 import {
   configured,
   type LocalNetwork,
@@ -25,6 +25,7 @@ import { listNetworks } from './directory.ts';
 type LocalNetworkSpec = Parameters<NetDriverApi['createLocalNetwork']>[0];
 
 const SCOPES = ['', 'local', 'swarm'];
+const CONFIG_FROM_LEVEL = 4;
 
 /** POST /networks/create: decides whose network it is, and has it made. Resolves with its id. */
 export async function createNetwork(
@@ -101,6 +102,10 @@ async function createInSwarm({ node }: ApiComponents, request: FastifyRequest, j
     warnings.push('--ipv6 is ignored: swarm-scoped bridges carry IPv4 only');
   }
   const manager = requireManager(node);
+  // An older leader refuses the name. The settings have been copied, so it is only shown.
+  if (spec.configFrom && !manager.readLocal((tx) => supportsLevel(tx, CONFIG_FROM_LEVEL))) {
+    spec = { ...spec, configFrom: undefined };
+  }
   const { network } = await fromManager(controlFor(manager, request).createNetwork({ spec }));
   const conflicts = manager.readLocal((tx) => routeConflicts(tx, [network]));
   return { id: network.id, warnings: [...warnings, ...conflicts] };
@@ -108,7 +113,8 @@ async function createInSwarm({ node }: ApiComponents, request: FastifyRequest, j
 
 /** With those of the network that `ConfigFrom` names: managers do not know it, since it is this node's own. */
 function withSettings(json: JsonReader, local: readonly LocalNetwork[]): NetworkSpec {
-  const { configFrom, ...spec } = networkSpecFromApi(json);
+  const spec = networkSpecFromApi(json);
+  const { configFrom } = spec;
   if (!configFrom) return spec;
   const source = local.find(({ name }) => name === configFrom.network);
   const wanted = localSpec(json, 'null');
@@ -124,7 +130,7 @@ function withSettings(json: JsonReader, local: readonly LocalNetwork[]): Network
     driverConfig: { name: json.string('Driver'), options },
     ipv4Disabled,
     ipv6Enabled: ipv6,
-    ipam: { driver: undefined, configs },
+    ipam: { driver: spec.ipam?.driver, configs },
   };
 }
 

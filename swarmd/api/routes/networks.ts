@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import { isSwarmError } from '../../../common/errors.ts';
 import type { RouteGroup } from '../components.ts';
 import { endpointSettingsFromApi } from '../convert/container-create.ts';
 import { networkViewToApi } from '../convert/local-network.ts';
@@ -6,6 +7,7 @@ import { Filters } from '../http/filters.ts';
 import { readJson } from '../http/json-body.ts';
 import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
+import { setWarnings } from '../http/warnings.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
 import { createNetwork } from '../networks/create.ts';
 import {
@@ -15,6 +17,7 @@ import {
   listNetworks,
 } from '../networks/directory.ts';
 import { enlargeNetwork } from '../networks/enlarge.ts';
+import { DisconnectedLoadBalancers } from '../networks/load-balancers.ts';
 import { PRUNE_FILTERS, pruneNetworks } from '../networks/prune.ts';
 import { removeNetwork } from '../networks/remove.ts';
 import { networkStatus } from '../networks/usage.ts';
@@ -25,6 +28,7 @@ const WORDS = { type: ['builtin', 'custom'] };
 
 export const networkRoutes: RouteGroup = (app, components) => {
   const { node } = components;
+  const loadBalancers = new DisconnectedLoadBalancers((id) => node.netdriver.inspect(id));
 
   app.get('/networks', async (request) => {
     const filters = new Filters(request, NETWORK_FILTERS, WORDS);
@@ -32,7 +36,7 @@ export const networkRoutes: RouteGroup = (app, components) => {
     return filters.select(networks, (network) => matches(filters, network)).map(({ json }) => json);
   });
 
-  app.get<ById>('/networks/:id', async (request) => inspect(node, request));
+  app.get<ById>('/networks/:id', async (request) => inspect(node, loadBalancers, request));
 
   app.post('/networks/create', async (request, reply) => {
     const { id, warning } = await createNetwork(components, request, await readJson(request));
@@ -51,8 +55,18 @@ export const networkRoutes: RouteGroup = (app, components) => {
   app.post<ById>('/networks/:id/disconnect', async (request, reply) => {
     const body = await readJson(request);
     warnOfIgnoredFields(reply, 'POST /networks/{id}/disconnect', body);
-    const { id, name } = await identify(node, request.params.id);
-    await node.engine.disconnectNetwork(id, body.string('Container'), name);
+    const network = await identify(node, request.params.id);
+    const container = body.string('Container');
+    try {
+      await node.engine.disconnectNetwork(network.id, container, network.name);
+    } catch (error) {
+      const isForced = isSwarmError(error, 'SWM_NOT_FOUND') && body.boolean('Force');
+      if (!isForced || network.name === undefined || !loadBalancers.disconnect(network, container))
+        throw error;
+      setWarnings(reply, [
+        `${container} is a load balancer: it serves as long as the network is used`,
+      ]);
+    }
     return reply.send();
   });
 
@@ -76,7 +90,11 @@ export const networkRoutes: RouteGroup = (app, components) => {
   });
 };
 
-async function inspect(node: SwarmNodeApi, request: FastifyRequest<ById>) {
+async function inspect(
+  node: SwarmNodeApi,
+  loadBalancers: DisconnectedLoadBalancers,
+  request: FastifyRequest<ById>,
+) {
   const query = new Query(request);
   const scope = query.string('scope');
   // With the scope `swarm` the CLI asks for the network that a service is to have.
@@ -85,11 +103,11 @@ async function inspect(node: SwarmNodeApi, request: FastifyRequest<ById>) {
   );
   const network = findNetwork(inScope, request.params.id);
   const verbose = query.flag('verbose');
-  const view = node.netdriver.inspect(network.id);
+  const view = loadBalancers.view(network);
   const status = node.manager?.readLocal((tx) => networkStatus(tx, network.id, verbose));
   return {
     ...network.json,
-    ...(view ? networkViewToApi(view, verbose) : {}),
+    ...(view ? networkViewToApi(view, verbose, network.json['IPAM'] as object) : {}),
     ...(status ? { Status: status } : {}),
   };
 }
@@ -98,7 +116,10 @@ async function inspect(node: SwarmNodeApi, request: FastifyRequest<ById>) {
  * The ID and name, if this node knows them. A worker may be asked for a network of the swarm that it has
  * never seen, and leaves the name to the managers.
  */
-async function identify(node: SwarmNodeApi, ref: string): Promise<{ id: string; name?: string }> {
+async function identify(
+  node: SwarmNodeApi,
+  ref: string,
+): Promise<ListedNetwork | { id: string; name?: undefined }> {
   const networks = await listNetworks(node);
   const isKnown = networks.some(
     ({ id, name }) => id === ref || name === ref || (ref.length > 3 && id.startsWith(ref)),

@@ -61,7 +61,7 @@ export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
       options: body?.stringMap('DriverOpts') ?? {},
     });
     await node.flushVolumes();
-    return reply.code(201).send(volumeToApi(volume));
+    return reply.code(201).send(withStatus(node, [volume], clock.now())[0]);
   });
 
   app.post('/volumes/prune', async (request) => {

@@ -61,7 +61,9 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const placement = { name, project: labels[PROJECT] ?? '', constraints };
     const node = withinPatternLimit('placement rules', () => placeVolume(placement, candidates));
     const body = withFields(json, { Name: name });
-    return proxyRequest(call, request, reply, { node, path: '/volumes/create', body });
+    const rewrite = (volume: object) =>
+      withRecord(call, node, volume as Volume, components.clock.now());
+    return proxyRequest(call, request, reply, { node, path: '/volumes/create', body, rewrite });
   });
 
   app.get<ByWildcard>('/volumes/*', async (request) => {

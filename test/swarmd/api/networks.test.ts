@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SwarmError } from '../../../common/errors.ts';
 import type { NetworkConfig, NetworkView } from '../../../netdriver/index.ts';
 import { addPredefined } from '../../manager/control-fixture.ts';
-import { type ApiBench, apiBench } from './bench.ts';
+import { type ApiBench, apiBench, setLevel } from './bench.ts';
 import { localNetwork } from './fake-netdriver.ts';
 
 const OVERLAY = { Name: 'ov1', Driver: 'overlay', Attachable: true, Labels: { a: 'b' } };
@@ -304,6 +304,7 @@ test('connect and disconnect name the network by id', async () => {
 
 test('a network of the swarm takes its settings from one of this node', async () => {
   const bench = await apiBench();
+  await setLevel(bench, 4);
   const subnet = { subnet: '10.8.0.0/24', gateway: '10.8.0.9' };
   const settings = { subnets: [subnet], labels: { b: 'c' }, options: { encrypted: '' } };
   bench.node.drivers.networks.push({
@@ -317,6 +318,7 @@ test('a network of the swarm takes its settings from one of this node', async ()
   const { json } = await bench.call('GET', '/networks/ov1');
   assert.deepEqual(json.IPAM.Config, [{ Subnet: subnet.subnet, Gateway: subnet.gateway }]);
   assert.deepEqual([json.Labels, json.Options.encrypted], [settings.labels, '']);
+  assert.deepEqual(json.ConfigFrom, { Network: 'settings' });
   const missing = await bench.call('POST', '/networks/create', { ...from('nope'), Name: 'ov2' });
   assert.deepEqual(
     [missing.status, missing.json.message],
@@ -346,4 +348,22 @@ test('options without effect are accepted, and the warning says what happens', a
     assert.equal(status, 201, json.message);
     assert.match(json.Warning, warning);
   }
+});
+
+test('a forced disconnect of the load balancer that inspect lists succeeds, also after it has left', async () => {
+  const { call, node } = await apiBench();
+  const { Id } = (await call('POST', '/networks/create', OVERLAY)).json;
+  const { containers, ...rest } = view(present(Id, 'ov1'));
+  const loadBalancer = { ...containers['c1']!, name: 'ov1-endpoint' };
+  node.drivers.views.set(Id, { ...rest, containers: { ...containers, 'lb-ov1': loadBalancer } });
+  node.engine.disconnectNetwork = () =>
+    Promise.reject(new SwarmError('SWM_NOT_FOUND', 'No such container'));
+  const disconnect = async (Container: string, Force: boolean) =>
+    (await call('POST', '/networks/ov1/disconnect', { Container, Force })).status;
+  assert.equal(await disconnect('ov1-endpoint', false), 404);
+  assert.equal(await disconnect('other-endpoint', true), 404);
+  assert.equal(await disconnect('ov1-endpoint', true), 200);
+  assert.deepEqual(Object.keys((await call('GET', '/networks/ov1')).json.Containers), ['c1']);
+  node.drivers.views.delete(Id);
+  assert.equal(await disconnect('ov1-endpoint', true), 200);
 });
