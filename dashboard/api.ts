@@ -1,13 +1,14 @@
 // JSON requests to the cluster API.
+import { parseJson, stringifyJson } from '../common/docker/exact-json.ts';
 import { apiFetch } from './connection/index.ts';
 
 export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
-  return (await apiFetch(path, { signal })).json();
+  return parseJson(await (await apiFetch(path, { signal })).text());
 }
 
 /** Resolves with undefined for an empty response. */
 export async function post<T = void>(path: string, body?: object): Promise<T> {
-  const response = await apiFetch(path, { method: 'POST', body: body && JSON.stringify(body) });
+  const response = await apiFetch(path, { method: 'POST', body: body && stringifyJson(body) });
   const text = await response.text();
-  return text ? JSON.parse(text) : (undefined as T);
+  return text ? parseJson(text) : (undefined as T);
 }

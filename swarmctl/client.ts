@@ -3,6 +3,8 @@ import { stringify } from 'node:querystring';
 import type { Duplex, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { Caller } from '../common/access.ts';
+import { parseJson, stringifyJson } from '../common/docker/exact-json.ts';
+import { VERSION } from '../common/version.ts';
 import { CliError } from './cli-error.ts';
 import { CHOOSE_CLUSTER, type Connection, type Credentials, connectionTo } from './connection.ts';
 
@@ -177,7 +179,7 @@ export class ApiClient {
     const body = await readText(answer).catch((error) => {
       throw options.signal?.aborted ? options.signal.reason : error;
     });
-    return (body.trim() === '' ? undefined : JSON.parse(body)) as T;
+    return (body.trim() === '' ? undefined : parseJson(body)) as T;
   }
 
   /** Sends the request: with `upload`, with `options.body` as JSON, or without a body. */
@@ -191,12 +193,17 @@ export class ApiClient {
     this.#options.onRequest?.(`${method} ${path} at ${this.host}`);
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const search = stringify(Object.fromEntries(given) as Record<string, string>);
-    const json = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
+    const json = body === undefined ? undefined : Buffer.from(stringifyJson(body));
     const request = send({
       ...options,
       method,
       path: search ? `${path}?${search}` : path,
-      headers: { ...options.headers, ...headers, ...(json ? jsonHeaders(json) : {}) },
+      headers: {
+        'User-Agent': `swarmctl/${VERSION}`,
+        ...options.headers,
+        ...headers,
+        ...(json ? jsonHeaders(json) : {}),
+      },
       ...(signal ? { signal } : {}),
     });
     if (upload) {

@@ -1,4 +1,5 @@
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
+import { bigIntOf, exactInteger, isLargeInteger } from './large-integer.ts';
 
 const NANOS_PER_SECOND = 1e9;
 
@@ -14,13 +15,19 @@ export function msToDuration(ms: number): Duration {
 
 /** From the Docker API's integer nanoseconds. */
 export function nsToDuration(ns: number): Duration {
+  if (isLargeInteger(ns) || ns > Number.MAX_SAFE_INTEGER) {
+    const [exact, second] = [bigIntOf(ns), BigInt(NANOS_PER_SECOND)];
+    return { seconds: Number(exact / second), nanos: Number(exact % second) };
+  }
   const seconds = Math.floor(ns / NANOS_PER_SECOND);
   return { seconds, nanos: Math.round(ns - seconds * NANOS_PER_SECOND) };
 }
 
 /** To the Docker API's integer nanoseconds. */
 export function durationNs(duration: Duration): number {
-  return duration.seconds * NANOS_PER_SECOND + duration.nanos;
+  const ns = duration.seconds * NANOS_PER_SECOND + duration.nanos;
+  if (Math.abs(ns) <= Number.MAX_SAFE_INTEGER) return ns;
+  return exactInteger(BigInt(duration.seconds) * BigInt(NANOS_PER_SECOND) + BigInt(duration.nanos));
 }
 
 const UNIT_NS: Readonly<Record<string, number>> = {

@@ -77,7 +77,7 @@ export function checkJsonLimits(
   checkLimit(jsonValues, field.values, size.values);
 }
 
-function closingQuote(text: string, opening: number): number {
+export function closingQuote(text: string, opening: number): number {
   let at = opening + 1;
   for (; at < text.length; at++) {
     const char = text.charCodeAt(at);

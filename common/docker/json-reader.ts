@@ -1,8 +1,9 @@
 import { SwarmError } from '../errors.ts';
+import { bigIntOf, exactInteger, isNumber } from './large-integer.ts';
 
 const STRING_MAP = 'an object with string values';
-/** The largest double that fits an int64. */
-const INTEGER_MAX = 2n ** 63n - 1024n;
+const INT64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
+const UINT64 = { min: 0n, max: 2n ** 64n - 1n };
 
 /**
  * Typed, field-by-field access to a JSON object from a client. As in Docker, `null` equals absent
@@ -58,28 +59,22 @@ export class JsonReader {
     return this.#fail(key, 'true or false', value);
   }
 
-  /** An integer, negative ones included. */
+  /** An int64. Beyond 2^53, see `exactInteger`. */
   integer(key: string): number {
     return this.optionalInteger(key) ?? 0;
   }
 
   optionalInteger(key: string): number | undefined {
-    const value = this.value(key);
-    if (value === undefined) return undefined;
-    if (typeof value === 'number' && Math.abs(value) >= 2 ** 63) {
-      return this.#fail(key, `an integer between -${INTEGER_MAX} and ${INTEGER_MAX}`, value);
-    }
-    if (typeof value === 'number' && Number.isInteger(value)) return value + 0; // no negative zero
-    return this.#fail(key, 'an integer', value);
+    return this.#integer(key, INT64);
   }
 
-  /** A non-negative integer. */
+  /** A uint64. */
   count(key: string): number {
     return this.optionalCount(key) ?? 0;
   }
 
   optionalCount(key: string): number | undefined {
-    const value = this.optionalInteger(key);
+    const value = this.#integer(key, UINT64);
     if (value !== undefined && value < 0) return this.#fail(key, 'a non-negative integer', value);
     return value;
   }
@@ -87,8 +82,8 @@ export class JsonReader {
   number(key: string): number {
     const value = this.value(key);
     if (value === undefined) return 0;
-    if (typeof value !== 'number') return this.#fail(key, 'a number', value);
-    return Number.isFinite(value) ? value : this.#fail(key, 'a finite number', value);
+    if (!isNumber(value)) return this.#fail(key, 'a number', value);
+    return Number.isFinite(+value) ? +value : this.#fail(key, 'a finite number', value);
   }
 
   strings(key: string): string[] {
@@ -139,12 +134,23 @@ export class JsonReader {
     return this.#fail(key, wanted, this.value(key));
   }
 
+  #integer(key: string, { min, max }: typeof INT64): number | undefined {
+    const value = this.value(key);
+    if (value === undefined) return undefined;
+    if (!isNumber(value) || Number.isNaN(value) || value % 1)
+      return this.#fail(key, 'an integer', value);
+    if (Number.isSafeInteger(value)) return value + 0; // no negative zero
+    const exact = Number.isFinite(+value) ? bigIntOf(value) : undefined;
+    if (exact !== undefined && exact >= min && exact <= max) return exactInteger(exact);
+    return this.#fail(key, `an integer between ${min} and ${max}`, value);
+  }
+
   #reader(key: string, value: unknown, name: string): JsonReader {
     return new JsonReader(this.#object(key, value), `${this.#path}${name}.`);
   }
 
   #object(key: string, value: unknown): Record<string, unknown> {
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+    if (typeof value !== 'object' || value === null || Array.isArray(value) || isNumber(value)) {
       return this.#fail(key, 'an object', value);
     }
     return value as Record<string, unknown>;
@@ -157,7 +163,7 @@ export class JsonReader {
   }
 
   #fail(key: string, wanted: string, found: unknown): never {
-    const text = typeof found === 'number' ? String(found) : JSON.stringify(found);
+    const text = isNumber(found) ? String(found) : JSON.stringify(found);
     const shown = (text ?? 'nothing').slice(0, 80);
     throw new SwarmError(
       'SWM_INVALID_ARGUMENT',

@@ -1,4 +1,7 @@
 // Compares specs. Stack plans, access checks, the audit log and the dashboard format the result.
+
+import { stringifyJson } from './exact-json.ts';
+import { isLargeInteger } from './large-integer.ts';
 import { exactSize } from './units.ts';
 
 /** A field that differs. `from` or `to` is undefined if that spec does not set it. */
@@ -24,7 +27,7 @@ export function diffSpecs(
   const [from, to] = [leavesOf(before, options), leavesOf(after, options)];
   return [...new Set([...from.keys(), ...to.keys()])]
     .map((path) => ({ path, from: from.get(path), to: to.get(path) }))
-    .filter((field) => JSON.stringify(field.from) !== JSON.stringify(field.to));
+    .filter((field) => stringifyJson(field.from) !== stringifyJson(field.to));
 }
 
 /** The API has these in nanoseconds. */
@@ -83,7 +86,9 @@ function identityOf(item: {
 }
 
 function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return (
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !isLargeInteger(value)
+  );
 }
 
 function canonical(value: unknown): unknown {

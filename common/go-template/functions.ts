@@ -1,3 +1,5 @@
+import { stringifyJson } from '../docker/exact-json.ts';
+import { isLargeInteger } from '../docker/large-integer.ts';
 import { TEMPLATE_LIMITS } from '../limits/template.ts';
 import type { Budget } from './budget.ts';
 import { checkTemplateLimit, TemplateError } from './errors.ts';
@@ -13,7 +15,7 @@ export function isTrue(value: unknown, budget: Budget): boolean {
 export function formatValue(value: unknown): string {
   if (value === undefined || value === null) return '<nil>';
   if (Array.isArray(value)) return `[${value.map(formatValue).join(' ')}]`;
-  if (typeof value === 'object') {
+  if (typeof value === 'object' && !isLargeInteger(value)) {
     const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
     return `map[${entries.map(([key, item]) => `${key}:${formatValue(item)}`).join(' ')}]`;
   }
@@ -123,7 +125,7 @@ export function builtins(budget: Budget): Record<string, TemplateFunction> {
     print: (...args) => args.map(formatValue).join(''),
     println: (...args) => `${args.map(formatValue).join(' ')}\n`,
     printf: (format, ...args) => printf(String(format), args, budget),
-    json: (value) => JSON.stringify(value ?? null),
+    json: (value) => stringifyJson(value ?? null),
     join: (list, separator) =>
       joinItems(Array.isArray(list) ? list : [], String(separator ?? ''), budget),
     split: (text, separator) => split(String(text), String(separator), budget),

@@ -106,7 +106,6 @@ export const CLUSTER_LIMITS = {
     max: 10 * YEAR,
     unit: 'seconds',
   },
-  integer: { subject: 'any other integer in a spec', max: Number.MAX_SAFE_INTEGER },
   uint32: { subject: 'file modes and health check retries', max: 2 ** 32 - 1 },
   dnsName: { subject: 'name of a service or a network', max: 63, unit: 'characters' },
 

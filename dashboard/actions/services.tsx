@@ -2,6 +2,7 @@
 
 import type { ServiceRow } from '../../common/dashboard.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+import { incremented } from '../../common/docker/large-integer.ts';
 import { get, post } from '../api.ts';
 import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';
@@ -68,7 +69,7 @@ export function Restart({ service }: Props) {
   if (service.canary) return null;
   const run = () =>
     update(service.id, (spec) => {
-      const ForceUpdate = (spec.TaskTemplate.ForceUpdate ?? 0) + 1;
+      const ForceUpdate = incremented(spec.TaskTemplate.ForceUpdate ?? 0);
       return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } };
     });
   return (

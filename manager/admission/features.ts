@@ -35,6 +35,7 @@ import { declaresPerNodePolicies, declaresPolicies } from '../model/volumes/decl
 import { volumeMounts } from '../model/volumes/local-volumes.ts';
 import { PER_NODE_FEATURE_LEVEL } from '../model/volumes/per-node.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
+import { hasUnsafeInteger } from './field-limits.ts';
 import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
 import { usesVolumePolicies } from './service/volume-policy.ts';
 
@@ -194,6 +195,13 @@ export const FEATURES: readonly Feature[] = [
     'a volume that may shrink',
     ({ assigned, declared }) =>
       Boolean(assigned?.snapshot?.mayShrink || declared?.snapshot?.mayShrink),
+  ),
+  feature(4, 'nodes', 'service', 'an integer beyond 2^53', ({ spec }) =>
+    hasUnsafeInteger([spec?.task, spec?.update, spec?.rollback]),
+  ),
+  feature(4, 'managers', 'cluster', 'an integer beyond 2^53', ({ spec }) => hasUnsafeInteger(spec)),
+  feature(4, 'managers', 'network', "a network's ConfigFrom", ({ spec }) =>
+    Boolean(spec?.configFrom),
   ),
   feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
   feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),

@@ -1,4 +1,5 @@
 import { durationMs } from '../../common/docker/duration.ts';
+import { isNumber } from '../../common/docker/large-integer.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Limit } from '../../common/limits/limit.ts';
 import { capitalize } from '../../common/text.ts';
@@ -13,8 +14,8 @@ import {
 
 /**
  * Limits by the name of a protobuf field: on the value of a number or duration, or on the length of a
- * string, list or map. `name[]` is each entry of a list. Every other integer, duration, list and map has
- * the general limit of its type, so a new field is bounded from the start.
+ * string, list or map. `name[]` is each entry of a list. Every other duration, list and map has
+ * the general limit of its type, so a new field is bounded from the start. Other integers have 64 bits.
  */
 export type FieldLimits = Readonly<Record<string, Limit>>;
 
@@ -59,9 +60,8 @@ export function fieldsOver(spec: object, limits: FieldLimits = {}): Violations {
     if (limit && amount > limit.max) found.push(...over(limit, apiName(path), amount));
   };
   const visit = (name: string, value: unknown): void => {
-    if (typeof value === 'number') {
-      // A negative value often means "unlimited", and has the general limit alone.
-      check(valueOver, value < 0 ? '' : name, Math.abs(value), CLUSTER_LIMITS.integer);
+    if (isNumber(value)) {
+      check(valueOver, name, value);
     } else if (typeof value === 'string') {
       check(
         valueOver,
@@ -122,11 +122,22 @@ function apiName(path: readonly string[]): string {
 }
 
 function isComposite(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    !(value instanceof Uint8Array) &&
+    !isNumber(value)
+  );
 }
 
 function isDuration(value: object): value is Duration {
   return 'seconds' in value && 'nanos' in value;
+}
+
+/** Whether a spec, or a part of one, has an integer beyond 2^53. */
+export function hasUnsafeInteger(value: unknown): boolean {
+  if (isNumber(value)) return Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  return isComposite(value) && Object.values(value).some(hasUnsafeInteger);
 }
 
 export function negative(duration: Duration | undefined): boolean {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { incremented } from '../../common/docker/large-integer.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Placement, type ServiceSpec, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
@@ -52,7 +53,9 @@ function comparable(spec: TaskSpec): TaskSpec {
   if (spec.runtime?.$case !== 'container') return spec;
   const { limits = {}, reservations = {} } = spec.resources ?? {};
   return {
-    ...mapTaskContainers(spec, ({ dnsConfig, mounts }) => ({
+    ...mapTaskContainers(spec, ({ dnsConfig, mounts, pidsLimit }) => ({
+      // Both are unlimited, and releases before 0.4.0 stored -1 as 0.
+      pidsLimit: pidsLimit === -1 ? 0 : pidsLimit,
       dnsConfig: dnsConfig ?? { nameservers: [], search: [], options: [] },
       mounts: mounts.map(withoutMountPolicies),
       pullOptions: undefined,
@@ -83,5 +86,8 @@ function comparerOf(part: (spec: TaskSpec) => TaskSpec): (a: TaskSpec, b: TaskSp
 }
 
 export function withForcedUpdate(spec: ServiceSpec): ServiceSpec {
-  return { ...spec, task: spec.task && { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } };
+  return {
+    ...spec,
+    task: spec.task && { ...spec.task, forceUpdate: incremented(spec.task.forceUpdate) },
+  };
 }

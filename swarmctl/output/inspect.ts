@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { stringifyJson } from '../../common/docker/exact-json.ts';
 import { isNotFound } from '../client.ts';
 import { type Context, describeError, print, withErrorCode } from '../context.ts';
 import { compile, render } from './list.ts';
@@ -52,9 +53,9 @@ export async function inspectAll(
 
 function printObjects(context: Context, objects: readonly unknown[], format?: string): void {
   if (!format) {
-    print(context, JSON.stringify(objects, null, 4));
+    print(context, stringifyJson(objects, 4));
   } else if (format === 'json') {
-    for (const object of objects) print(context, JSON.stringify(object));
+    for (const object of objects) print(context, stringifyJson(object));
   } else {
     const template = compile(format);
     for (const object of objects) print(context, render(template, object));

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import type { Ulimit } from '../../common/docker/api-types.ts';
+import { exactInteger } from '../../common/docker/large-integer.ts';
 import { CliError } from '../cli-error.ts';
 
 export function parsePreference(text: string): { Spread: { SpreadDescriptor: string } } {
@@ -12,11 +13,11 @@ export function parsePreference(text: string): { Spread: { SpreadDescriptor: str
 export function parseUlimit(text: string): Ulimit {
   const match = /^(\w+)=(-?\d+)(?::(-?\d+))?$/.exec(text);
   if (!match) throw new InvalidArgumentError(`"${text}": use NAME=SOFT[:HARD].`);
-  const soft = Number(match[2]);
+  const soft = exactInteger(match[2] as string);
   return {
     Name: match[1] as string,
     Soft: soft,
-    Hard: match[3] === undefined ? soft : Number(match[3]),
+    Hard: match[3] === undefined ? soft : exactInteger(match[3]),
   };
 }
 

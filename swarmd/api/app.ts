@@ -7,6 +7,7 @@ import fastify, {
 } from 'fastify';
 import { abbreviate } from '../../common/abbreviate.ts';
 import { roleHas } from '../../common/access.ts';
+import { stringifyJson } from '../../common/docker/exact-json.ts';
 import { withoutHiddenValues } from '../../common/docker/hidden-values.ts';
 import { invalid, isSwarmError } from '../../common/errors.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
@@ -179,6 +180,7 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
   // Bodies are read by the handlers: as JSON, as a tar, or not at all.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, _payload, done) => done(null));
+  app.setReplySerializer((payload) => stringifyJson(payload));
   app.setErrorHandler(sendError);
   return app;
 }

@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
+import { parseJson, stringifyJson } from '../../common/docker/exact-json.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { callerOf } from '../api/access/caller.ts';
@@ -164,7 +165,7 @@ export class ClusterCall {
 
   #ask(node: ClusterNode, nodeRequest: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
     const { method = 'GET', path, body } = nodeRequest;
-    const text = body === undefined ? undefined : JSON.stringify(body);
+    const text = body === undefined ? undefined : stringifyJson(body);
     const headers = text === undefined ? {} : { 'content-type': 'application/json' };
     return new Promise((resolve, reject) => {
       const request = this.request(node, method, path, headers);
@@ -190,7 +191,7 @@ export function requireUp(node: ClusterNode): void {
 }
 
 function parse(text: string): unknown {
-  return text === '' ? undefined : JSON.parse(text);
+  return text === '' ? undefined : parseJson(text);
 }
 
 /** Root has no name of its own: it goes by its certificate's common name, or by the Unix socket. */

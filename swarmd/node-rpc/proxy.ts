@@ -3,11 +3,12 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:h
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { stringifyJson } from '../../common/docker/exact-json.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import { bufferedBody } from '../api/http/json-body.ts';
 import { responseFilter } from '../api/http/response-filter.ts';
 import { RAW_STREAM } from '../api/http/stream-reply.ts';
-import { hijack, splice } from '../api/http/upgrade.ts';
+import { serveStream } from '../api/http/upgrade.ts';
 import { type ClusterCall, requireUp } from './cluster-call.ts';
 import type { ClusterNode } from './nodes.ts';
 import { jsonLines } from './response.ts';
@@ -41,14 +42,16 @@ export async function proxyRequest(
   const answer = await responseOf(upstream);
   if (answer.stream) {
     const type = answer.head.headers['content-type'] ?? RAW_STREAM;
-    return splice(hijack(request, reply, type), answer.stream);
+    return serveStream(request, reply, type, answer.stream);
   }
   reply.hijack();
   const { headers, statusCode = 500, statusMessage } = answer.head;
   const rewrite =
     statusCode === 200
       ? (destination.rewrite ?? responseFilter(request))
-      : errorRewrite(answer.head);
+      : statusCode === 201
+        ? destination.rewrite
+        : errorRewrite(answer.head);
   if (rewrite) delete headers['content-length'];
   reply.raw.writeHead(statusCode, statusMessage, without(headers));
   reply.raw.flushHeaders();
@@ -68,7 +71,7 @@ function errorRewrite({ statusCode = 500, headers }: IncomingMessage) {
 
 async function* rewritten(input: IncomingMessage, rewrite: (object: object) => unknown) {
   for await (const object of jsonLines<object>(input)) {
-    yield `${JSON.stringify(rewrite(object))}\n`;
+    yield `${stringifyJson(rewrite(object))}\n`;
   }
 }
 
@@ -77,7 +80,7 @@ function send(
   { method, raw }: FastifyRequest,
   { node, path, body }: Destination,
 ): ClientRequest {
-  const text = body === undefined ? bufferedBody(raw) : Buffer.from(JSON.stringify(body));
+  const text = body === undefined ? bufferedBody(raw) : Buffer.from(stringifyJson(body));
   const { upgrade, 'transfer-encoding': coding } = raw.headers;
   const upstream = call.request(node, method, path, {
     ...without(raw.headers),

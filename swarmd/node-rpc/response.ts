@@ -4,6 +4,7 @@ import { abbreviate } from '../../common/abbreviate.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { readJsonLines } from '../../common/async/json-lines.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
+import { parseJson } from '../../common/docker/exact-json.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 
@@ -30,7 +31,10 @@ export async function responseText(
 
 /** The values of a node's newline-delimited JSON response. Throws on invalid JSON or an oversized line. */
 export function jsonLines<T>(response: AsyncIterable<Buffer>): AsyncGenerator<T> {
-  return readJsonLines<T>(response, { maxLineBytes: RESPONSE_LIMITS.nodeLine.max });
+  return readJsonLines<T>(response, {
+    maxLineBytes: RESPONSE_LIMITS.nodeLine.max,
+    parse: parseJson,
+  });
 }
 
 /** The message of an error that may quote a node's response. */

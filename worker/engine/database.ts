@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { Level } from 'level';
 import { Mutex } from '../../common/async/semaphore.ts';
+import { parseJson, stringifyJson } from '../../common/docker/exact-json.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
 import { checksumOfRecord, decodeRecord, encodeRecord } from '../../common/storage/checksum.ts';
 import { damagedFile, isDiskError } from '../../common/storage/damage.ts';
@@ -121,7 +122,7 @@ export class EngineDatabase {
     return entries.map(([key, stored]) => {
       const data = decodeRecord(key, stored);
       if (!data) throw this.#damaged(`the record "${key}" fails its checksum`);
-      return format.load(() => JSON.parse(data.toString()), {
+      return format.load(() => parseJson(data.toString()), {
         name: `the record "${key}" of ${this.#path}`,
         damaged: (what) => this.#damaged(`the record "${key}" is invalid: ${what}`),
       });
@@ -138,7 +139,7 @@ export class EngineDatabase {
   }
 
   #put(key: string, value: object, durability: Durability): Promise<void> {
-    const data = encodeRecord(key, Buffer.from(JSON.stringify(value)));
+    const data = encodeRecord(key, Buffer.from(stringifyJson(value)));
     return this.#write({ type: 'put', key, value: data }, durability);
   }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { retry } from '../../common/async/retry.ts';
+import { stringifyJson } from '../../common/docker/exact-json.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
@@ -251,7 +252,7 @@ export class Tasks {
   /** New limits for a running container. */
   async update(id: string, limits: Omit<OciResources, 'devices'>): Promise<void> {
     const { tasks } = this.#client;
-    const value = Buffer.from(JSON.stringify(limits));
+    const value = Buffer.from(stringifyJson(limits));
     const resources = { typeUrl: RESOURCES_TYPE, value };
     const request = { containerId: id, resources };
     await whileRunning(id, this.soon(id, this.#byRunc(tasks.update, request)));

@@ -7,6 +7,7 @@ import type {
   TaskTemplate,
   Ulimit,
 } from '../../../common/docker/api-types.ts';
+import { incremented } from '../../../common/docker/large-integer.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
@@ -292,7 +293,7 @@ async function changeTask(
       ),
     },
     Networks: await changeNetworks(context, task, flags),
-    ForceUpdate: (task.ForceUpdate ?? 0) + (flags.force ? 1 : 0),
+    ForceUpdate: flags.force ? incremented(task.ForceUpdate ?? 0) : (task.ForceUpdate ?? 0),
   };
 }
 

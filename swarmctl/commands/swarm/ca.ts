@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Swarm } from '../../../common/docker/api-types.ts';
+import { incremented } from '../../../common/docker/large-integer.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { parseDuration } from '../../options/parse.ts';
@@ -82,7 +83,7 @@ async function caConfig(before: Swarm['Spec']['CAConfig'], flags: CaFlags) {
   return {
     SigningCACert,
     SigningCAKey,
-    ...(SigningCACert ? {} : { ForceRotate: (before.ForceRotate ?? 0) + 1 }),
+    ...(SigningCACert ? {} : { ForceRotate: incremented(before.ForceRotate ?? 0) }),
     ...(flags.certExpiry === undefined ? {} : { NodeCertExpiry: flags.certExpiry }),
     ...(flags.externalCa
       ? { ExternalCAs: await readExternalCas(flags.externalCa, SigningCACert) }

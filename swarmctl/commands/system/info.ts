@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { stringifyJson } from '../../../common/docker/exact-json.ts';
 import { type Context, print } from '../../context.ts';
 import { compile, render } from '../../output/list.ts';
 import { printInfo, type SystemInfo } from '../../output/system-info.ts';
@@ -11,7 +12,7 @@ export function register(parent: Command, context: Context): void {
     .action(async ({ format }: { format?: string }) => {
       const info = await context.api.get<SystemInfo>('/info');
       if (!format) printInfo(context, info);
-      else if (format === 'json') print(context, JSON.stringify(info));
+      else if (format === 'json') print(context, stringifyJson(info));
       else print(context, render(compile(format), info));
     });
 }

@@ -7,6 +7,7 @@ import {
 import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { POLICY_FIELD, ROUTE_FIELD, STATE_FIELD } from '../../../common/docker/api-stack.ts';
+import { stringifyJson } from '../../../common/docker/exact-json.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
 import { isHookLabel } from '../../../common/docker/hooks.ts';
 import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
@@ -143,5 +144,5 @@ function policySettings(
 function display(path: string, value: unknown): string {
   if (SENSITIVE.test(path) || isHookLabel(path)) return HIDDEN;
   if (typeof value === 'number' && isDurationField(path)) return `${value / 1e9}s`;
-  return abbreviate(typeof value === 'string' ? value : JSON.stringify(value), VALUE_LENGTH);
+  return abbreviate(typeof value === 'string' ? value : stringifyJson(value), VALUE_LENGTH);
 }

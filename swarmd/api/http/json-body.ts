@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import { nextTurn } from '../../../common/async/yield-turn.ts';
+import { parseJson } from '../../../common/docker/exact-json.ts';
 import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { findJsonFault } from '../../../common/docker/json-syntax.ts';
@@ -59,7 +60,7 @@ function checkContentType(header: string): void {
 function parseObject(text: string): Record<string, unknown> {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseJson(text);
   } catch (error) {
     const fault = findJsonFault(text);
     if (fault.kind === 'trailing') throw invalid('unexpected content after JSON');

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
+import { parseJson, stringifyJson } from '../../../common/docker/exact-json.ts';
 import { type ResponseFilter, responseFilter } from './response-filter.ts';
 
 /** Characters; the list goes out in pieces of at least so many. */
@@ -13,7 +14,7 @@ class Json {
   readonly text: string;
 
   constructor(value: unknown) {
-    this.text = JSON.stringify(value);
+    this.text = stringifyJson(value);
   }
 }
 
@@ -59,7 +60,7 @@ function filtered<T>(convert: (item: T) => unknown, filter: ResponseFilter): (it
   return (item) => {
     const value = convert(item);
     if (value === undefined) return undefined;
-    return filter(value instanceof Json ? JSON.parse(value.text) : value);
+    return filter(value instanceof Json ? parseJson(value.text) : value);
   };
 }
 
@@ -74,7 +75,7 @@ async function* jsonPieces<T>(
   for (const item of items) {
     const converted = convert(item);
     if (converted !== undefined) {
-      text += `${separator}${converted instanceof Json ? converted.text : JSON.stringify(converted)}`;
+      text += `${separator}${converted instanceof Json ? converted.text : stringifyJson(converted)}`;
       separator = ',';
     }
     if (text.length >= PIECE) {

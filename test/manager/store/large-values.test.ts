@@ -1,3 +1,4 @@
+import { exactInteger } from '../../../common/docker/large-integer.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Config, Service } from '../../../proto/gen/swarm/objects.ts';
@@ -17,8 +18,8 @@ test('a follower applies an entry with integers beyond 2^53, which 0.1.0 accepte
   const follower = localStore().store;
   for (const { index, data } of leader.proposer.log) follower.apply(index, data);
   const applied = follower.view((tx) => tx.get('service', 'web'));
-  assert.deepEqual(applied?.spec?.mode, spec.mode);
-  assert.equal(applied?.spec?.task?.resources?.swapBytes, -(2 ** 62));
+  assert.deepEqual(applied?.spec?.mode, { ...spec.mode, replicated: { replicas: exactInteger(2n ** 60n) } });
+  assert.equal(Number(applied?.spec?.task?.resources?.swapBytes), -(2 ** 62));
 });
 
 test('an object that is too large is refused when it is written, and a batch can go on', async () => {

@@ -61,10 +61,6 @@ test('a service over a limit is refused with field, value and limit', async () =
     [ports(5_001), 'EndpointSpec.Ports: 5001 is over the limit of 5000'],
     [ports(513, 'ingress', 2), 'EndpointSpec.Ports: 513 is over the limit of 512'],
     [
-      task({ Resources: { Limits: { MemoryBytes: 2 ** 60 } } }),
-      /TaskTemplate.Resources.Limits.MemoryBytes: \d+ is over the limit of 9007199254740991/,
-    ],
-    [
       task({ RestartPolicy: { Delay: 9e18 } }),
       'TaskTemplate.RestartPolicy.Delay: 9000000000 seconds is over the limit of 315576000 seconds',
     ],
@@ -179,7 +175,7 @@ test('validation applies to what an update changes', async () => {
 
 test('a stored swarm spec over a limit is reported, and blocks no other change', async () => {
   const bench = await apiBench();
-  const absurd = { Dispatcher: { HeartbeatPeriod: 1 }, Raft: { SnapshotInterval: 2 ** 60 } };
+  const absurd = { Dispatcher: { HeartbeatPeriod: 1 }, Raft: { SnapshotInterval: 1e18 } };
   await bench.control.store.update((tx) => {
     const [cluster] = tx.all('cluster');
     tx.update('cluster', { ...cluster!, spec: clusterSpecFromApi(new JsonReader(absurd)) });

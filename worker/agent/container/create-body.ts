@@ -143,7 +143,9 @@ function resources(task: Task): HostConfig {
   if (limits?.nanoCpus) config.NanoCpus = limits.nanoCpus;
   // Without a limit of memory, there is none of memory and swap together.
   if (swapBytes !== undefined && (swapBytes < 0 || limits?.memoryBytes)) {
-    config.MemorySwap = swapBytes < 0 ? -1 : (limits?.memoryBytes ?? 0) + swapBytes;
+    const total = (limits?.memoryBytes ?? 0) + swapBytes;
+    // A sum beyond an int64 is unlimited too.
+    config.MemorySwap = swapBytes < 0 || total >= 2 ** 63 ? -1 : total;
   }
   if (memorySwappiness !== undefined) config.MemorySwappiness = memorySwappiness;
   return config;

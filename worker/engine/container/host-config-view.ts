@@ -1,3 +1,4 @@
+import { defaultMemorySwap } from '../../runtime/oci/resources.ts';
 import { systemPaths } from '../../runtime/oci/security.ts';
 import type { HostFeatures } from '../../runtime/oci/spec.ts';
 import type { HostConfig } from '../types.ts';
@@ -96,7 +97,7 @@ export function hostConfigView(host: HostConfig, features: HostFeatures): Record
 
 function limitsView(host: HostConfig, features: HostFeatures): Partial<HostConfig> {
   const { Memory = 0, MemorySwappiness, PidsLimit } = host;
-  const swap = features.swapAccounting && Memory > 0 ? Memory * 2 : 0;
+  const swap = features.swapAccounting && Memory > 0 ? defaultMemorySwap(Memory) : 0;
   return {
     MemorySwap: host.MemorySwap || swap,
     MemorySwappiness: (MemorySwappiness ?? -1) < 0 ? null : MemorySwappiness!,

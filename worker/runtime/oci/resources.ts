@@ -49,11 +49,15 @@ function memoryLimits(
   return {
     ...(limit > 0 ? { limit } : {}),
     ...(host.MemoryReservation ? { reservation: host.MemoryReservation } : {}),
-    // As Docker: memory and swap together may be twice the memory, unless said otherwise.
-    ...(limit > 0 && swapAccounting ? { swap: host.MemorySwap || limit * 2 } : {}),
+    ...(limit > 0 && swapAccounting ? { swap: host.MemorySwap || defaultMemorySwap(limit) } : {}),
     ...(swappiness >= 0 ? { swappiness } : {}),
     ...(host.OomKillDisable ? { disableOOMKiller: true } : {}),
   };
+}
+
+/** As in Docker, memory and swap together may be twice the memory. Unlimited where that overflows an int64. */
+export function defaultMemorySwap(memory: number): number {
+  return memory < 2 ** 62 ? memory * 2 : -1;
 }
 
 function cpuLimits(host: HostConfig): NonNullable<OciResources['cpu']> {
