@@ -24,9 +24,13 @@ export async function promptSecret(
 }
 
 /** Throws unless the command has `--yes`, or the answer is y or yes. */
-export async function confirm(context: Context, flags: { readonly yes?: boolean }): Promise<void> {
+export async function confirm(
+  context: Context,
+  flags: { readonly yes?: boolean },
+  question = 'Are you sure you want to continue?',
+): Promise<void> {
   if (flags.yes) return;
-  const answer = await prompt(context, 'Are you sure you want to continue? [y/N] ').catch(() => {
+  const answer = await prompt(context, `${question} [y/N] `).catch(() => {
     throw new CliError('no input received: use --yes to confirm');
   });
   if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');

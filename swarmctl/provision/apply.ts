@@ -20,6 +20,8 @@ export interface Execution {
   /** By architecture. */
   readonly packages: ReadonlyMap<string, PackageFile>;
   readonly addressPool: readonly string[];
+  /** Whether a new cluster encrypts its data path. */
+  readonly isEncrypted: boolean;
   /** An existing manager, or the machine that will be the first. */
   readonly manager: ManagerApi;
   readonly machineOf: (name: string) => Machine;
@@ -64,17 +66,30 @@ export async function applyPlan(execution: Execution): Promise<ReadonlyMap<strin
 }
 
 async function initialize(execution: Execution, machine: Machine): Promise<string> {
-  const { plan, addressPool, manager } = execution;
+  const { plan, addressPool, isEncrypted, manager } = execution;
   const founders = foundersLabel(plan.nodes.map(({ facts }) => facts));
   const id = await enterCluster(machine, '/swarm/init', {
     ...addressFields(execution, machine),
     DataPathPort: plan.dataPathPort,
     DefaultAddrPool: addressPool,
     SubnetSize: 24,
-    Spec: { ...emptySpec(), Labels: { [FOUNDERS_LABEL]: founders } },
+    Spec: {
+      ...emptySpec(),
+      Labels: { [FOUNDERS_LABEL]: founders },
+      ...(isEncrypted && { DataPath: { Encryption: 'wireguard' } }),
+    },
   });
-  if ((await readCluster(manager)).info.Spec.Labels?.[FOUNDERS_LABEL] === founders) return id;
-  throw new CliError('became a member of another cluster after it was checked');
+  const { Spec } = (await readCluster(manager)).info;
+  if (Spec.Labels?.[FOUNDERS_LABEL] !== founders) {
+    throw new CliError('became a member of another cluster after it was checked');
+  }
+  // A daemon ignores the fields that it does not know.
+  if (isEncrypted && Spec.DataPath?.Encryption !== 'wireguard') {
+    throw new CliError(
+      'its swarmd does not support --data-path-encryption, and created the cluster without it.\nRun `swarmctl leave --force` and `apt remove swarm-ts` there, and use the --release that this client came with.',
+    );
+  }
+  return id;
 }
 
 function addressFields({ addresses }: Execution, { name }: Machine) {

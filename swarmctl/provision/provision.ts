@@ -9,6 +9,7 @@ import type { Facts } from './facts/facts.ts';
 import type { PackageFile } from './install.ts';
 import type { Inventory } from './inventory.ts';
 import { checkNetwork } from './network/check.ts';
+import { type DataPath, describeDataPath } from './network/data-path.ts';
 import type { Selectors } from './network/endpoints.ts';
 import { type Plan, type PlanOptions, planCluster, type Survey } from './plan/plan.ts';
 import { error } from './plan/problem.ts';
@@ -26,6 +27,7 @@ export interface ProvisionOptions extends PlanOptions {
 interface Preflight {
   readonly plan: Plan;
   readonly addresses: ReadonlyMap<string, string>;
+  readonly dataPath: DataPath;
 }
 
 /** Runs every check, and adds the problems to the surveyor's. */
@@ -35,9 +37,9 @@ export async function preflight(
   options: ProvisionOptions,
 ): Promise<Preflight> {
   const plan = planCluster(survey, options);
-  const network = await checkNetwork(surveyor.machineOf, survey, plan, options.selectors);
+  const network = await checkNetwork(surveyor.machineOf, survey, plan, options);
   surveyor.problems.push(...plan.problems, ...network.problems);
-  return { plan, addresses: network.addresses };
+  return { plan, addresses: network.addresses, dataPath: network.dataPath };
 }
 
 /** Checks, shows the plan, asks, and applies it. Returns the machines' nodes, unless it is a dry run. */
@@ -47,7 +49,7 @@ export async function provision(
   target: Survey & { readonly manager: ManagerApi; readonly summary: string },
   options: ProvisionOptions,
 ): Promise<Inventory | undefined> {
-  const { plan, addresses } = await preflight(surveyor, target, options);
+  const { plan, addresses, dataPath } = await preflight(surveyor, target, options);
   const installing = plan.nodes
     .filter(({ steps }) => steps.includes('install'))
     .map(({ facts }) => facts);
@@ -55,12 +57,16 @@ export async function provision(
   reportProblems(context, surveyor.problems);
   const hasSteps = plan.nodes.some(({ steps }) => steps.length > 0);
   print(context, planTable(plan, addresses));
+  for (const line of describeDataPath(dataPath)) print(context, line);
   print(context, hasSteps ? target.summary : 'All machines are members already: nothing to do.');
   if (options.dryRun) {
     print(context, 'Dry run: nothing was changed.');
     return undefined;
   }
-  if (hasSteps && context.input.isTTY) await confirm(context, options);
+  const question = dataPath.isExposed
+    ? 'Continue without encryption between the nodes?'
+    : undefined;
+  if (hasSteps && context.input.isTTY) await confirm(context, options, question);
   print(context, '');
   const { machineOf } = surveyor;
   const ids = await applyPlan({
@@ -69,6 +75,7 @@ export async function provision(
     packages,
     machineOf,
     manager: target.manager,
+    isEncrypted: dataPath.isEncrypted,
     addressPool: options.defaultAddrPool ?? [],
     progress: new Progress(
       context,

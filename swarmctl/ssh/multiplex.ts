@@ -32,7 +32,7 @@ export function closeSharedConnection(destination: SshDestination): Promise<void
 
 /** Our defaults for what `config`, the output of `ssh -G`, leaves unset. */
 export function missingOptions(config: string, directory: string | undefined): string[] {
-  const setting = (name: string) => new RegExp(`^${name} (.*)$`, 'm').exec(config)?.[1];
+  const setting = (name: string) => settingOf(config, name);
   // A program that is not OpenSSH may reject any option.
   if (!setting('hostname')) return [];
   const options: string[] = [];
@@ -47,6 +47,21 @@ export function missingOptions(config: string, directory: string | undefined): s
     options.push('ControlMaster=auto', path, `ControlPersist=${PERSIST_SECONDS}`);
   }
   return options.flatMap((option) => ['-o', option]);
+}
+
+/** The host and port that ssh connects to; undefined if it goes through a proxy. */
+export function directTarget(
+  destination: SshDestination,
+): { host: string; port: number } | undefined {
+  const config = effectiveConfig(loginArguments(destination));
+  const host = settingOf(config, 'hostname');
+  if (!host || settingOf(config, 'proxyjump') || settingOf(config, 'proxycommand'))
+    return undefined;
+  return { host, port: Number(settingOf(config, 'port')) };
+}
+
+function settingOf(config: string, name: string): string | undefined {
+  return new RegExp(`^${name} (.*)$`, 'm').exec(config)?.[1];
 }
 
 function effectiveConfig(login: readonly string[]): string {

@@ -4,6 +4,7 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { currentContext, readCurrentCluster } from '../../provision/cluster-context.ts';
 import { readCluster } from '../../provision/cluster-reader.ts';
+import { checkExposure } from '../../provision/exposure/check.ts';
 import {
   addAddressFlag,
   HOSTS_HELP,
@@ -11,6 +12,7 @@ import {
   parseHosts,
   parseSelectors,
 } from '../../provision/flags.ts';
+import { describeDataPath } from '../../provision/network/data-path.ts';
 import { isMember, nodeName, nodeOf, unreadyReason } from '../../provision/plan/membership.ts';
 import type { Survey } from '../../provision/plan/plan.ts';
 import { error } from '../../provision/plan/problem.ts';
@@ -22,7 +24,9 @@ import type { SshDestination } from '../../ssh/destination.ts';
 export function register(cluster: Command, context: Context): void {
   const command = cluster
     .command('check')
-    .description('Check machines and the network between them over SSH, and change nothing')
+    .description(
+      'Check machines, the network between them and their open ports over SSH, and change nothing',
+    )
     .argument('[host...]', `${HOSTS_HELP} (default: the nodes of the current cluster)`);
   addAddressFlag(command).action((hosts: string[], flags: ProvisionFlags) =>
     Surveyor.use(context, (surveyor) => check(context, surveyor, hosts, flags)),
@@ -47,10 +51,12 @@ async function check(
     const reason = unreadyReason(node);
     if (reason) surveyor.problems.push(error(nodeName(node), reason, 'See `swarmctl why`.'));
   }
-  const { plan, addresses } = await preflight(surveyor, survey, { selectors });
+  const { plan, addresses, dataPath } = await preflight(surveyor, survey, { selectors });
+  await checkExposure(context, surveyor, survey);
   reportProblems(context, surveyor.problems);
   if (plan.nodes.length === 0) throw new CliError('\nNo machine was checked: list the hosts.');
   print(context, planTable(plan, addresses, { showsSteps: false }));
+  for (const line of describeDataPath(dataPath)) print(context, line);
   print(context, `${plural(plan.nodes.length, 'machine')} passed the checks.`);
 }
 

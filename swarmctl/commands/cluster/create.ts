@@ -1,4 +1,5 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { DATA_PATH_ENCRYPTIONS } from '../../../common/docker/api-data-path.ts';
 import { plural } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { ApiClient } from '../../client.ts';
@@ -40,6 +41,12 @@ export function register(cluster: Command, context: Context): void {
       '--data-path-port <port>',
       'UDP port for VXLAN traffic (default: 4789)',
       parseDataPathPort,
+    )
+    .addOption(
+      new Option(
+        '--data-path-encryption <method>',
+        'encryption of all traffic on overlay networks (default: wireguard on public addresses, where possible)',
+      ).choices(DATA_PATH_ENCRYPTIONS),
     )
     .option(
       '--default-addr-pool <cidr>',

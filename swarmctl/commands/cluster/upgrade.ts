@@ -12,6 +12,7 @@ import { confirm } from '../../options/prompt.ts';
 import { currentContext } from '../../provision/cluster-context.ts';
 import { addInstallFlags, HOSTS_HELP, parseHosts } from '../../provision/flags.ts';
 import { rememberNodes } from '../../provision/inventory.ts';
+import { dataPathWarnings } from '../../provision/network/data-path-warnings.ts';
 import { isManager } from '../../provision/plan/plan.ts';
 import { Progress } from '../../provision/progress.ts';
 import { fetchPackages } from '../../provision/provision.ts';
@@ -95,6 +96,8 @@ async function upgrade(
   const oldManagers = pending.filter((member) => isManager(member.node) && !needsRepair(member));
   const backupSource = flags.backup ? oldManagers.at(-1) : undefined;
   printPlan(context, discovery, backupSource);
+  if (flags.dryRun || pending.length === 0)
+    reportProblems(context, dataPathWarnings(discovery.cluster));
   if (flags.dryRun) return print(context, 'Dry run: nothing was changed.');
   if (pending.length > 0 && context.input.isTTY) await confirm(context, flags);
   await remember(context, surveyor, discovery);
@@ -124,6 +127,7 @@ async function upgrade(
   if (skipped.length > 0) print(context, `Skipped: ${namesOf(skipped)}.`);
   else if (oldManagers.length > 0)
     print(context, 'Next, review the owners: `swarmctl owner ls --undecided`.');
+  reportProblems(context, dataPathWarnings(await driver.cluster().catch(() => discovery.cluster)));
 }
 
 function printPlan(

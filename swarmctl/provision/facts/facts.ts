@@ -11,6 +11,8 @@ export interface Address {
 export interface Listener {
   readonly protocol: string;
   readonly port: number;
+  /** The address that it is bound to. */
+  readonly ip: string;
   /** Empty for a socket of the kernel, such as VXLAN's. */
   readonly process: string;
 }
@@ -42,6 +44,8 @@ export interface SystemFacts {
 
 export type Trait =
   | ('apt-get' | 'perl' | 'buildah' | 'swarmd' | 'systemd')
+  // Optional kernel features.
+  | 'wireguard'
   // Running processes.
   | ('daemon' | 'installer' | 'dockerd')
   // State on disk.
@@ -52,6 +56,7 @@ export interface Facts extends SystemFacts {
   readonly name: string;
   readonly user: string;
   readonly sshAddress: string;
+  readonly sshPort: number;
   /** The machine's clock minus the client's, and the uncertainty of that. */
   readonly clock: { readonly offsetMs: number; readonly errorMs: number };
   /** Undefined unless swarmd runs and responds. */
@@ -86,8 +91,8 @@ export function parseFacts(output: string): SystemFacts {
     addresses: all('address').map(([ip = '', prefix, device = '', mtu]) => {
       return { ip, prefix: Number(prefix), device, mtu: Number(mtu) };
     }),
-    listeners: all('listener').map(([protocol = '', port, ...name]) => {
-      return { protocol, port: Number(port), process: name.join(' ') };
+    listeners: all('listener').map(([protocol = '', port, ip = '', ...name]) => {
+      return { protocol, port: Number(port), ip, process: name.join(' ') };
     }),
   };
 }

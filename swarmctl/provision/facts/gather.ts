@@ -6,7 +6,7 @@ import { IN_NEW_NAMESPACE, KERNEL, NETWORK, SYSTEM } from './scripts.ts';
 
 /** Writes nothing on the machine, and starts no socket-activated daemon. Throws RemoteError. */
 export async function gatherFacts(machine: Machine): Promise<Facts> {
-  const { user, address } = await machine.login();
+  const { user, address, port } = await machine.login();
   let output = await machine.run(SYSTEM, { args: [user] });
   const { has } = parseFacts(output);
   if (has.has('apt-get') && has.has('perl')) {
@@ -22,6 +22,7 @@ export async function gatherFacts(machine: Machine): Promise<Facts> {
     user,
     sshAddress: address,
     programs: has.has('apt-get') ? await gatherPrograms(machine) : undefined,
+    sshPort: port,
     clock: await readClock(machine),
     info: has.has('daemon') ? await infoAt() : undefined,
     isInDockerSwarm: (docker?.Swarm?.LocalNodeState || 'inactive') !== 'inactive',

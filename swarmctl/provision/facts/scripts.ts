@@ -81,7 +81,9 @@ for my $protocol ('tcp', 'udp') {
     my ($local, $state, $inode) = (split)[1, 3, 9];
     next unless $state eq ($protocol eq 'tcp' ? '0A' : '07');
     my ($name) = $owners{$inode} ? lines("/proc/$owners{$inode}/comm") : ();
-    print "listener $protocol ", hex((split ':', $local)[1]), " $name\n";
+    my ($words, $port) = split ':', $local;
+    my $ip = inet_ntop(length $words > 8 ? AF_INET6 : AF_INET, pack 'L*', map hex, $words =~ /.{8}/g);
+    print "listener $protocol ", hex $port, ' ', $ip =~ s/^::ffff:(?=.*\.)//r, " $name\n";
   }
 }
 `;
@@ -109,4 +111,6 @@ for my $kind (qw(bridge veth vxlan)) {
 # NFT_MSG_GETGEN and IPCTNL_MSG_CT_GET_STATS.
 print "missing nf_tables\n" if errno_of(12, 0xa10, 5, pack('x4'));
 print "missing nf_conntrack_netlink\n" if errno_of(12, 0x105, 5, pack('x4'));
+# CTRL_CMD_GETFAMILY, as the daemon asks.
+print "has wireguard\n" unless errno_of(16, 16, 5, pack('CCx2 SS a12', 3, 1, 14, 2, 'wireguard'));
 `;

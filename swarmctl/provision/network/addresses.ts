@@ -1,26 +1,20 @@
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { contains, formatIp, parseCidr, parseIp } from '../../../common/net/cidr.ts';
+import { isPublicAddress } from '../../../common/net/public-address.ts';
 import type { Address, Facts } from '../facts/facts.ts';
 import type { Endpoint, ProbeResult } from './probes.ts';
 
 const CONTAINER_DEVICE = /^(swarm|docker|br-|veth|vx-|lb-|virbr|cni|podman|lx[cd]br|flannel)/;
-/** In order of preference. Mesh VPNs use the last IPv4 range. */
-const PRIVATE_RANGES = [
-  ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
-  ['100.64.0.0/10'],
-  ['fc00::/7'],
-];
+/** Mesh VPNs use this range. */
+const SHARED_RANGE = '100.64.0.0/10';
 /** The address of every guest behind the NAT of QEMU or VirtualBox. */
 const USER_MODE_NAT = '10.0.2.15';
 
-export function isPrivate(ip: string): boolean {
-  return classOf(ip) < PRIVATE_RANGES.length;
-}
-
-/** The private ranges, then public IPv4, then public IPv6. */
+/** In order of preference: private IPv4, the shared range, private IPv6, public IPv4, public IPv6. */
 function classOf(ip: string): number {
-  const index = PRIVATE_RANGES.findIndex((ranges) => ranges.some((range) => isIn(range, ip)));
-  return index >= 0 ? index : PRIVATE_RANGES.length + Number(ip.includes(':'));
+  const isIpv6 = ip.includes(':');
+  if (isPublicAddress(ip)) return isIpv6 ? 4 : 3;
+  return isIpv6 ? 2 : Number(isIn(SHARED_RANGE, ip));
 }
 
 function isIn(cidr: string, ip: string): boolean {
@@ -41,17 +35,24 @@ export function selectAddresses({ addresses }: Facts, selector: string): Address
   return addresses.filter(({ ip, device }) => device === selector || isIn(selector, ip));
 }
 
+/** Whether other machines may know the machine by this address. */
+export function isUplinkAddress({ ip, device }: Address): boolean {
+  return !CONTAINER_DEVICE.test(device) && device !== 'lo' && !isIn('169.254.0.0/16', ip);
+}
+
 /** What a new node could advertise, best first. An address that two machines have reaches neither. */
 export function candidatesOf(facts: Facts, all: readonly Facts[], selector?: string): Address[] {
   const others = all.filter(({ instance }) => instance !== facts.instance);
   const taken = new Set(others.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)));
-  const isUsable = ({ ip, device }: Address) =>
-    !CONTAINER_DEVICE.test(device) && device !== 'lo' && !isIn('169.254.0.0/16', ip);
-  const usable = selector ? selectAddresses(facts, selector) : facts.addresses.filter(isUsable);
+  const usable = selector
+    ? selectAddresses(facts, selector)
+    : facts.addresses.filter(isUplinkAddress);
   const penalty = ({ ip, device }: Address) => {
     if (ip === USER_MODE_NAT) return 3;
     // Some clouds put a private anchor address on the public interface.
-    const isPublicDevice = usable.some((each) => each.device === device && !isPrivate(each.ip));
+    const isPublicDevice = usable.some(
+      (each) => each.device === device && isPublicAddress(each.ip),
+    );
     return ip === facts.sshAddress ? 0 : 1 + Number(isPublicDevice);
   };
   return usable

@@ -1,7 +1,8 @@
-import type { Plan, Survey } from '../plan/plan.ts';
+import type { Plan, PlanOptions, Survey } from '../plan/plan.ts';
 import { error, type Problem } from '../plan/problem.ts';
 import type { Machine } from '../remote/machine.ts';
 import { chooseAddresses } from './addresses.ts';
+import { type DataPath, planDataPath, udpPortsToProbe } from './data-path.ts';
 import { networkProblems } from './diagnose.ts';
 import { planEndpoints, type Selectors } from './endpoints.ts';
 import { type Endpoint, planProbes } from './probes.ts';
@@ -12,20 +13,31 @@ export async function checkNetwork(
   machineOf: (name: string) => Machine,
   survey: Survey,
   plan: Plan,
-  selectors: Selectors,
-): Promise<{ addresses: ReadonlyMap<string, string>; problems: Problem[] }> {
+  { selectors, dataPathEncryption }: PlanOptions & { readonly selectors: Selectors },
+): Promise<{ addresses: ReadonlyMap<string, string>; dataPath: DataPath; problems: Problem[] }> {
   const { endpoints, problems } = planEndpoints(survey, plan, selectors);
   const listed = new Set(survey.machines.map(({ name }) => name));
-  const probe = (among: readonly Endpoint[]) => {
+  const probe = (among: readonly Endpoint[], udpPorts = [plan.dataPathPort]) => {
     // A fault between two other members must not prevent adding a node.
-    const probes = planProbes(among, plan.dataPathPort).filter(
+    const probes = planProbes(among, udpPorts).filter(
       ({ from, to }) => listed.has(from) || listed.has(to),
     );
     return runProbes(machineOf, among, probes);
   };
   const hasChoice = endpoints.some(({ candidates }) => candidates.length > 1);
   const chosen = chooseAddresses(endpoints, hasChoice ? await probe(endpoints) : []);
-  if (chosen) problems.push(...networkProblems(chosen, await probe(chosen), plan.dataPathPort));
+  const request = {
+    survey,
+    endpoints: chosen ?? [],
+    port: plan.dataPathPort,
+    flag: dataPathEncryption,
+  };
+  const results = await probe(request.endpoints, udpPortsToProbe(request));
+  const dataPath = planDataPath(request, results);
+  const required = results.filter(
+    ({ protocol, port }) => protocol === 'tcp' || dataPath.udpPorts.includes(port),
+  );
+  if (chosen) problems.push(...networkProblems(chosen, required), ...dataPath.problems);
   else {
     const remedy = 'All nodes must use IPv4, or all IPv6.';
     for (const { name, candidates } of endpoints) {
@@ -34,5 +46,5 @@ export async function checkNetwork(
     }
   }
   const addresses = new Map(chosen?.map(({ name, candidates }) => [name, candidates[0]?.ip ?? '']));
-  return { addresses, problems };
+  return { addresses, dataPath, problems };
 }

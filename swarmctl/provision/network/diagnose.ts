@@ -1,6 +1,5 @@
 import { truncatedList } from '../../../common/text.ts';
 import { error, type Problem, warning } from '../plan/problem.ts';
-import { isPrivate } from './addresses.ts';
 import { type Endpoint, type ProbeResult, SMALL_PACKET } from './probes.ts';
 
 const MIN_MTU = 1280;
@@ -9,7 +8,6 @@ const MIN_MTU = 1280;
 export function* networkProblems(
   endpoints: readonly Endpoint[],
   results: readonly ProbeResult[],
-  udpPort: number,
 ): Iterable<Problem> {
   for (const { name, candidates, isMember } of endpoints) {
     const inbound = results.filter(({ to }) => to === name);
@@ -21,16 +19,17 @@ export function* networkProblems(
       const text = `the MTU of ${address.device} is ${address.mtu}`;
       yield error(name, text, `Overlay networks need ${MIN_MTU} or more.`);
     }
-    if (!isPrivate(address.ip)) {
-      const remedy = `Overlay traffic is unauthenticated and unencrypted by default: allow ${udpPort}/udp only between the nodes.`;
-      yield warning(name, 'the node will use a public address', remedy);
-    }
   }
   yield* mtuMismatches(endpoints);
 }
 
+/** The loss of only large packets is a matter of the MTU. */
+export function isBlocked({ failure, size }: ProbeResult): boolean {
+  return failure !== '' && size <= SMALL_PACKET;
+}
+
 function* blockedPorts(name: string, inbound: readonly ProbeResult[]): Iterable<Problem> {
-  const failed = inbound.filter(({ failure, size }) => failure && size <= SMALL_PACKET);
+  const failed = inbound.filter(isBlocked);
   const portOf = ({ port, protocol }: ProbeResult) => `${port}/${protocol}`;
   for (const [port, { ip, failure }] of new Map(failed.map((each) => [portOf(each), each]))) {
     const from = sendersOf(failed.filter((each) => portOf(each) === port));
@@ -69,6 +68,6 @@ function mtuMismatches(endpoints: readonly Endpoint[]): Problem[] {
     .map(({ name, mtu }) => warning(name, `the MTU is ${mtu}, but ${largest} elsewhere`, remedy));
 }
 
-function sendersOf(results: readonly ProbeResult[]): string {
+export function sendersOf(results: readonly ProbeResult[]): string {
   return truncatedList([...new Set(results.map(({ from }) => from))], 4);
 }

@@ -40,18 +40,18 @@ export interface ProbeResult extends Probe {
 }
 
 /** Each machine probes the managers and its successors on a ring: all pairs, in a small cluster. */
-export function planProbes(endpoints: readonly Endpoint[], udpPort: number): Probe[] {
+export function planProbes(endpoints: readonly Endpoint[], udpPorts: readonly number[]): Probe[] {
   const { max } = PROVISION_LIMITS.peers;
   const managers = endpoints.filter(({ isManager }) => isManager).slice(0, max);
   const ring = endpoints.filter(({ hasSsh }) => hasSsh);
   return ring.flatMap((from, index) => {
     const successors = [...ring.slice(index + 1), ...ring.slice(0, index)].slice(0, max);
     const targets = [...new Set([...managers, ...successors])].filter((to) => to !== from);
-    return targets.flatMap((to) => probesBetween(from, to, udpPort));
+    return targets.flatMap((to) => probesBetween(from, to, udpPorts));
   });
 }
 
-function probesBetween(from: Endpoint, to: Endpoint, udpPort: number): Probe[] {
+function probesBetween(from: Endpoint, to: Endpoint, udpPorts: readonly number[]): Probe[] {
   const isChosen = from.candidates.length === 1 && to.candidates.length === 1;
   const own = isChosen ? from.candidates[0] : undefined;
   return to.candidates.flatMap(({ ip, mtu }) => {
@@ -59,7 +59,9 @@ function probesBetween(from: Endpoint, to: Endpoint, udpPort: number): Probe[] {
     const largest = own ? Math.min(own.mtu, mtu, JUMBO_MTU) : SMALL_PACKET;
     const sizes = [...[SMALL_PACKET, ...COMMON_MTUS].filter((size) => size < largest), largest];
     const tcp = to.tcpPorts.map((port): Probe => ({ ...path, protocol: 'tcp', port, size: 0 }));
-    const udp = sizes.map((size): Probe => ({ ...path, protocol: 'udp', port: udpPort, size }));
+    const udp = udpPorts.flatMap((port) =>
+      sizes.map((size): Probe => ({ ...path, protocol: 'udp', port, size })),
+    );
     return to.hasSsh ? [...tcp, ...udp] : tcp;
   });
 }

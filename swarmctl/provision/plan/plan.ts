@@ -1,3 +1,4 @@
+import type { DataPathSpec } from '../../../common/docker/api-data-path.ts';
 import type { NodeObject } from '../../../common/docker/api-types.ts';
 import { plural } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
@@ -20,6 +21,8 @@ export interface PlanOptions {
   /** Of all new nodes. */
   readonly role?: Role;
   readonly dataPathPort?: number;
+  /** Undefined encrypts a new cluster on public addresses, if that is possible. */
+  readonly dataPathEncryption?: DataPathSpec['Encryption'];
   readonly defaultAddrPool?: readonly string[];
 }
 
@@ -110,6 +113,11 @@ function* conflictingOptions(
   }
   for (const { facts, role } of nodes) {
     if (options.role && options.role !== role) yield error(facts.name, `already a ${role}`, roles);
+  }
+  const encryption = info.Spec.DataPath?.Encryption ?? 'none';
+  if (options.dataPathEncryption && options.dataPathEncryption !== encryption) {
+    const remedy = `Omit the flag. To change the setting, run \`swarmctl update --data-path-encryption ${options.dataPathEncryption}\` on a manager.`;
+    yield error('', `the cluster exists with --data-path-encryption ${encryption}`, remedy);
   }
   const fixed = [
     ['--data-path-port', options.dataPathPort, info.DataPathPort],

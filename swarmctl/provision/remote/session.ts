@@ -55,8 +55,9 @@ export interface ScriptResult {
 
 export interface Login {
   readonly user: string;
-  /** The machine's own address of the SSH connection. */
+  /** The machine's own address and port of the SSH connection. */
   readonly address: string;
+  readonly port: number;
 }
 
 /**
@@ -103,7 +104,7 @@ export class Session {
   async open(password: (user: string, attempt: number) => Promise<string>): Promise<Login> {
     this.#send([encode(BECOME_ROOT), this.#mark, encode(SERVE)]);
     const login = await this.#next((output) => loginError(this.#name, output));
-    const [, user = '', , , address = ''] = login.words;
+    const [, user = '', , , address = '', port] = login.words;
     const refused = (output: string) => {
       const reason = `${user} cannot become root: ${lastLines(output, 1)}`;
       return new RemoteError(this.#name, 'sudo', reason, 'Log in as root, or as a user with sudo.');
@@ -111,7 +112,7 @@ export class Session {
     for (let attempt = 1; (await this.#next(refused)).words[0] === 'password'; attempt++) {
       this.#send([await password(user, attempt)]);
     }
-    return { user, address };
+    return { user, address, port: Number(port) };
   }
 
   async run(

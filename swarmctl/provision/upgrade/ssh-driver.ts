@@ -14,6 +14,7 @@ import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
 import { ignoreNotFound } from '../../client.ts';
 import { FAILOVER_TIMEOUT_MS } from '../../poll.ts';
+import { apiOf, readCluster } from '../cluster-reader.ts';
 import {
   installPackage,
   type PackageFile,
@@ -23,6 +24,7 @@ import {
   uploadPackage,
 } from '../install.ts';
 import { eventually } from '../node-steps.ts';
+import type { Cluster } from '../plan/membership.ts';
 import { nodeName } from '../plan/membership.ts';
 import { isManager } from '../plan/plan.ts';
 import { error, type Problem } from '../plan/problem.ts';
@@ -145,6 +147,10 @@ export class SshDriver implements ClusterDriver {
     const running = await machine.api<{ Id: string; Names: string[] }[]>('GET', '/containers/json');
     const containers = new Map(running.map(({ Id, Names }) => [Id, Names[0]?.slice(1) ?? Id]));
     return { swarm: info.Swarm, invocation, containers };
+  }
+
+  cluster(): Promise<Cluster> {
+    return this.#onManager((manager) => readCluster(apiOf(manager)));
   }
 
   /** Writes the cluster's spec, unless `change` returns undefined. */

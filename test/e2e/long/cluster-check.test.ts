@@ -148,7 +148,7 @@ describe('the checks before an installation', { skip: noLab }, () => {
       cluster(laptop, `check --advertise-addr ${flag} ${ALL}`, code);
     assert.match(await cluster(laptop, `check ${ALL}`), /vm2 +192\.168\.77\.102/);
     assert.match(await check('fd00:77::/64'), /vm2 +fd00:77::2/);
-    assert.match(await check('vm1=203.0.113.1'), /vm2 +203\.0\.113\.2.*public address/s);
+    assert.match(await check('vm1=203.0.113.1'), /vm2 +203\.0\.113\.2.*Traffic between nodes/s);
     assert.match(await check('isolated', 1), /at 10\.9\.0\.2 is blocked/);
     assert.match(await check('eth9', 1), /no unique address matches "eth9"/);
   });

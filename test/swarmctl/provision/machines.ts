@@ -1,5 +1,6 @@
+import type { DataPathSpec, DataPathStatus } from '../../../common/docker/api-data-path.ts';
 import type { ClusterInfo, NodeObject } from '../../../common/docker/api-types.ts';
-import { VERSION } from '../../../common/version.ts';
+import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
 import { type Facts, parseFacts } from '../../../swarmctl/provision/facts/facts.ts';
 import {
   type Cluster,
@@ -20,6 +21,7 @@ export function fresh(n: number, ...lines: string[]): Facts {
     name: `vm${n}`,
     user: 'root',
     sshAddress: '',
+    sshPort: 22,
     clock: { offsetMs: 0, errorMs: 500 },
     info: undefined,
     isInDockerSwarm: false,
@@ -51,4 +53,26 @@ export function clusterOf(nodes: readonly NodeObject[], founders?: readonly Fact
     ? { [FOUNDERS_LABEL]: foundersLabel(founders) }
     : {};
   return { info: { Spec: { Labels }, DataPathPort: 4789 } as ClusterInfo, nodes };
+}
+
+/** The first three members are managers. Each advertises its first address. */
+export function runningCluster(
+  members: readonly Facts[],
+  DataPath: DataPathSpec = {},
+  status: Partial<DataPathStatus> = {},
+  FeatureLevel = FEATURE_LEVEL,
+): Cluster {
+  const nodes = members.map((facts, index): NodeObject => {
+    const base = node(facts, index < 3 ? 'manager' : 'worker');
+    const Addr = facts.addresses[0]?.ip ?? '';
+    return {
+      ...base,
+      Status: { State: 'ready', Addr },
+      Description: { ...base.Description, Engine: { FeatureLevel } },
+      ...(index < 3 && { ManagerStatus: { Reachability: 'reachable', Addr: `${Addr}:2377` } }),
+    };
+  });
+  const { info } = clusterOf(nodes);
+  const DataPathStatus: DataPathStatus = { Filter: 'report', Encryption: 'off', ...status };
+  return { nodes, info: { ...info, Spec: { ...info.Spec, DataPath }, DataPathStatus } };
 }

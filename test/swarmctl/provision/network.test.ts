@@ -20,7 +20,7 @@ function endpointsOf(lists: readonly (readonly string[])[]) {
 
 function choose(lists: readonly (readonly string[])[], isLost = (_probe: Probe) => false) {
   const endpoints = endpointsOf(lists);
-  const results = planProbes(endpoints, 4789).map((probe) => ({
+  const results = planProbes(endpoints, [4789]).map((probe) => ({
     ...probe,
     failure: isLost(probe) ? 'timeout' : '',
   }));
@@ -59,7 +59,7 @@ test('machines without a common private network use public addresses of one fami
 
 test('in a large cluster, each machine probes the managers and a bounded number of others', () => {
   const endpoints = endpointsOf(Array(100).fill(['fd00::N 64 eth0']));
-  const probes = planProbes(endpoints, 4789).filter(({ port }) => port === 7946);
+  const probes = planProbes(endpoints, [4789]).filter(({ port }) => port === 7946);
   const { max } = PROVISION_LIMITS.peers;
   for (const { name, isManager } of endpoints) {
     assert.ok(probes.filter(({ from }) => from === name).length <= max + 3);
