@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { DataPathObstacle, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
+import { SEND } from '../../swarmctl/provision/network/scripts.ts';
 import { eventually } from '../support/eventually.ts';
 import {
   attachment,
@@ -94,6 +95,16 @@ describe('the VXLAN filter', { skip: noRoot }, () => {
     await assertDropped(fromOutside, 'outside');
     await assertDropped((text) => sendMarker({ kernel: a.kernel, netns: one }, b.ip, text), 'own');
     assert.deepEqual(b.driver.warnings(), []);
+  });
+
+  test('passes the probes of a machine that is about to join', async () => {
+    const nft = (text: string) => inside(b.kernel, '', 'nft', text);
+    nft('add table ip later');
+    nft('add chain ip later input { type filter hook input priority 20; }');
+    nft(`add rule ip later input ip saddr ${lab.clientIp} udp dport 4789 counter`);
+    const probe = `0 udp - ${b.ip} 4789 128 token`;
+    inside(lab.client, '', 'sh', '-c', 'echo "$1" | perl -e "$2"', 'sh', probe, SEND);
+    await eventually(() => assert.match(nft('list table ip later'), /packets [1-9]/));
   });
 
   test('returns after the ruleset was flushed, and takes senders for no drift', async () => {
