@@ -123,7 +123,7 @@ test('published ports have their owner, addresses and allow list', () => {
     PrivatePort,
     Type: 'tcp',
   });
-  const containers = [
+  const containers: NodeState['containers'] = [
     {
       Names: ['/db.1'],
       Labels: { 'com.docker.swarm.service.id': 'db' },
