@@ -14,10 +14,13 @@ const STEP = '1800';
 const obstacle = noGuestMachine();
 if (obstacle) throw new Error(obstacle);
 execFileSync('./cluster.sh', ['prepare'], { stdio: 'inherit' });
-await runOnGuestMachine({
-  file: 'test/encrypted/swarm.guest.ts',
-  environment: { SWARM_LAB_DEADLINE: STEP, SWARM_LAB: 'encrypted', SWARM_LAB_PREPARED: '1' },
-  timeoutMs: TIMEOUT_MS,
-}).catch(() => {
-  process.exitCode = 1; // What went wrong was printed.
-});
+const [only = ''] = process.argv.slice(2);
+for (const name of ['swarm', 'data-path'].filter((one) => one.includes(only))) {
+  await runOnGuestMachine({
+    file: `test/encrypted/${name}.guest.ts`,
+    environment: { SWARM_LAB_DEADLINE: STEP, SWARM_LAB: 'encrypted', SWARM_LAB_PREPARED: '1' },
+    timeoutMs: TIMEOUT_MS,
+  }).catch(() => {
+    process.exitCode = 1; // What went wrong was printed.
+  });
+}

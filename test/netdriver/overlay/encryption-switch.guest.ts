@@ -119,7 +119,10 @@ test('a stateful firewall that blocks the WireGuard port holds the switch up', a
   inside(b.kernel, '', 'nft', firewall);
   await withLoad(async () => {
     serial += 1;
-    for (const host of [b, a]) tell(host, RECEIVING, ON);
+    tell(a, RECEIVING, ON);
+    await reports(a, DataPathObstacle.PORT_BLOCKED);
+    // The handshake that this host starts opens its firewall for WireGuard's own packets.
+    tell(b, RECEIVING, ON);
     await reports(a, DataPathObstacle.NONE);
     await reports(b, DataPathObstacle.PORT_BLOCKED);
     inside(b.kernel, '', 'nft', 'delete', 'table', 'ip', 'own');
