@@ -327,6 +327,7 @@ function swarmRoutes({ address, joinToken, manager }: Fixtures): Route[] {
     },
     Dispatcher: { HeartbeatPeriod: 5 * SECOND },
     TaskDefaults: { LogDriver: { Name: 'json-file', Options: { 'max-size': '1m', tag: 'tag' } } },
+    DataPath: { Filter: 'enforce', Encryption: 'none' },
   };
   const ca = {
     NodeCertExpiry: 7_200 * SECOND,
