@@ -10,6 +10,7 @@ export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
 export type { KnownVolume, Scope } from './admission/policy/scope.ts';
 export { scopeOf } from './admission/policy/scope.ts';
 export { keptRuleWarnings } from './admission/routes/rollback.ts';
+export { keptAllowListWarnings } from './admission/service/allow-lists.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
 export { activeAlerts } from './alerts/active-alerts.ts';
 export { deliver } from './alerts/deliver.ts';
@@ -144,6 +145,7 @@ export { isJob, replicasOf } from './model/modes.ts';
 export { findNetwork } from './model/networks.ts';
 export { nodeName } from './model/node-name.ts';
 export { isConntrackFull, isDown, isDrained } from './model/nodes.ts';
+export { openedPortWarnings } from './model/open-ports.ts';
 export { ownerEntries } from './model/owner-entries.ts';
 export {
   describeOwner,

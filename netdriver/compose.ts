@@ -27,6 +27,7 @@ import {
 import { Tracer } from './diagnostics/tracer.ts';
 import { deviceWatch } from './drift/device-watch.ts';
 import { FirewallWatch } from './drift/firewall-watch.ts';
+import { publicAddressesOf } from './drift/public-addresses.ts';
 import { RouteReport } from './drift/route-report.ts';
 import type { GossipApi } from './gossip/types.ts';
 import { IngressGate } from './ingress/ingress-gate.ts';
@@ -196,6 +197,7 @@ export function compose(
   const routeReport = new RouteReport({
     ...wired,
     addresses: () => hostAddresses(kernel.state(HOST)),
+    publicAddresses: () => publicAddressesOf(kernel, firewall),
   });
   const pathRoutes = new PathRoutes({ ...components, file: pathRoutesFile(init.stateDir) });
   const pathWatch = new PathWatch({

@@ -1,4 +1,4 @@
-export { canaryShape, endpointShape, sandboxShape } from './base/shapes.ts';
+export { allowListsShape, canaryShape, endpointShape, sandboxShape } from './base/shapes.ts';
 export { configured } from './bridge/config-networks.ts';
 export type { NetDriverComponents, NetDriverInit } from './compose.ts';
 export { loadBalancerNames } from './description/inspect.ts';

@@ -1,4 +1,5 @@
 import { errorMessage, SwarmError } from '../common/errors.ts';
+import type { AllowLists } from '../common/net/allow-lists.ts';
 import { isLoopback } from '../common/net/loopback.ts';
 import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
@@ -6,6 +7,7 @@ import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
+import type { InterfaceAddress } from '../proto/gen/swarm/types.ts';
 import { meshNetwork, numberOf } from './base/dual-stack.ts';
 import { newerGrant } from './base/newer-grant.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
@@ -162,6 +164,10 @@ export class NetDriver implements NetDriverApi {
     return this.#parts.routeReport.addresses;
   }
 
+  get publicAddresses(): readonly InterfaceAddress[] {
+    return this.#parts.routeReport.publicAddresses;
+  }
+
   get portsInUse(): readonly string[] {
     return this.#parts.gate.portsInUse;
   }
@@ -247,7 +253,9 @@ export class NetDriver implements NetDriverApi {
     try {
       if (mode === 'container') {
         const owner = `container ${containerName} (${containerId.slice(0, 12)})`;
-        sandbox.ports = await this.#parts.ports.reserve(containerId, owner, config.ports);
+        sandbox.ports = await this.#parts.ports.reserve(containerId, owner, config.ports, {
+          allowLists: config.allowLists,
+        });
       }
       await this.#parts.wiring.create(sandbox);
     } catch (error) {
@@ -310,6 +318,13 @@ export class NetDriver implements NetDriverApi {
 
   setCanary(containerId: string, canary: CanaryTask | undefined): void {
     this.#reconfigure(containerId, { canary });
+  }
+
+  async setAllowLists(containerId: string, allowLists: AllowLists): Promise<void> {
+    const sandbox = this.#sandboxes.get(containerId);
+    if (!sandbox) return;
+    sandbox.config = { ...sandbox.config, allowLists };
+    await this.#parts.ports.setAllowLists(containerId, allowLists);
   }
 
   #reconfigure(containerId: string, change: Partial<SandboxConfig>): void {
@@ -482,6 +497,7 @@ export class NetDriver implements NetDriverApi {
       const owner = `container ${containerName} (${containerId.slice(0, 12)})`;
       sandbox.ports = await this.#parts.ports.reserve(containerId, owner, state.info.ports, {
         isAdopted: true,
+        allowLists: state.config.allowLists,
       });
       const hasLink = (ifname: string) => this.#components.kernel.hasLink(sandbox.netns, ifname);
       const endpoints = endpointsOf(state, hasLink);

@@ -1,10 +1,12 @@
 import type { DeviceSettings } from '../common/docker/endpoint-options.ts';
+import type { AllowLists } from '../common/net/allow-lists.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
 import type { DataPath, EncryptionStage } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer, HeartbeatRequest } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { GossipPort, RoutedPort } from '../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
+import type { InterfaceAddress } from '../proto/gen/swarm/types.ts';
 import type { NetworkDriverName, NodePair, PortBinding, TracedNetwork } from './base/types.ts';
 import type { TracerApi } from './diagnostics/types.ts';
 import type { Listener } from './kernel/types.ts';
@@ -125,6 +127,7 @@ export interface SandboxConfig {
   /** The directory of its /etc/hosts and /etc/resolv.conf, which the container may modify. */
   readonly filesDir?: string;
   readonly canary?: CanaryTask | undefined;
+  readonly allowLists?: AllowLists;
 }
 
 export interface EndpointInfo {
@@ -282,6 +285,8 @@ export interface NetDriverApi {
   onEspNonce(listener: () => void): void;
   /** The host's route destinations (CIDR), reported to the managers. Excludes default routes and our bridges. */
   readonly hostRoutes: readonly string[];
+  /** One public address for each of the host's interfaces and families; changes are reported with `hostRoutes`. */
+  readonly publicAddresses: readonly InterfaceAddress[];
   /** Ingress ports that something else on the host has bound, as `8080/tcp`. */
   readonly portsInUse: readonly string[];
   /** Calls `listener` when `portsInUse` changes, or `hostRoutes` (at most every 10 seconds). */
@@ -308,6 +313,8 @@ export interface NetDriverApi {
   rename(containerId: string, containerName: string): void;
   /** Changes the canary mark in gossip and DNS. Does nothing if the container has no sandbox. */
   setCanary(containerId: string, canary: CanaryTask | undefined): void;
+  /** Changes the clients that the container's host ports admit. Does nothing if it has no sandbox. */
+  setAllowLists(containerId: string, allowLists: AllowLists): Promise<void>;
   /** A network is removed from the node with its last endpoint. */
   disconnect(containerId: string, networkId: string): Promise<void>;
   /** The current state, for the container's record; undefined once removed. */

@@ -6,6 +6,7 @@ import { CRON_LABELS } from '../cron/labels.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../service-policies/labels.ts';
+import { ALLOW_LABEL } from './allow-label.ts';
 import { PRE_START_LABEL, STACK_LABEL } from './api-stack.ts';
 import { ONE_OFF_LABEL } from './api-stack-commands.ts';
 import { VERSION_LABEL, VERSION_OF_LABEL } from './file-versions.ts';
@@ -54,6 +55,7 @@ const ROWS: readonly Row[] = [
   [CRON_LABELS.history, 'deployer', ['service'], 'The number of runs to keep'],
   [CRON_LABELS.suspend, 'deployer', ['service'], 'Suspends the schedule'],
   [ROUTES_LABEL, 'deployer', ['service'], 'The HTTP routes of a service'],
+  [ALLOW_LABEL, 'deployer', ['service'], 'The clients that published ports admit'],
   [CANARY_LABEL, 'deployer', ['service'], 'The canary policy of updates'],
   [AUTOSCALE_LABEL, 'deployer', ['service'], 'The range and targets of autoscaling'],
   [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],

@@ -72,6 +72,8 @@ export const CLUSTER_LIMITS = {
     hint: 'Publish fewer ports, or leave out their names and addresses.',
   },
   portAddresses: { subject: 'addresses and interfaces of a published port', max: 64 },
+  allowLabelEntries: { subject: 'entries of the label swarm.ports.allow', max: 64 },
+  publicAddresses: { subject: 'public addresses that a node reports', max: 16 },
   serviceNetworks: { subject: 'networks of a service', max: 256 },
   serviceAliases: { subject: 'aliases of a service on one network', max: 128 },
   mounts: { subject: 'mounts of a service', max: 1_024 },

@@ -8,7 +8,7 @@ export const ROUTE_LIMITS = {
   host: { subject: 'host of a route', max: 253, unit: 'characters' },
   path: { subject: 'path of a route', max: 256, unit: 'characters' },
   cookie: { subject: 'name of a sticky cookie', max: 64, unit: 'characters' },
-  ranges: { subject: 'allowed source ranges of a route', max: 64 },
+  ranges: { subject: 'allowed source ranges of a route or published port', max: 64 },
   timeout: { subject: 'timeout of a route', max: 7 * 86_400, unit: 'seconds' },
   hsts: { subject: 'HSTS lifetime of a route', max: 2 * 365 * 86_400, unit: 'seconds' },
   body: { subject: 'max-body of a route', max: 2 ** 50, unit: 'bytes' },

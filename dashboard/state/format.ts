@@ -36,8 +36,8 @@ export function withoutDigest(image: string): string {
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 
 /** `8080→80/tcp`. */
-export function portText({ PublishedPort, TargetPort, Protocol }: EndpointPort): string {
-  return `${PublishedPort || '*'}→${TargetPort}/${Protocol}`;
+export function portText({ PublishedPort, TargetPort, Protocol, Allow }: EndpointPort): string {
+  return `${PublishedPort || '*'}→${TargetPort}/${Protocol}${Allow ? ' (restricted)' : ''}`;
 }
 
 export function cpuText(cpus: number): string {

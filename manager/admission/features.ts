@@ -15,6 +15,7 @@ import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
+import { ALLOW_LISTS_FEATURE_LEVEL, hasAllowList } from '../../common/net/allow-lists.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
@@ -58,6 +59,14 @@ export const ROUTES: Feature = feature(
   ({ spec }) => Boolean(spec?.routing),
 );
 
+export const ALLOW_LISTS: Feature = feature(
+  ALLOW_LISTS_FEATURE_LEVEL,
+  'nodes',
+  'service',
+  'a port with allow=',
+  anyPort(hasAllowList),
+);
+
 export const PER_NODE_BACKUPS: Feature = feature(
   PER_NODE_FEATURE_LEVEL,
   'nodes',
@@ -94,6 +103,7 @@ export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'service', 'a port with ip= or iface=', anyPort(hasAddresses)),
   feature(1, 'nodes', 'service', 'a port with proxy-protocol', anyPort(hasProxyProtocol)),
   feature(1, 'nodes', 'service', 'a port with prefer=local', anyPort(prefersLocal)),
+  ALLOW_LISTS,
   feature(1, 'managers', 'service', `the option ${VIP_OPTION}`, hasFixedVip),
   feature(2, 'managers', 'node', 'a graceful drain', ({ drain }) => drain !== undefined),
   feature(2, 'managers', 'task', 'a rebalance', ({ plannedMove }) => plannedMove !== undefined),

@@ -30,6 +30,7 @@ const API_NAMES: Readonly<Record<string, string>> = {
   resource: '',
   pullOptions: '',
   on: '',
+  cidrs: '',
   items: '',
   task: 'TaskTemplate',
   container: 'ContainerSpec',

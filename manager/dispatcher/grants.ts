@@ -2,6 +2,7 @@ import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { GrantSigner } from '../../common/crypto/grants.ts';
 import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { includesUnready } from '../../common/docker/unready-tasks.ts';
+import { hasAllowList, toRestrictedPorts } from '../../common/net/allow-lists.ts';
 import { ordinalOf } from '../../common/net/dual-stack.ts';
 import { bindTargetsOf, isIngressPort, toGossipPort } from '../../common/net/published-ports.ts';
 import { dialPortsOf } from '../../common/net/routed-ports.ts';
@@ -61,7 +62,7 @@ export class Grants {
     for (const change of changes) {
       const item = change.assignment?.item;
       const task = item?.$case === 'task' ? item.task : undefined;
-      if (!task || hasEnded(task) || (isHeld && stateOf(task) > TaskState.ASSIGNED)) {
+      if (!task || hasEnded(task) || (isHeld && this.#keepsGrants(task))) {
         granted.push(change);
         continue;
       }
@@ -84,6 +85,13 @@ export class Grants {
       return granted;
     });
     return { ...node, attachments };
+  }
+
+  /** A grant has the task's allow lists, which change while it runs. Those of a removed service are final. */
+  #keepsGrants(task: Task): boolean {
+    if (stateOf(task) <= TaskState.ASSIGNED) return false;
+    if (!ingressPorts(task).some(({ allow }) => allow)) return true;
+    return !this.#components.store.view((tx) => tx.get('service', task.serviceId));
   }
 
   #ofTask(signer: GrantSigner, task: Task): Task {
@@ -143,7 +151,8 @@ export function serviceGrant(
   const ports = network?.spec?.ingress
     ? ingressPorts(task).filter((port) => held.has(portKey(port)))
     : [];
-  const plain = ports.filter(({ proxyProtocol }) => !proxyProtocol);
+  const open = ports.filter((port) => !hasAllowList(port));
+  const plain = open.filter(({ proxyProtocol }) => !proxyProtocol);
   const runtime = task.spec?.runtime;
   const routedPorts = network?.spec?.ingress ? dialPortsOf(task.endpoint) : [];
   return {
@@ -158,7 +167,8 @@ export function serviceGrant(
     ...(routedPorts.length > 0 && { specVersion: task.specVersion?.index }),
     ingressPorts: plain.filter((port) => !bindTargetsOf(port)).map(toGossipPort),
     ingressPortsOn: plain.filter(bindTargetsOf).map(toGossipPort),
-    ingressPortsProxied: ports.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),
+    ingressPortsProxied: open.filter(({ proxyProtocol }) => proxyProtocol).map(toGossipPort),
+    restrictedPorts: toRestrictedPorts(ports),
   };
 }
 

@@ -3,6 +3,7 @@ import { isIngressPort } from '../../common/net/published-ports.ts';
 import { routedPortsOf } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ListenStatus, PortConfig } from '../../proto/gen/swarm/types.ts';
+import { hasRestrictedPort } from '../model/allow-lists.ts';
 import { listenStatusOf } from '../model/listen-wait.ts';
 import { routedPortRemedy } from '../model/routes/port-remedy.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -63,7 +64,10 @@ function portChange(
   const goal = `If ${found} is the port for clients, publish it instead of ${closed}`;
   const ports = watchedPorts(task.endpoint?.spec).filter((port) => targetOf(port) === closed);
   // A command without these options would publish the port more widely, or differently.
-  if (ports.some((port) => port.on?.names.length || port.preferLocal || port.proxyProtocol))
+  if (
+    hasRestrictedPort(task) ||
+    ports.some((port) => port.on?.names.length || port.preferLocal || port.proxyProtocol)
+  )
     return { goal };
   return { goal, flags: [removal, ...ports.map((port) => publishFlag(port, found))].join(' ') };
 }

@@ -35,6 +35,7 @@ import { OwnerMigration } from '../owners/migration.ts';
 import { ResponseChecker } from '../response-checks/controller.ts';
 import { RouteHandovers } from '../route-handovers/controller.ts';
 import { HistoryRecorder } from '../samples/history/recorder.ts';
+import { AllowListKeeper } from '../services/allow-list-keeper.ts';
 import { StackReconciler } from '../stacks/controller.ts';
 
 /** The leader's controllers in start order, each with the `module` of its log lines. */
@@ -49,6 +50,7 @@ export const CONTROLLERS = [
   [AccessKeeper, 'volumes'],
   [ProtectionKeeper, 'volumes'],
   [Orchestrator, 'orchestrator'],
+  [AllowListKeeper, 'orchestrator'],
   [CanaryController, 'canary'],
   [ResponseChecker, 'orchestrator'],
   [Autoscaler, 'autoscaler'],

@@ -3,7 +3,7 @@ import { incremented } from '../../common/docker/large-integer.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { Placement, type ServiceSpec, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../proto/gen/swarm/types.ts';
-import { isSameEndpointSpec } from '../store/shared-parts.ts';
+import { isSameButForAllowLists } from './allow-lists.ts';
 import { satisfies } from './satisfies.ts';
 import { mapTaskContainers } from './sidecars.ts';
 import { withoutMountPolicies } from './volumes/declared-policies.ts';
@@ -13,7 +13,7 @@ export function isDirty(service: Service, task: Task, node: Node | undefined): b
   if (sameVersion(service, task)) return false;
   const wanted = service.spec?.task;
   const endpoint = task.endpoint?.spec;
-  if (endpoint && !isSameEndpointSpec(service.spec?.endpoint, endpoint)) return true;
+  if (endpoint && !isSameButForAllowLists(service.spec?.endpoint, endpoint)) return true;
   if (!wanted || !task.spec) return true;
   if (isComparablySame(wanted, task.spec)) return false;
   return !differsInMetConstraints(wanted, task.spec, node);
@@ -22,7 +22,9 @@ export function isDirty(service: Service, task: Task, node: Node | undefined): b
 /** Whether tasks of the two specs differ, wherever they run. */
 export function changesTasks(from: ServiceSpec | undefined, to: ServiceSpec | undefined): boolean {
   if (!from?.task || !to?.task) return true;
-  return !isSameEndpointSpec(from.endpoint, to.endpoint) || !isComparablySame(from.task, to.task);
+  return (
+    !isSameButForAllowLists(from.endpoint, to.endpoint) || !isComparablySame(from.task, to.task)
+  );
 }
 
 /** Whether they differ in more than a forced restart. */

@@ -6,8 +6,8 @@ import {
   TaskReason,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
-import { isSameEndpointSpec } from '../store/shared-parts.ts';
 import type { ReadTx } from '../store/types.ts';
+import { isSameButForAllowLists } from './allow-lists.ts';
 import { withReplicas } from './autoscale.ts';
 import { isDirty } from './dirty.ts';
 import { lifetime } from './health/failures.ts';
@@ -60,7 +60,7 @@ function intactPrevious(tx: ReadTx, stored: Service): Service | undefined {
   const current = stored.spec?.endpoint;
   const isRerouted = current && isRouted(current) && isRouted(spec.endpoint);
   const comparable = isRerouted ? { ...current, routed: spec.endpoint?.routed } : current;
-  if (!isSameEndpointSpec(spec.endpoint, comparable) || removedReferences(tx, spec).length > 0)
+  if (!isSameButForAllowLists(spec.endpoint, comparable) || removedReferences(tx, spec).length > 0)
     return undefined;
   const endpoint =
     isRerouted && stored.endpoint ? { ...stored.endpoint, spec: spec.endpoint } : stored.endpoint;

@@ -1,12 +1,14 @@
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { hasRestrictedPort } from '../model/allow-lists.ts';
 import { versionOf } from '../model/canary.ts';
 import { satisfies } from '../model/satisfies.ts';
 import { reservationsIn } from '../model/sidecars.ts';
 import { awaitsUpdate } from '../model/slots.ts';
 import { byAge, stateOf } from '../model/tasks.ts';
 import { pinsVolumes } from '../model/volumes/local-volumes.ts';
+import { enforcesAllowLists } from '../scheduler/filters/allow-lists.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
 
 export const MISPLACED = 'assigned node no longer meets constraints';
@@ -22,8 +24,10 @@ export function misplacedTasks(
   serviceOf: (id: string) => Service | undefined,
   siblingsOf: (task: Task) => readonly Task[],
 ): Task[] {
+  // A node that was downgraded would open these ports to everyone.
+  const exposed = enforcesAllowLists(node) ? [] : tasks.filter(holdsNode).filter(hasRestrictedPort);
   // A paused node keeps what it has, a drained one loses everything anyway.
-  if ((node.spec?.availability ?? Availability.ACTIVE) !== Availability.ACTIVE) return [];
+  if ((node.spec?.availability ?? Availability.ACTIVE) !== Availability.ACTIVE) return exposed;
   const reserved = noneReserved();
   const isMovable = ({ serviceId }: Task) => {
     const service = serviceOf(serviceId);
@@ -34,6 +38,7 @@ export function misplacedTasks(
     .sort((a, b) => isMovable(a) - isMovable(b) || createdAt(a) - createdAt(b) || byAge(a, b))
     .filter(
       (task) =>
+        exposed.includes(task) ||
         !meets(node, task, serviceOf(task.serviceId), () => siblingsOf(task)) ||
         !reserve(node, task, reserved),
     );

@@ -1,6 +1,7 @@
 import type { NodeRejection, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskReason } from '../../proto/gen/swarm/types.ts';
 import { addressFilter } from './filters/address.ts';
+import { allowListsFilter } from './filters/allow-lists.ts';
 import { capacityFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
 import { encryptionFilter } from './filters/encryption.ts';
@@ -30,6 +31,7 @@ const FILTERS: readonly Filter[] = [
   constraintFilter,
   platformFilter,
   routesFilter,
+  allowListsFilter,
   hostPortFilter,
   maxReplicasFilter,
   volumeFilter,

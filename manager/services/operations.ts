@@ -19,6 +19,7 @@ import { withWaitingClaims } from '../admission/routes/handovers.ts';
 import { refuseRestartForPort, refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
 import { withCurrentRules } from '../admission/routes/rollback.ts';
 import { admitService, type ServiceWrite, takingOf } from '../admission/service/admit.ts';
+import { portsOf, withKeptAllowLists } from '../admission/service/allow-lists.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
 import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
 import {
@@ -32,6 +33,7 @@ import {
 import { allocateService } from '../allocator/service.ts';
 import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
+import { withCurrentAllowLists } from '../model/allow-lists.ts';
 import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { hasStableVersion } from '../model/canary.ts';
 import { raiseRequiredLevel } from '../model/cluster-level.ts';
@@ -174,7 +176,7 @@ export function putService(
   if (stored && write.source === 'client' && write.readVersion !== undefined)
     refuseRestartForPort(tx, stored, service, now);
   if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
-  const complete = fitted(allocateService(tx, service));
+  const complete = fitted(withStableAllowLists(allocateService(tx, service)));
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;
   const isDeploy = write.source === 'stack' && !write.isStackRollback;
@@ -192,10 +194,15 @@ function rollbackOf(
   if (!previousSpec)
     throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
   const kind = restoresAccess ? 'whole' : 'manual';
-  return {
-    source: 'rollback',
-    spec: withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind),
-  };
+  const routed = withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind);
+  return { source: 'rollback', spec: withKeptAllowLists(routed, portsOf(spec), kind) };
+}
+
+/** During a canary, new tasks of the stable version get the current lists too. */
+function withStableAllowLists(service: Service): Service {
+  const { stableEndpoint, endpoint } = service;
+  if (!stableEndpoint) return service;
+  return { ...service, stableEndpoint: withCurrentAllowLists(stableEndpoint, endpoint) };
 }
 
 function created(service: Service, now: number): Service {

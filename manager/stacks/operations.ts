@@ -21,7 +21,7 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { decodeCaller, restrictedCaller } from '../admission/origin.ts';
-import type { RollbackKind } from '../admission/routes/rollback.ts';
+import type { RollbackKind } from '../admission/rollback-kind.ts';
 import { writeOnce } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';

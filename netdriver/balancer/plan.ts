@@ -1,5 +1,6 @@
 import { append } from '../../common/group-by.ts';
 import { consecutiveRanges } from '../../common/ranges.ts';
+import { commonRanges } from '../../common/routes/ranges.ts';
 import { hostSideIpv6Of, hostSideOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
 import { protocolName } from '../kernel/protocol.ts';
@@ -122,6 +123,7 @@ function publishedAt(
     backends: claims.some((claim) => claim.port.preferLocal)
       ? nearestOf(members, nodeId)
       : members.map(memberOf),
+    ...restrictionOf(claims),
   };
   const places = all.filter((place) => place !== EVERYWHERE).sort();
   const vip = members.map(({ row }) => row.record.virtualIp).find(Boolean);
@@ -129,6 +131,17 @@ function publishedAt(
     ...(all.length > places.length ? [port] : []),
     ...(places.length > 0 && vip ? [{ ...port, on: { places, address: hostSideOf(vip) } }] : []),
   ];
+}
+
+/** A changed list reaches the tasks one by one. Meanwhile the port admits only the clients that all of them admit. */
+function restrictionOf(claims: readonly Claim[]): Pick<PublishedPort, 'allow'> {
+  const lists = new Map(
+    claims.flatMap(({ port: { allow } }) => (allow ? [[allow.join(), allow]] : [])),
+  );
+  if (lists.size === 0) return {};
+  let allow: readonly string[] | undefined = [];
+  for (const key of [...lists.keys()].sort()) allow &&= commonRanges(allow, lists.get(key) ?? []);
+  return { allow: allow ?? [] };
 }
 
 /** With those of other nodes on standby while this one has a task that takes connections. */

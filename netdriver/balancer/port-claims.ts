@@ -1,11 +1,10 @@
 import { consecutiveRanges } from '../../common/ranges.ts';
-import type { GossipPort } from '../../proto/gen/swarm/gossip.ts';
-import type { EndpointEntry } from '../records/endpoint.ts';
+import type { EndpointEntry, IngressPort } from '../records/endpoint.ts';
 
 /** A task is behind the published ports from `first` to `last`, all with the settings of `port`. */
 export interface Claim {
   readonly row: EndpointEntry;
-  readonly port: Omit<GossipPort, 'name' | 'publishedPort' | 'targetPort'>;
+  readonly port: Omit<IngressPort, 'name' | 'publishedPort' | 'targetPort'>;
   readonly first: number;
   readonly last: number;
 }
@@ -13,7 +12,7 @@ export interface Claim {
 export type PortRange = Omit<Claim, 'row'>;
 
 /** Rows are immutable and outlive many plans, so each list of ports is read once. */
-const knownRanges = new WeakMap<readonly GossipPort[], readonly PortRange[]>();
+const knownRanges = new WeakMap<readonly IngressPort[], readonly PortRange[]>();
 
 /**
  * The claims of `rows`, grouped by the ranges of ports within which no claim begins or ends. A range
@@ -49,25 +48,26 @@ function keyOf({ protocol }: Claim['port'], number: number): number {
   return protocol * 2 ** 17 + number;
 }
 
-export function rangesOf(ports: readonly GossipPort[]): readonly PortRange[] {
+export function rangesOf(ports: readonly IngressPort[]): readonly PortRange[] {
   const known = knownRanges.get(ports);
   if (known) return known;
   const published = ports.filter(({ publishedPort }) => publishedPort > 0);
   const ranges = consecutiveRanges(published, continues).map((run) => {
-    const port = run[0] as GossipPort;
+    const port = run[0] as IngressPort;
     return { port, first: port.publishedPort, last: port.publishedPort + run.length - 1 };
   });
   knownRanges.set(ports, ranges);
   return ranges;
 }
 
-function continues(a: GossipPort, b: GossipPort): boolean {
+function continues(a: IngressPort, b: IngressPort): boolean {
   return (
     a.publishedPort + 1 === b.publishedPort &&
     a.protocol === b.protocol &&
     a.snat === b.snat &&
     a.preferLocal === b.preferLocal &&
     a.proxyProtocol === b.proxyProtocol &&
+    a.allow === b.allow &&
     a.on.length === b.on.length &&
     a.on.every((place, i) => place === b.on[i])
   );

@@ -30,6 +30,8 @@ export interface PublishedPort {
   readonly backends: readonly Backend[];
   /** Absent: published on every address of the node. */
   readonly on?: PublishedOn;
+  /** CIDR; the host enforces it. Absent admits all clients, and empty none. */
+  readonly allow?: readonly string[];
 }
 
 /** The kernel writes no headers: a relay leads clients to such a port's backends. */

@@ -85,6 +85,8 @@ const endpointInfo = is.object<EndpointInfo>({
 
 export const canaryShape = is.object<CanaryTask>({ id: is.string, isRoutedOnly: is.boolean });
 
+export const allowListsShape = is.mapOf(is.listOf(is.string));
+
 export const sandboxShape = is.object<SandboxState>({
   config: is.object<SandboxConfig>({
     containerId: is.string,
@@ -96,6 +98,7 @@ export const sandboxShape = is.object<SandboxState>({
     extraHosts: strings,
     sysctls: stringMap,
     canary: is.optional(canaryShape),
+    allowLists: is.optional(allowListsShape),
   }),
   endpoints: is.listOf(endpointShape),
   info: is.object<SandboxInfo>({

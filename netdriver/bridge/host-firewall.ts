@@ -27,6 +27,7 @@ import {
 } from './host-rules.ts';
 import { FORWARDING_SYSCTLS, type IpForwarding } from './ip-forwarding.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from './port-blocks.ts';
+import { filterPart, RESTRICTED } from './port-filter.ts';
 import { MAPS, portsPart } from './port-rules.ts';
 import { returnPathOps } from './return-path.ts';
 
@@ -302,6 +303,9 @@ export class HostFirewall {
       const maps = Object.keys(part?.elements ?? {});
       this.#tables.setPart(`${family} ${block}`, part);
       this.#filled[family].set(block, new Map(maps.map((name) => [name, true])));
+      // With the block, so that no write comes between a restricted port and its filter.
+      const isFiltered = this.#filled[family].has(RESTRICTED);
+      this.#tables.setPart(`${family} filter`, isFiltered ? filterPart(family) : undefined);
     }
   }
 
@@ -341,7 +345,9 @@ export class HostFirewall {
   async #forgetFlows(old: readonly HostPort[], next: readonly HostPort[]): Promise<void> {
     const byText = (ports: readonly HostPort[]) =>
       new Map(
-        ports.filter((p) => p.protocol === 'udp').map((p) => [JSON.stringify(p), p.hostPort]),
+        ports
+          .filter((p) => p.protocol === 'udp')
+          .map((p) => [JSON.stringify({ ...p, allow: undefined }), p.hostPort]),
       );
     const [before, after] = [byText(old), byText(next)];
     const changed = [...before, ...after].filter(([text]) => before.has(text) !== after.has(text));

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { isSwarmError, SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { type AllowLists, allowListKey } from '../../common/net/allow-lists.ts';
 import { withPort } from '../../common/net/ip-port.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
@@ -17,6 +18,9 @@ interface Owner {
   readonly reservations: Map<PortBinding, readonly PortReservation[]>;
   /** Its ports on every address are held for IPv4 alone. */
   isOfIpv4: boolean;
+  allowLists: AllowLists | undefined;
+  /** The addresses of the last `publish`. */
+  targets?: readonly [ipv4: string, ipv6: string];
 }
 
 /** The state of one `reserve`. */
@@ -54,7 +58,7 @@ export class PortPublisher {
     id: string,
     name: string,
     wanted: readonly PortBinding[],
-    { isAdopted = false } = {},
+    { isAdopted = false, allowLists }: { isAdopted?: boolean; allowLists?: AllowLists } = {},
   ): Promise<readonly PortBinding[]> {
     const reservations: Owner['reservations'] = new Map();
     const search: Search = {
@@ -78,7 +82,7 @@ export class PortPublisher {
     }
     const bindings = [...reservations.keys()];
     if (bindings.length > 0)
-      this.#owners.set(id, { name, bindings, reservations, isOfIpv4: isAdopted });
+      this.#owners.set(id, { name, bindings, reservations, isOfIpv4: isAdopted, allowLists });
     return bindings;
   }
 
@@ -86,6 +90,7 @@ export class PortPublisher {
   async publish(id: string, targetIp: string, targetIpv6 = ''): Promise<void> {
     const owner = this.#owners.get(id);
     const bindings = owner?.bindings ?? [];
+    if (owner) owner.targets = [targetIp, targetIpv6];
     if (owner && (targetIp || targetIpv6)) await this.#holdFor(owner, { isOfIpv4: !targetIpv6 });
     // Released meanwhile: its rules must not come back.
     if (owner !== this.#owners.get(id)) return;
@@ -96,10 +101,18 @@ export class PortPublisher {
         hostPort: binding.hostPort,
         targetIp: target,
         targetPort: binding.containerPort,
+        ...restrictionOf(binding, owner?.allowLists),
       }));
     const ofIpv4 = bindings.filter(({ hostIp }) => hostIp !== ALL_IPV6);
     const ofIpv6 = bindings.filter(({ hostIp }) => hostIp !== ALL_IPV4);
     await this.#firewall.setPorts(id, [...leadTo(targetIp, ofIpv4), ...leadTo(targetIpv6, ofIpv6)]);
+  }
+
+  async setAllowLists(id: string, allowLists: AllowLists): Promise<void> {
+    const owner = this.#owners.get(id);
+    if (!owner) return;
+    owner.allowLists = allowLists;
+    if (owner.targets) await this.publish(id, ...owner.targets);
   }
 
   async release(id: string): Promise<void> {
@@ -254,6 +267,15 @@ export class PortPublisher {
     }
     return this.#kernel.portOwner(HOST, protocol, hostPort);
   }
+}
+
+function restrictionOf(
+  { protocol, hostPort, containerPort }: PortBinding,
+  lists: AllowLists = {},
+): { allow?: readonly string[] } {
+  const listOf = (published: number) => lists[allowListKey(protocol, published, containerPort)];
+  const allow = listOf(hostPort) ?? listOf(0);
+  return allow?.length ? { allow } : {};
 }
 
 function isOutOfDescriptors(error: unknown): boolean {

@@ -12,6 +12,7 @@ import {
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
 import type { L4Protocol } from '../kernel/types.ts';
+import { filterElements, filterSets } from './port-filter.ts';
 
 /** A port of the host that leads to a container, or to the ingress sandbox. */
 export interface HostPort {
@@ -22,6 +23,8 @@ export interface HostPort {
   /** Its family is that of the connections. */
   readonly targetIp: string;
   readonly targetPort: number;
+  /** CIDR, of both families. Absent admits all clients, and empty none. */
+  readonly allow?: readonly string[];
 }
 
 /** In the order in which they are asked. */
@@ -59,7 +62,7 @@ export function portRules(
   });
   const used = all.filter(({ isAsked }) => isAsked);
   return {
-    maps: Object.fromEntries(all.map(({ name, map }) => [name, map])),
+    maps: { ...Object.fromEntries(all.map(({ name, map }) => [name, map])), ...filterSets(family) },
     rules: used.map((map) => map.rule),
     matches: used.map(({ match }) => match),
   };
@@ -82,7 +85,9 @@ export function portsPart(ports: readonly HostPort[], family: Family): RulesetPa
       : rule`${to} . ${port(first.targetPort)}`;
     elements[name] = map;
   }
-  return own.length > 0 ? { family, elements } : undefined;
+  return own.length > 0
+    ? { family, elements: { ...elements, ...filterElements(own, family) } }
+    : undefined;
 }
 
 /** Ports that lead to the same ports of one address, in ranges; the others, each by itself. */

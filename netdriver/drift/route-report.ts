@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { InterfaceAddress } from '../../proto/gen/swarm/types.ts';
 import { prefixLength } from '../bridge/host-routes.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
 
@@ -11,6 +12,7 @@ const REST_MS = 10_000;
 interface Components {
   readonly networks: Pick<LocalNetworks, 'routesElsewhere'>;
   readonly addresses: () => readonly string[];
+  readonly publicAddresses?: () => readonly InterfaceAddress[];
   readonly clock: Clock;
 }
 
@@ -19,6 +21,7 @@ export class RouteReport {
   readonly #components: Components;
   #routes: readonly string[] = [];
   #addresses: readonly string[] = [];
+  #publicAddresses: readonly InterfaceAddress[] = [];
   #changedAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #listener: () => void = () => {};
@@ -34,6 +37,11 @@ export class RouteReport {
 
   get addresses(): readonly string[] {
     return this.#addresses;
+  }
+
+  /** With their interfaces, for ports with `iface=`. */
+  get publicAddresses(): readonly InterfaceAddress[] {
+    return this.#publicAddresses;
   }
 
   onChange(listener: () => void): void {
@@ -60,6 +68,7 @@ export class RouteReport {
     }
     this.#routes = routes;
     this.#addresses = addresses;
+    this.#publicAddresses = this.#components.publicAddresses?.() ?? [];
     this.#changedAt = clock.monotonic();
     this.#listener();
   }

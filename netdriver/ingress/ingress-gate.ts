@@ -13,6 +13,7 @@ import type { Gateway, GatewayEndpoint } from '../bridge/gateway.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { HostPort } from '../bridge/host-rules.ts';
 import { BLOCKS_PER_STEP, PortBlocks } from '../bridge/port-blocks.ts';
+import { readAllowLists } from '../bridge/port-filter.ts';
 import type { PortOverride } from '../bridge/port-override.ts';
 import { MAPS } from '../bridge/port-rules.ts';
 import { HOST, type Kernel, type L4Protocol, type LinkOp, type Netns } from '../kernel/types.ts';
@@ -153,11 +154,18 @@ export class IngressGate {
   #hostPorts(ports: readonly PublishedPort[]): HostPort[] {
     const own = this.#ownAddresses;
     const bothOf = (hostSide: string) => [hostSide, hostSideIpv6Of(hostSide)].slice(0, own.length);
-    return ports.flatMap(({ protocol, port, last = port, on }) =>
+    return ports.flatMap(({ protocol, port, last = port, on, allow }) =>
       (on?.places ?? ['']).flatMap((hostIp) =>
         portsBetween(port, last).flatMap((number) =>
           (on ? bothOf(on.address) : own).map((targetIp) => {
-            return { protocol, hostIp, hostPort: number, targetIp, targetPort: number };
+            return {
+              protocol,
+              hostIp,
+              hostPort: number,
+              targetIp,
+              targetPort: number,
+              ...(allow && { allow }),
+            };
           }),
         ),
       ),
@@ -229,9 +237,13 @@ export class IngressGate {
     const own = this.#ownAddresses;
     const ports = await this.#portsIn(`ip ${TABLE}`);
     const ipv6Ports = own.length > 1 ? await this.#portsIn(`ip6 ${TABLE}`) : [];
+    const allowListOf = await readAllowLists(this.#components.kernel);
     return [...ports, ...ipv6Ports].flatMap((port) => {
-      if (port.targetIp === own[0]) return own.map((targetIp) => ({ ...port, targetIp }));
-      return isHostSide(port.targetIp) ? [port] : [];
+      if (port.targetIp !== own[0] && !isHostSide(port.targetIp)) return [];
+      const targets = port.targetIp === own[0] ? own : [port.targetIp];
+      const lists = targets.map((targetIp) => allowListOf({ ...port, targetIp }));
+      const restriction = lists.some(Boolean) && { allow: lists.flatMap((list) => list ?? []) };
+      return targets.map((targetIp) => ({ ...port, targetIp, ...restriction }));
     });
   }
 

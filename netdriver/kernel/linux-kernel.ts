@@ -273,8 +273,8 @@ export class LinuxKernel implements Kernel {
     return this.#nft.ordersMarks();
   }
 
-  nftElements(netns: Netns, table: string, map: string) {
-    return this.#nft.elements(netns, table, map);
+  nftElements(netns: Netns, table: string, map: string, kind?: 'map' | 'set') {
+    return this.#nft.elements(netns, table, map, kind);
   }
 
   nftAddresses(netns: Netns, table: string, set: string): string[] {

@@ -378,11 +378,12 @@ export interface Kernel {
    * differ, and the ruleset does not show it.
    */
   nftOrdersMarks(): Promise<boolean>;
-  /** The elements of a map: the parts of each key and of its value. */
+  /** The elements of a map or set: the parts of each key and of its value. */
   nftElements(
     netns: Netns,
     table: string,
     map: string,
+    kind?: 'map' | 'set',
   ): Promise<readonly { key: readonly string[]; value: readonly string[] }[]>;
   /** The elements of a set of addresses. Throws ENOENT without it. */
   nftAddresses(netns: Netns, table: string, set: string): string[];

@@ -1,6 +1,7 @@
 import { isAlias } from '../../common/docker/container-names.ts';
 import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
+import { parseSubnet } from '../../common/net/cidr.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { isCanaryId } from '../../common/samples/canary-id.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
@@ -12,6 +13,11 @@ import type {
   RoutedPort,
 } from '../../proto/gen/swarm/gossip.ts';
 import { isIp } from '../base/ipv4.ts';
+
+export interface IngressPort extends GossipPort {
+  /** CIDR; absent if the port admits all clients. */
+  readonly allow?: readonly string[];
+}
 
 /** An endpoint of an overlay: what a manager assigned, and what its node says of its container. */
 export interface Endpoint {
@@ -28,7 +34,7 @@ export interface Endpoint {
   readonly serviceAliases: readonly string[];
   /** The aliases and hostname that a deployer added, in lower case. */
   readonly restrictions?: NameRestrictions;
-  readonly ingressPorts: readonly GossipPort[];
+  readonly ingressPorts: readonly IngressPort[];
   /** Absent without routes. */
   readonly routedPorts?: readonly RoutedPort[];
   /** With `routedPorts`, unless a manager below feature level 4 assigned the task. */
@@ -83,11 +89,15 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
   const { canary, serviceStarting } = record;
   const serviceDisabled = canary?.isRoutedOnly ? !record.servesRoutes : record.serviceDisabled;
   const virtualIp = service?.virtualIp ?? '';
+  const restricted = service?.restrictedPorts ?? [];
   const ingressPorts = [
     ...(service?.ingressPorts ?? []),
     ...(service?.ingressPortsOn ?? []).filter(({ on }) => on.length > 0),
     ...(service?.ingressPortsProxied ?? []).filter(({ proxyProtocol }) => proxyProtocol > 0),
+    ...restricted.flatMap(({ allow, ports }) => ports.map((port) => ({ ...port, allow }))),
   ];
+  for (const { allow } of restricted)
+    require(allow.length > 0 && allow.every((cidr) => parseSubnet(cidr)), 'allow list', allow);
   require(isIp(address), 'address', address);
   require(virtualIp === '' || isIp(virtualIp), 'VIP', virtualIp);
   for (const port of ingressPorts) require(isPort(port), 'port', port.publishedPort);

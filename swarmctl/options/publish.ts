@@ -1,6 +1,8 @@
 import { isIP } from 'node:net';
 import type { EndpointPort } from '../../common/docker/api-types.ts';
 import { isDeviceName } from '../../common/docker/network-options.ts';
+import { errorMessage } from '../../common/errors.ts';
+import { parseAllowList } from '../../common/net/allow-lists.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { parseFields } from './parse.ts';
 import {
@@ -13,7 +15,7 @@ import {
 
 /**
  * `--publish` of services: [[ip:]published:]target[/proto], ranges, or target=…, with published=…,
- * protocol=…, name=…, mode=…, ip=…, iface=…, prefer=local, proxy-protocol=v2.
+ * protocol=…, name=…, mode=…, ip=…, iface=…, allow=…, prefer=local, proxy-protocol=v2.
  */
 export function parsePublish(text: string): EndpointPort[] {
   return text.includes('=') ? parseLong(text) : servicePorts(splitPortSpec(text), failOption(text));
@@ -35,6 +37,7 @@ function parseLong(text: string): EndpointPort[] {
   let published: string | undefined;
   let protocol = 'tcp';
   const addresses: string[] = [];
+  const clients: string[] = [];
   const options: { -readonly [K in keyof EndpointPort]?: EndpointPort[K] } = {};
   for (const [key, value] of parseFields(text)) {
     if (key === 'target') target = decimal(value);
@@ -42,14 +45,18 @@ function parseLong(text: string): EndpointPort[] {
     else if (key === 'protocol') protocol = value;
     else if (key === 'name') options.Name = value;
     else if (key === 'ip') addresses.push(ipAddress(value, fail));
+    else if (key === 'allow') clients.push(value.trim());
     else if (key === 'prefer' && value === 'local') options.PreferLocal = true;
     else if (key === 'proxy-protocol') options.ProxyProtocol = proxyProtocol(value, fail);
     else if (key === 'iface') addresses.push(device(value, fail));
     else if (key === 'mode' && /^(ingress|host)$/.test(value)) options.PublishMode = value;
+    else if (isIP(key.replace(/\/\d+$/, ''))) fail(`repeat allow= or ip= before ${key}`);
+    else if (key.includes(':')) fail('options require the long form: published=PORT,target=PORT,…');
     else fail(`invalid field "${key}=${value}"`);
   }
   if (target === undefined) fail('missing mandatory field "target"');
   if (addresses.length > 0) options.HostAddresses = addresses;
+  if (clients.length > 0) options.Allow = allowList(clients, fail);
   const ports = servicePorts({ published, target, protocol }, fail);
   return ports.map((port) => ({ ...port, ...options }));
 }
@@ -73,6 +80,14 @@ function decimal(range: string): string {
     .split(/-(.*)/, 2)
     .map((port) => Number(port) || port)
     .join('-');
+}
+
+function allowList(clients: readonly string[], fail: Fail): string[] {
+  try {
+    return parseAllowList(clients);
+  } catch (error) {
+    return fail(errorMessage(error));
+  }
 }
 
 function device(text: string, fail: Fail): string {

@@ -6,6 +6,11 @@ export function bindTargetsText({ HostAddresses }: EndpointPort): readonly strin
   return HostAddresses?.map((place) => (place.includes(':') ? `[${place}]` : place)) ?? ['*'];
 }
 
+/** Follows a port in lists: ` (allow 10.0.0.0/8 +2)`. */
+export function allowListText({ Allow: [first, ...others] = [] }: EndpointPort): string {
+  return first ? ` (allow ${first}${others.length > 0 ? ` +${others.length}` : ''})` : '';
+}
+
 export interface ContainerPort {
   readonly IP?: string;
   readonly PrivatePort: number;

@@ -151,6 +151,7 @@ function portLines({ Endpoint }: ServiceObject): string[] {
       ...(port.PreferLocal ? ['  PreferLocal = true'] : []),
       ...(port.ProxyProtocol ? [`  ProxyProtocol = v${port.ProxyProtocol}`] : []),
       ...(port.HostAddresses ? [`  HostAddresses = ${port.HostAddresses.join(', ')}`] : []),
+      ...(port.Allow ? [`  Allow = ${port.Allow.join(', ')}`] : []),
     ]),
   ];
 }

@@ -52,7 +52,7 @@ export function removeHosts(lines: readonly string[], remove: readonly string[])
 }
 
 /** A removal with addresses takes only those off a port, and the port with its last one. */
-export function removePorts(
+function removePorts(
   ports: readonly EndpointPort[],
   remove: readonly PortRemoval[],
 ): EndpointPort[] {
@@ -65,6 +65,19 @@ export function removePorts(
     );
     return kept.length > 0 ? [{ ...port, HostAddresses: kept }] : [];
   });
+}
+
+/** A port that is given again keeps its position, since another order would replace the tasks. */
+export function changePorts(
+  before: readonly EndpointPort[],
+  add: readonly EndpointPort[],
+  remove: readonly PortRemoval[],
+): EndpointPort[] {
+  const keyOf = (port: EndpointPort) => `${port.PublishedPort}:${targetOf(port)}`;
+  const positions = new Map(before.map((port, index) => [keyOf(port), index]));
+  const positionOf = (port: EndpointPort) => positions.get(keyOf(port)) ?? before.length;
+  const ports = changeKeyed(removePorts(before, remove), add, [], keyOf);
+  return add.length > 0 ? ports.sort((a, b) => positionOf(a) - positionOf(b)) : ports;
 }
 
 export function targetOf(port: Pick<EndpointPort, 'TargetPort' | 'Protocol'>): string {

@@ -1,4 +1,6 @@
-import type { Info } from '../../common/docker/api-types.ts';
+import { ALLOW_LABEL } from '../../common/docker/allow-label.ts';
+import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
+import { ALLOW_LISTS_FEATURE_LEVEL } from '../../common/net/allow-lists.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 
@@ -11,6 +13,18 @@ export async function requireSupport(
   const { Swarm } = await api.get<Info>('/info');
   if ((Swarm?.NodeFeatureLevel ?? 0) >= level) return;
   throw new CliError(
-    `the daemon at ${api.host} does not support ${feature}: upgrade the swarm to swarm-ts 0.3.0 or later`,
+    `the daemon at ${api.host} does not support ${feature}: upgrade the swarm to swarm-ts 0.${Math.max(level, 3)}.0 or later`,
   );
+}
+
+/** An older daemon would drop the lists, and publish the ports to everyone. */
+export async function requireAllowListSupport(
+  context: Context,
+  specs: readonly Pick<ServiceSpec, 'Labels' | 'EndpointSpec'>[],
+): Promise<void> {
+  const isNeeded = specs.some(
+    ({ Labels, EndpointSpec }) =>
+      Labels?.[ALLOW_LABEL] || EndpointSpec?.Ports?.some(({ Allow }) => Allow?.length),
+  );
+  if (isNeeded) await requireSupport(context, ALLOW_LISTS_FEATURE_LEVEL, 'ports with allow=');
 }

@@ -415,6 +415,7 @@ export class Membership {
       espNonce: this.#components.netdriver.espNonce,
       routes: this.#components.netdriver.hostRoutes,
       addresses: this.#components.netdriver.hostAddresses,
+      publicAddresses: this.#components.netdriver.publicAddresses,
       portsInUse: this.#components.netdriver.portsInUse,
       listeners: [
         { name: 'Raft', ...raft },

@@ -5,6 +5,7 @@ import { splitPair } from '../../common/text.ts';
 import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
 import {
+  type InterfaceAddress,
   type NodeDescription,
   type NodeListener,
   type NodeTLSInfo,
@@ -39,12 +40,20 @@ interface HostNetwork {
   readonly routes: readonly string[];
   readonly addresses?: readonly string[];
   readonly portsInUse: readonly string[];
+  readonly publicAddresses?: readonly InterfaceAddress[];
 }
 
 /** What a node tells the managers of itself. */
 export function describeNode(
   system: SystemInfo,
-  { routes, portsInUse, clones = [], listeners = [], ...gossip }: GossipAddresses & HostNetwork,
+  {
+    routes,
+    portsInUse,
+    clones = [],
+    listeners = [],
+    publicAddresses = [],
+    ...gossip
+  }: GossipAddresses & HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
   const ips = gossip.addresses?.filter((ip) => ip !== gossip.dataPathAddr) ?? [];
@@ -72,6 +81,7 @@ export function describeNode(
     espNonce: gossip.espNonce,
     routes,
     portsInUse: [...portsInUse],
+    ...(publicAddresses.length > 0 && { publicAddresses: { items: [...publicAddresses] } }),
     clones,
     listeners: listeners.map(describeListener),
     wireguardKey: gossip.wireguardKey,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
 import { Conversation } from './conversation.ts';
-import { converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
+import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
 import { LoadedService } from './load/loaded-service.ts';
 
 /** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
@@ -151,6 +151,21 @@ test('routes serve HTTPS on every node, and roll back with their service', { ski
   await converges(() => assertResponse('https://shop.test/', /^HTTP\S+ 404/));
   await swarmctl('service rollback shop');
   await assertResponse('https://shop.test/', /Welcome/);
+});
+
+test('a published port refuses a client until its allow list has it', { skip }, async (t) => {
+  const port = 'published=8099,target=80,allow=192.0.2.0/24';
+  await swarmctl(
+    `service create -d --name guarded --stop-signal KILL -p ${port} ${BUSYBOX} httpd -f -h /www`,
+  );
+  t.after(() => swarmctl('service rm guarded'));
+  const url = `http://${inUrl(lab.address(MANAGER))}:8099/`;
+  await converges(() => lab.exec(MANAGER, 'curl', '-gsS', '--connect-timeout', '1', url));
+  const fromOutside = async () =>
+    (await lab.client('curl', '-gs', '--connect-timeout', '1', url)).code;
+  assert.equal(await fromOutside(), 28);
+  await swarmctl(`service update -d --publish-add ${port},allow=${CLIENT_ADDRESS} guarded`);
+  await converges(async () => assert.equal(await fromOutside(), 0));
 });
 
 test('a sleeping service wakes, and its failing canary is rolled back', { skip }, async (t) => {

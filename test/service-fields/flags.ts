@@ -39,7 +39,7 @@ const LISTS = `
   --mount type=tmpfs,target=/c,tmpfs-size=1k,tmpfs-mode=700,tmpfs-opt=exec
   --route ${ROUTES.join(' --route ')}
   --publish name=p,target=53,published=53,protocol=udp,mode=host,ip=10.0.0.5
-  --publish target=80,prefer=local,proxy-protocol=v2`;
+  --publish target=80,prefer=local,allow=10.0.0.0/8,proxy-protocol=v2`;
 
 export const CREATE_LINES = [
   `${COMMON} ${LISTS} --name web nginx arg`,

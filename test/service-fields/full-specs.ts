@@ -113,6 +113,7 @@ const PORT: Required<Api.EndpointPort> = {
   HostAddresses: ['10.0.0.5'],
   PreferLocal: true,
   ProxyProtocol: 2,
+  Allow: ['10.0.0.0/8'],
 };
 
 const FULL: Required<Api.ServiceSpec> = {

@@ -79,7 +79,7 @@ async function sentBy(verb: 'create' | 'update', line: string, Mode = {}): Promi
   engine.serve({
     [route]: { json: { ID: 'svc1' } },
     'GET /services/web': { json: { ID: 'svc1', Version: { Index: 1 }, Spec } },
-    'GET /info': { json: { Swarm: { NodeFeatureLevel: 3 } } },
+    'GET /info': { json: { Swarm: { NodeFeatureLevel: 4 } } },
     'GET /networks/net': { json: { Id: 'net1' } },
     'GET /secrets': { json: [{ ID: 'sec1', Spec: { Name: 's' } }] },
     'GET /configs': { json: [{ ID: 'cfg1', Spec: { Name: 'c' } }] },

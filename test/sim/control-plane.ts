@@ -21,6 +21,7 @@ import { SampleFeed } from '../../manager/samples/sample-feed.ts';
 import { Scheduler } from '../../manager/scheduler/scheduler.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
 import { leaderControl } from '../../manager/server/operations.ts';
+import { AllowListKeeper } from '../../manager/services/allow-list-keeper.ts';
 import { StackReconciler } from '../../manager/stacks/controller.ts';
 import type { MemoryStore } from '../../manager/store/memory-store.ts';
 import type { StoreChange } from '../../manager/store/types.ts';
@@ -187,6 +188,7 @@ export class ControlPlane {
       runnerOf(Autoscaler, { ...world, samples: this.samples }),
       runnerOf(TaskReaper, world),
       runnerOf(ConstraintEnforcer, world),
+      runnerOf(AllowListKeeper, world),
       new Scheduler(world),
       runnerOf(Drainer, world),
       runnerOf(StackReconciler, world),

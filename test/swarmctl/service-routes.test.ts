@@ -250,3 +250,13 @@ test('a guessed command or flag names the real one', async () => {
   ])
     assert.match((await swarmctl(line)).stderr, /^error: unknown .*\n.*--route-add.*--route-rm/);
 });
+
+test('an allow list is not sent to a daemon that would drop it', async () => {
+  for (const line of [
+    `${CREATE} -p published=80,target=80,allow=10.0.0.1 nginx`,
+    'service update --label-add swarm.ports.allow=80=10.0.0.1 svc1',
+  ]) {
+    serve();
+    assert.match((await swarmctl(line)).stderr, /does not support ports with allow=: .* 0\.4\.0/);
+  }
+});

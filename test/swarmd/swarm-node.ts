@@ -25,6 +25,7 @@ export function startable(
     members: () => [],
     onMembers: () => () => undefined,
     hostRoutes: [],
+    publicAddresses: [],
     portsInUse: [],
     isConntrackFull: () => false,
     unreachablePeers: () => [],

@@ -17,7 +17,6 @@ import {
   HostShutdown,
   type SessionMessage,
 } from '../../proto/gen/swarm/dispatcher.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import type { EngineApi } from '../engine/types.ts';
 import { Attacher } from './attacher.ts';
@@ -32,7 +31,7 @@ import { sweepContainers } from './container/sweep.ts';
 import { TaskVolumes } from './container/task-volumes.ts';
 import { controllerFor } from './controller-for.ts';
 import { GrantRenewal } from './grant-renewal.ts';
-import { grantKeyOfAll, grantOn, lacksGrant } from './grants.ts';
+import { grantKeyOfAll, grantOn, lacksGrant, renewGrants } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
 import { Leaderless, type LeaderlessNetwork } from './leaderless.ts';
 import { announceLeave } from './leave.ts';
@@ -202,7 +201,7 @@ export class Agent implements AgentApi {
     });
     const runningTasks = () => this.#worker.runningTasks();
     this.#sampler = new Sampler({ clock, logger, sources, runningTasks });
-    this.#worker.onTask((task) => this.#renewGrants(task));
+    this.#worker.onTask((task) => renewGrants(components.netdriver, task));
     components.netdriver.readGrantsFrom((taskId, networkId) =>
       grantOn(this.#worker.task(taskId), networkId),
     );
@@ -267,7 +266,7 @@ export class Agent implements AgentApi {
     await this.#volumeReporter.start();
     await this.#worker.start();
     // The containers were connected with the first ones, whose keys may be forgotten.
-    for (const task of this.#worker.tasks()) this.#renewGrants(task);
+    for (const task of this.#worker.tasks()) renewGrants(this.#components.netdriver, task);
     await this.#leaderless?.start();
     this.#loop = this.#keepSession();
   }
@@ -452,14 +451,6 @@ export class Agent implements AgentApi {
       logger.error({ err: errorMessage(error) }, 'cannot use the swarm data path port');
     });
     this.#listeners.emit(state);
-  }
-
-  #renewGrants(task: Task): void {
-    for (const { network, grant } of task.networks) {
-      if (!network || grant.length === 0) continue;
-      const { netdriver } = this.#components;
-      netdriver.renewGrant(task.id, network.id, Buffer.from(grant).toString('base64'));
-    }
   }
 
   #connected(signal: AbortSignal): Promise<ManagerConnection> {

@@ -1,4 +1,5 @@
 import { grantKeyOf } from '../../common/crypto/grants.ts';
+import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../proto/gen/swarm/objects.ts';
 
 /** The task with the grants that the node was given before, where a manager left them out. */
@@ -12,6 +13,14 @@ export function withHeldGrants(task: Task, held: Task | undefined): Task {
       : { ...attachment, grant: grants.get(network?.id) ?? grant };
   });
   return { ...task, networks };
+}
+
+/** Passes the task's grants on to its endpoints. */
+export function renewGrants(netdriver: Pick<NetDriverApi, 'renewGrant'>, task: Task): void {
+  for (const { network, grant } of task.networks) {
+    if (!network || grant.length === 0) continue;
+    netdriver.renewGrant(task.id, network.id, Buffer.from(grant).toString('base64'));
+  }
 }
 
 /** The task's grant on a network, in base64; '' if there is none. */

@@ -8,6 +8,7 @@ import type { NodeUsage } from '../../common/docker/usage.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import type { AllowLists } from '../../common/net/allow-lists.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import { cgroupCpuSeconds } from '../runtime/cgroup-stats.ts';
 import type { RegistryHostInit } from '../runtime/image/registry-host.ts';
@@ -214,6 +215,10 @@ export class Engine implements EngineApi {
 
   async admitTraffic(ref: string): Promise<void> {
     return this.#parts.health.admit(this.#entry(ref));
+  }
+
+  async setAllowLists(ref: string, allowLists: AllowLists): Promise<void> {
+    return this.#parts.networking.setAllowLists(this.#entry(ref), allowLists);
   }
 
   async setCanary(ref: string, canary: CanaryTask | undefined): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { HookPhase, LifecycleHook } from '../../common/docker/hooks.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
+import type { AllowLists } from '../../common/net/allow-lists.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { VolumePermit } from '../../proto/gen/swarm/volumes.ts';
@@ -170,6 +171,7 @@ export interface Container {
   /** Of a task: the requests in flight when the grace period of its stop ended. */
   readonly requestsCut?: number;
   readonly canary?: CanaryTask | undefined;
+  readonly allowLists?: AllowLists;
 }
 
 /** The container's side of an attach: what it prints, and where its input goes. */
@@ -314,6 +316,8 @@ export interface EngineApi {
   serves(ref: string): Promise<boolean>;
   /** Ends `holdsTraffic`; `serves` then tells when the traffic is enabled. */
   admitTraffic(ref: string): Promise<void>;
+  /** Sets the allow lists of a task's ports, also while it runs, and stores its current grants with them. */
+  setAllowLists(ref: string, allowLists: AllowLists): Promise<void>;
   /** Sets or clears a task's canary mark, also while it runs. */
   setCanary(ref: string, canary: CanaryTask | undefined): Promise<void>;
   /** The part of a stop before the signal: holds service traffic, and waits `timeout` seconds for requests. */

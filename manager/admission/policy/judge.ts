@@ -75,6 +75,7 @@ const portFields = fields<PortConfig>({
   on: harmless,
   preferLocal: harmless,
   proxyProtocol: harmless,
+  allow: harmless,
 });
 
 const port: Rule<PortConfig> = (config, context) =>

@@ -17,13 +17,9 @@ import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
+import type { RollbackKind } from '../rollback-kind.ts';
+import { portsOf, withKeptAllowLists } from '../service/allow-lists.ts';
 import { withRoutes } from './derive.ts';
-
-/**
- * `automatic` keeps all options but the target. `manual` undoes what was last changed, except that it
- * admits no more clients and no replaced secret. `whole` restores everything.
- */
-export type RollbackKind = 'automatic' | 'manual' | 'whole';
 
 export interface CurrentRoutes {
   readonly own: readonly Route[];
@@ -40,7 +36,8 @@ export function automaticRollbackSpec(
   previous: ServiceSpec,
 ): ServiceSpec {
   const own = routesOf(service.spec);
-  return rollbackSpec(service, withCurrentRules(tx, previous, { own }, 'automatic'));
+  const routed = withCurrentRules(tx, previous, { own }, 'automatic');
+  return rollbackSpec(service, withKeptAllowLists(routed, portsOf(service.spec), 'automatic'));
 }
 
 export function withCurrentRules(

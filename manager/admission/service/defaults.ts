@@ -1,8 +1,9 @@
 import { optionLabel } from '../../../common/docker/service-option-labels.ts';
 import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/net/published-ports.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { portIdentity } from '../../model/allow-lists.ts';
 import { containerOf, withContainer } from '../../model/specs.ts';
+import { withSettledAllowLists } from './allow-lists.ts';
 import { disabledOptions } from './options.ts';
 
 /**
@@ -10,15 +11,16 @@ import { disabledOptions } from './options.ts';
  * fields that they do not know. So what a port does not say of these stays as it was `before`, and an
  * empty list of addresses, `false` or 0 removes it.
  */
-export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
+export function withSettledPorts(sent: ServiceSpec, before?: ServiceSpec): ServiceSpec {
+  const spec = withSettledAllowLists(sent, before);
   const { endpoint } = spec;
   if (!endpoint) return spec;
   // Reversed, so that the first of several with one identity is found.
   const earlier = new Map(
-    before?.endpoint?.ports.toReversed().map((port) => [identity(port), port]),
+    before?.endpoint?.ports.toReversed().map((port) => [portIdentity(port), port]),
   );
   const ports = endpoint.ports.map((port) => {
-    const same = earlier.get(identity(port));
+    const same = earlier.get(portIdentity(port));
     const kept = isIngressPort(port) ? same : undefined;
     const preferLocal = (port.preferLocal ?? kept?.preferLocal) || undefined;
     const proxyProtocol = (port.proxyProtocol ?? kept?.proxyProtocol) || undefined;
@@ -27,13 +29,6 @@ export function withSettledPorts(spec: ServiceSpec, before?: ServiceSpec): Servi
     return { ...publishedOn(port, isLifted ? undefined : wanted), preferLocal, proxyProtocol };
   });
   return { ...spec, endpoint: { ...endpoint, ports } };
-}
-
-/** Without a number in the spec, by where it leads. */
-function identity(port: PortConfig): string {
-  const { protocol, publishedPort, targetPort } = port;
-  if (publishedPort !== 0) return `${protocol}/${publishedPort}`;
-  return `${protocol}/0/${targetPort}/${isIngressPort(port)}`;
 }
 
 /**

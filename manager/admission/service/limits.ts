@@ -1,6 +1,7 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { hasAllowList, toRestrictedPorts } from '../../../common/net/allow-lists.ts';
 import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
 import { ServiceGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -20,6 +21,7 @@ const FIELDS: FieldLimits = {
   maxAttempts: LIMITS.restartAttempts,
   ports: LIMITS.ports,
   names: LIMITS.portAddresses,
+  cidrs: ROUTE_LIMITS.ranges,
   networks: LIMITS.serviceNetworks,
   aliases: LIMITS.serviceAliases,
   mounts: LIMITS.mounts,
@@ -46,7 +48,11 @@ export function* specOverLimits(spec: ServiceSpec): Violations {
   if (ingress.length === 0) return;
   yield* amountOver(LIMITS.ingressPortRanges, 'EndpointSpec.Ports', countRanges(ingress));
   // Each task announces all of them in one gossip entry, and nodes drop entries over 64 KiB.
-  const grant = { ...ServiceGrant.fromPartial({}), ingressPorts: ingress.map(toGossipPort) };
+  const grant = {
+    ...ServiceGrant.fromPartial({}),
+    ingressPorts: ingress.filter((port) => !hasAllowList(port)).map(toGossipPort),
+    restrictedPorts: toRestrictedPorts(ingress),
+  };
   yield* amountOver(LIMITS.ingressPortBytes, 'EndpointSpec.Ports', ServiceGrant.encode(grant).len);
 }
 

@@ -1,6 +1,7 @@
 import { checkEndpointOptions, deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { VIP_OPTION } from '../../../common/docker/network-options.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
+import { hasAllowList } from '../../../common/net/allow-lists.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -100,6 +101,12 @@ function refuseTranslated(port: PortConfig): void {
     throw invalid(
       `port ${targetPort} cannot be published on specific addresses by a service on the host network`,
       'Its tasks listen directly on their node: configure the listen address in the application.',
+    );
+  }
+  if (hasAllowList(port)) {
+    throw invalid(
+      `port ${targetPort} cannot have an allow list in a service on the host network`,
+      "Its tasks listen directly on their node: restrict the port in the node's firewall.",
     );
   }
   if (publishedPort === 0 || publishedPort === targetPort) return;

@@ -1,6 +1,8 @@
 // The checks that a manager makes before it forwards a request to a leader of an older release, which
 // would accept the request and drop the fields that it does not know.
 
+import { ALLOW_LABEL } from '../../../common/docker/allow-label.ts';
+import { hasAllowList } from '../../../common/net/allow-lists.ts';
 import { isNoPolicy, SERVICE_POLICIES } from '../../../common/service-policies/labels.ts';
 import type {
   CreateConfigRequest,
@@ -12,7 +14,7 @@ import type {
 } from '../../../proto/gen/swarm/control.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { checkFeatures, checkPromotion, requireLevel } from '../../admission/feature-gate.ts';
-import { POLICY_FEATURES, ROUTES } from '../../admission/features.ts';
+import { ALLOW_LISTS, POLICY_FEATURES, ROUTES } from '../../admission/features.ts';
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { requireHandovers } from '../../admission/routes/handovers.ts';
@@ -89,14 +91,21 @@ function checkSpec<K extends Kind>(tx: ReadTx, kind: K, id: string, { spec }: Wi
   checkFeatures(tx, kind, { before, after });
 }
 
-/** An older leader would store these labels as plain text. */
+/** An older leader would store these labels as plain text, and drop the allow lists of a stack's ports. */
 function checkLabels(tx: ReadTx, spec: ServiceSpec | undefined): void {
   const stored = () => tx.find('service', { name: nameOf(spec) })[0]?.spec;
   const routes = routesLabelOf(spec);
   if (routes && routes !== routesLabelOf(stored())) requireLevel(tx, ROUTES);
+  if (hasAllowLists(spec) && !hasAllowLists(stored())) requireLevel(tx, ALLOW_LISTS);
   for (const name of SERVICE_POLICIES) {
     const label = policyLabelOf(spec, name);
     if (!isNoPolicy(label) && label !== policyLabelOf(stored(), name))
       requireLevel(tx, POLICY_FEATURES[name]);
   }
+}
+
+function hasAllowLists(spec: ServiceSpec | undefined): boolean {
+  return Boolean(
+    spec?.annotations?.labels[ALLOW_LABEL] || spec?.endpoint?.ports.some(hasAllowList),
+  );
 }

@@ -13,7 +13,7 @@ import {
   type StackModel,
   StackService,
 } from '../../../proto/gen/swarm/stacks.ts';
-import type { RollbackKind } from '../../admission/routes/rollback.ts';
+import type { RollbackKind } from '../../admission/rollback-kind.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
 import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
 import { stableVersionOf } from '../../model/canary.ts';
@@ -45,6 +45,7 @@ import { withinLimits } from './limits.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { changeOf, type PlanContext, planService } from './plan-service.ts';
+import { openedPorts, withCurrentPortRules } from './port-rules.ts';
 import { withRouteHandovers } from './route-handover.ts';
 import { withCurrentRouteRules } from './route-rules.ts';
 import {
@@ -134,7 +135,8 @@ export function* planRollback(
   const restored = yield* withoutSecondWriters(context, target.entries, orphans);
   const routed = yield* withCurrentHolders(context, restored.entries);
   const guarded = yield* withCurrentRouteRules(context, routed.entries, kind);
-  const entries = guarded.entries.map((entry) => {
+  const restricted = yield* withCurrentPortRules(context, guarded.entries, kind);
+  const entries = restricted.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
     const stored = findByName(context.tx, 'service', nameOf(service.spec))?.spec;
@@ -156,6 +158,7 @@ export function* planRollback(
   const warnings = [
     ...restored.warnings,
     ...guarded.warnings,
+    ...restricted.warnings,
     ...routed.warnings,
     ...(yield* planObjects(context, content, PRUNE_ALL)),
   ];
@@ -293,6 +296,7 @@ function* planObjects(
     content.changes.push(...changes);
     yield;
   }
+  warnings.push(...(yield* openedPorts(context, content.entries)));
   return [...new Set(warnings)];
 }
 

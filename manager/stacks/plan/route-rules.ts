@@ -1,11 +1,8 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { matchingRoute } from '../../../common/routes/target.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
-import {
-  keptRuleWarnings,
-  type RollbackKind,
-  withCurrentRules,
-} from '../../admission/routes/rollback.ts';
+import type { RollbackKind } from '../../admission/rollback-kind.ts';
+import { keptRuleWarnings, withCurrentRules } from '../../admission/routes/rollback.ts';
 import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';

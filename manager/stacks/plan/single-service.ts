@@ -5,6 +5,7 @@ import { required } from '../../admission/required.ts';
 import { serviceWarnings } from '../../admission/stored-problems.ts';
 import type { ControlContext } from '../../admission/write.ts';
 import { isJob } from '../../model/modes.ts';
+import { openedPortWarnings } from '../../model/open-ports.ts';
 import { begunHandovers } from '../../model/routes/handovers.ts';
 import { withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
@@ -36,7 +37,11 @@ export async function planServiceWrite(
       taken: { routes: begunHandovers(current, planned) },
       restarts: current !== undefined && restarts(draft, current, planned),
     },
-    warnings: [...stateWarnings(current), ...serviceWarnings(draft, planned.spec)],
+    warnings: [
+      ...stateWarnings(current),
+      ...serviceWarnings(draft, planned.spec),
+      ...openedPortWarnings(draft, [current?.spec], 'service')(planned.spec),
+    ],
   };
 }
 

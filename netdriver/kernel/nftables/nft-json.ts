@@ -1,25 +1,29 @@
 interface Listing {
   readonly nftables: readonly {
-    readonly map?: {
-      readonly type?: string | readonly string[];
-      readonly elem?: readonly [unknown, unknown][];
-    };
+    readonly map?: Listed<[key: unknown, value: unknown]>;
+    readonly set?: Listed<unknown>;
   }[];
+}
+
+interface Listed<Element> {
+  readonly type?: string | readonly string[];
+  readonly elem?: readonly Element[];
 }
 
 /** nft prints protocol names only if /etc/protocols exists. */
 const PROTOCOLS: Readonly<Record<string, string>> = { 6: 'tcp', 17: 'udp', 132: 'sctp' };
 
-/** Parses the elements of the single map in the output of `nft -j list map`. */
+/** Parses the elements of the single map or set in the output of `nft -j list`. */
 export function parseElements(
   text: string,
 ): { key: readonly string[]; value: readonly string[] }[] {
   const listing = JSON.parse(text) as Listing;
-  return listing.nftables.flatMap(({ map }) => {
-    const types = [map?.type ?? []].flat();
+  return listing.nftables.flatMap(({ map, set }) => {
+    const types = [(map ?? set)?.type ?? []].flat();
     const named = (part: string, at: number) =>
       types[at] === 'inet_proto' ? (PROTOCOLS[part] ?? part) : part;
-    return (map?.elem ?? []).map(([key, value]) => ({
+    const elements = map?.elem ?? set?.elem?.map((key) => [key, {}]) ?? [];
+    return elements.map(([key, value]) => ({
       key: parts(key).map(named),
       value: parts(value),
     }));
@@ -33,8 +37,12 @@ function parts(value: unknown): string[] {
   return (concat ?? []).map(part);
 }
 
-/** Formats a range in nft syntax. */
+/** Formats a range or a prefix in nft syntax. */
 function part(value: unknown): string {
-  const { range } = Object(value) as { range?: readonly unknown[] };
+  const { range, prefix } = Object(value) as {
+    range?: readonly unknown[];
+    prefix?: { addr: string; len: number };
+  };
+  if (prefix) return `${prefix.addr}/${prefix.len}`;
   return range ? range.join('-') : String(value);
 }

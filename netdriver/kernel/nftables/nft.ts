@@ -113,8 +113,8 @@ export class Nft {
   }
 
   /** See `Kernel.nftElements`. */
-  async elements(netns: Netns, table: string, map: string) {
-    const command = ['nft', '-j', 'list', 'map', ...table.split(' '), map];
+  async elements(netns: Netns, table: string, map: string, kind: 'map' | 'set' = 'map') {
+    const command = ['nft', '-j', 'list', kind, ...table.split(' '), map];
     return parseElements(await this.#program(netns, command));
   }
 

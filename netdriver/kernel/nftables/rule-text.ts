@@ -14,7 +14,7 @@ declare const checked: unique symbol;
 export type RuleText = string & { readonly [checked]: true };
 
 const WORD = /^[\w.-]+$/;
-const WORDS = /^[\w.:@+"-]+( [\w.:@+"-]+)*$/;
+const WORDS = /^[\w.:@+"/-]+( [\w.:@+"/-]+)*$/;
 const PROTOCOLS: readonly string[] = ['tcp', 'udp', 'sctp'] satisfies L4Protocol[];
 const PORT_MAX = 65_535;
 const PREFIX_MAX = 32;

@@ -33,6 +33,7 @@ import { applyPolicyFlags } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
+import { requireAllowListSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
@@ -129,7 +130,7 @@ export function register(service: Command, context: Context): void {
     )
     .option(
       '-p, --publish <port>',
-      'publish a port: [[IP:]PUBLISHED:]TARGET[/PROTOCOL], or target=…,published=…,ip=…',
+      'publish a port: [[IP:]PUBLISHED:]TARGET[/PROTOCOL], or target=…,published=…,ip=…,allow=CIDR',
       collectParsed(parsePublish),
       [],
     )
@@ -171,6 +172,7 @@ async function create(
   const routed = await applyRouteFlags(context, bare, flags.route);
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const wanted = await applyPolicyFlags(context, withRoutedOrder(bare, flagged, flags), flags);
+  await requireAllowListSupport(context, [wanted]);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const request = {
     query: takeRoutesQuery(flags),

@@ -10,7 +10,7 @@ import { collect } from '../../options/parse.ts';
 import { naturalCompare, shortId } from '../../output/human.ts';
 import { inspectAll } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { bindTargetsText } from '../../output/ports.ts';
+import { allowListText, bindTargetsText } from '../../output/ports.ts';
 import { printService } from '../../output/service-pretty.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
 import { refuseManualScale } from '../../service/policy-flags.ts';
@@ -245,7 +245,8 @@ function follows(last: EndpointPort, port: EndpointPort): boolean {
     last.Protocol === port.Protocol &&
     published(port) === published(last) + 1 &&
     port.TargetPort === last.TargetPort + 1 &&
-    bindTargetsText(port).join() === bindTargetsText(last).join()
+    bindTargetsText(port).join() === bindTargetsText(last).join() &&
+    port.Allow?.join() === last.Allow?.join()
   );
 }
 
@@ -256,6 +257,6 @@ function describeRun(run: readonly EndpointPort[]): string {
   const outside = span(published(first), published(last));
   const inside = `${span(first.TargetPort, last.TargetPort)}/${first.Protocol}`;
   return bindTargetsText(first)
-    .map((place) => `${place}:${outside}->${inside}`)
+    .map((place) => `${place}:${outside}->${inside}${allowListText(first)}`)
     .join(', ');
 }

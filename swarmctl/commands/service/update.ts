@@ -41,9 +41,9 @@ import {
   changeKeyed,
   changeList,
   changeMap,
+  changePorts,
   constraintKey,
   removeHosts,
-  removePorts,
 } from '../../service/list-changes.ts';
 import { missingRemovals } from '../../service/missing-removals.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
@@ -233,7 +233,7 @@ async function rollback(
   await waitForServiceRoutes(context, service.ID, { spec: Spec, replaced: service.Spec }, flags);
 }
 
-const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };
+const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0, Allow: [] };
 
 const strings = (flags: UpdateFlags, name: string) => (flags[name] ?? []) as string[];
 
@@ -242,19 +242,17 @@ async function applyLists(
   spec: ServiceSpec,
   flags: UpdateFlags,
 ): Promise<ServiceSpec> {
-  const ports = removePorts(spec.EndpointSpec?.Ports ?? [], flags.publishRm);
   return {
     ...spec,
     Labels: changeMap(spec.Labels, toMap(strings(flags, 'labelAdd')), strings(flags, 'labelRm')),
     TaskTemplate: await changeTask(context, spec.TaskTemplate, flags),
     EndpointSpec: {
       ...spec.EndpointSpec,
-      Ports: changeKeyed(
-        ports,
+      Ports: changePorts(
+        spec.EndpointSpec?.Ports ?? [],
         // Set the defaults explicitly, since an omitted field would keep its old value.
         flags.publishAdd.map((port) => ({ ...PLAIN_PORT, ...port })),
-        [],
-        (port) => `${port.PublishedPort}:${port.TargetPort}/${port.Protocol}`,
+        flags.publishRm,
       ),
     },
   };

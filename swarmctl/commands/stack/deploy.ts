@@ -7,6 +7,7 @@ import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
 import { requirePolicySupport } from '../../service/policy-flags.ts';
 import { hasRoutes, requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
+import { requireAllowListSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { checkNewStackName } from '../../stack/name-hints.ts';
@@ -99,6 +100,10 @@ async function deploy(
     if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
       await requireRouteSupport(context);
     await requirePolicySupport(
+      context,
+      prepared.Spec.Services.map(({ Spec }) => Spec),
+    );
+    await requireAllowListSupport(
       context,
       prepared.Spec.Services.map(({ Spec }) => Spec),
     );

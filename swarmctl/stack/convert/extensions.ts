@@ -29,6 +29,7 @@ export const EXTENSION_OPTIONS = {
   'services.*.ports[]': {
     prefer: '`local` keeps connections on the receiving node while it has a healthy task',
     proxy_protocol: '`v1` or `v2` passes the client address in a PROXY protocol header',
+    allow: 'a list of the client addresses and CIDR ranges that may connect',
     interfaces: 'a list of the node interfaces to publish on',
   },
   'volumes.*': {

@@ -1,6 +1,8 @@
 import { compact } from '../../../common/compact.ts';
 import type { EndpointPort, EndpointSpec } from '../../../common/docker/api-service-spec.ts';
 import { isDeviceName } from '../../../common/docker/network-options.ts';
+import { errorMessage } from '../../../common/errors.ts';
+import { parseAllowList } from '../../../common/net/allow-lists.ts';
 import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
 import type { Port } from '../../compose/project.ts';
 import { EXTENSION, optionsOf } from './extensions.ts';
@@ -35,6 +37,9 @@ function convertPorts({ service, report }: ServiceScope, isDnsrr: boolean): Endp
     ) {
       at.refuse(`${key} is already published for port ${earlier.TargetPort}`);
     }
+    if (earlier && earlier.Allow?.join() !== port.Allow?.join()) {
+      at.refuse(`${key} is already published with another allow list: a port has only one`);
+    }
     byNumber.set(key, earlier ? merged(earlier, port) : port);
   }
   return sortedBy([...byNumber.values()], ({ PublishedPort = 0 }) => PublishedPort);
@@ -48,7 +53,11 @@ function merged(a: EndpointPort, b: EndpointPort): EndpointPort {
 }
 
 function convertPort(port: Port, report: Report): EndpointPort {
-  const { prefer, proxy_protocol, interfaces } = optionsOf('services.*.ports[]', port, report);
+  const { prefer, proxy_protocol, interfaces, allow } = optionsOf(
+    'services.*.ports[]',
+    port,
+    report,
+  );
   const options = report.at(EXTENSION);
   const version = options.at('proxy_protocol').oneOf(proxy_protocol, ['v1', 'v2']);
   const address = port.host_ip && !isUnspecifiedAddress(port.host_ip) ? [port.host_ip] : [];
@@ -62,6 +71,7 @@ function convertPort(port: Port, report: Report): EndpointPort {
     HostAddresses: nonEmpty([...address, ...interfaceNames(interfaces, options.at('interfaces'))]),
     PreferLocal: options.at('prefer').oneOf(prefer, ['local']) && true,
     ProxyProtocol: version && Number(version.slice(1)),
+    Allow: allowList(allow, options.at('allow')),
   });
 }
 
@@ -71,6 +81,22 @@ function publishedPort(text: string | undefined, report: Report): number | undef
   if (!(Number(first) <= 65_535)) return report.refuse(`${JSON.stringify(text)} is not a port`);
   if (last !== first) report.warn(`only port ${first} is published, for all replicas`);
   return Number(first) || undefined;
+}
+
+/** An empty list is refused: it may come from an unset variable, and would open the port. */
+function allowList(value: unknown, report: Report): string[] | undefined {
+  if (value === undefined) return undefined;
+  const items: unknown[] = [value].flat();
+  if (items.length === 0 || !items.every((item) => typeof item === 'string'))
+    return report.refuse('expected a list of addresses or ranges, such as [10.0.0.0/8]');
+  try {
+    return parseAllowList(
+      items.flatMap((item) => item.trim().split(/[\s,]+/)),
+      'each client',
+    );
+  } catch (error) {
+    return report.refuse(errorMessage(error));
+  }
 }
 
 function interfaceNames(value: unknown, report: Report): string[] {

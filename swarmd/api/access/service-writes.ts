@@ -27,7 +27,7 @@ import { redactServiceSpec } from './redact.ts';
 /** What scaling and a restart change. */
 const OPERATED = /^(Mode\.|TaskTemplate\.ForceUpdate$)/;
 /** Fields that a Docker client may not know, and then does not send back. */
-const DROPPED = /\.(HostAddresses|PreferLocal|ProxyProtocol|SwapBytes|MemorySwappiness)$/;
+const DROPPED = /\.(HostAddresses|PreferLocal|ProxyProtocol|Allow|SwapBytes|MemorySwappiness)$/;
 
 export interface ServiceUpdate {
   readonly current: Service;

@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import { allowListOf, hasAllowList, parseAllowList } from '../../../common/net/allow-lists.ts';
 import {
   bindTargetsOf,
   isAddress,
@@ -13,14 +14,14 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { type Complete, nonEmpty, nonZero, onlyTrue, optional, words } from './common.ts';
 
-const OPTIONS = 'ip=…, iface=…, prefer=local, proxy-protocol=v2 or defaults';
+const OPTIONS = 'ip=…, iface=…, allow=…, prefer=local, proxy-protocol=v2 or defaults';
 
 const protocols = words(
   { tcp: Protocol.TCP, udp: Protocol.UDP, sctp: Protocol.SCTP },
   { anyCase: true },
 );
 
-/** The last three fields are not Docker's. */
+/** The last four fields are not Docker's. */
 export function portToApi(port: PortConfig): Api.EndpointPort {
   return {
     ...nonEmpty('Name', port.name),
@@ -31,12 +32,15 @@ export function portToApi(port: PortConfig): Api.EndpointPort {
     ...optional('HostAddresses', bindTargetsOf(port)),
     ...onlyTrue('PreferLocal', port.preferLocal ?? false),
     ...nonZero('ProxyProtocol', port.proxyProtocol ?? 0),
+    ...(hasAllowList(port) && { Allow: allowListOf(port) }),
   };
 }
 
 /** What a client leaves out that is not Docker's stays undefined: see `withSettledPorts`. */
 export function portFromApi(json: JsonReader): PortConfig {
-  const { publishMode, places, preferLocal, proxyProtocol } = modeFromApi(json);
+  const { publishMode, places, clients, preferLocal, proxyProtocol } = modeFromApi(json);
+  const sent = json.has('Allow') ? json.strings('Allow') : undefined;
+  const allow = sent && clients ? [...sent, ...clients] : (sent ?? clients);
   const port: Complete<PortConfig> = {
     name: json.string('Name'),
     protocol: protocols.fromField(json, 'Protocol', Protocol.TCP),
@@ -46,6 +50,7 @@ export function portFromApi(json: JsonReader): PortConfig {
     on: undefined,
     preferLocal: json.optionalBoolean('PreferLocal') ?? preferLocal,
     proxyProtocol: proxyVersion(json) ?? proxyProtocol,
+    allow: allow && { cidrs: parseAllowList(allow) },
   };
   const names = json.has('HostAddresses') ? json.strings('HostAddresses') : places;
   return names ? publishedOn(port, names) : port;
@@ -59,6 +64,7 @@ export function portFromApi(json: JsonReader): PortConfig {
 function modeFromApi(json: JsonReader) {
   const [word = '', ...options] = json.string('PublishMode').split(',');
   const places: string[] = [];
+  const clients: string[] = [];
   const isComplete = options.length > 0;
   let preferLocal = isComplete ? false : undefined;
   let proxyProtocol = isComplete ? 0 : undefined;
@@ -66,6 +72,7 @@ function modeFromApi(json: JsonReader) {
     const [, kind, place] = /^(ip|iface)=(.+)$/.exec(option) ?? [];
     const [, version] = /^proxy-protocol=v([12])$/.exec(option) ?? [];
     if (place && isAddress(place) === (kind === 'ip')) places.push(place);
+    else if (option.startsWith('allow=')) clients.push(option.slice('allow='.length));
     else if (version) proxyProtocol = Number(version);
     else if (option === 'prefer=local') preferLocal = true;
     else if (option !== 'defaults')
@@ -77,6 +84,7 @@ function modeFromApi(json: JsonReader) {
   return {
     publishMode,
     places: isComplete ? places : undefined,
+    clients: isComplete ? clients : undefined,
     preferLocal,
     proxyProtocol,
   };

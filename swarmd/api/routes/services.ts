@@ -13,9 +13,11 @@ import {
   handoverDetails,
   imageOf,
   isFrozen,
+  keptAllowListWarnings,
   keptRuleWarnings,
   type ManagerApi,
   mapContainers,
+  openedPortWarnings,
   type ReadTx,
   registryOf,
   serviceWarnings,
@@ -109,9 +111,16 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { update, current, notes } = await readUpdate(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).updateService(update));
     annotate(request, { Detail: updateDetail(current, service) });
-    const kept = update.rollback ? keptRuleWarnings(current.previousSpec, service.spec) : [];
+    const kept = (update.rollback ? [keptRuleWarnings, keptAllowListWarnings] : []).flatMap(
+      (warningsOf) => warningsOf(current.previousSpec, service.spec),
+    );
     return {
-      Warnings: answered(manager, service, { ...notes, warnings: [...notes.warnings, ...kept] }),
+      Warnings: answered(
+        manager,
+        service,
+        { ...notes, warnings: [...notes.warnings, ...kept] },
+        current,
+      ),
     };
   });
 
@@ -299,8 +308,16 @@ function bodyWarnings(route: string, json: JsonReader): string[] {
 }
 
 /** `Warnings` of a response: null for none, as in Docker. */
-function answered(manager: ManagerApi, service: Service, notes: RequestNotes): string[] | null {
-  const warnings = [...warningsOf(manager, service, notes.inUse), ...notes.warnings];
+function answered(
+  manager: ManagerApi,
+  service: Service,
+  notes: RequestNotes,
+  before?: Service,
+): string[] | null {
+  const opened = manager.readLocal((tx) =>
+    openedPortWarnings(tx, [before?.spec], 'service')(service.spec),
+  );
+  const warnings = [...warningsOf(manager, service, notes.inUse), ...opened, ...notes.warnings];
   return warnings.length > 0 ? warnings : null;
 }
 

@@ -37,6 +37,7 @@ export function portChecks(components: Components): Check[] {
       .map((service) => tracedService(tx, service))
       .flatMap(({ name, ports }) =>
         ports
+          .filter(({ isRestricted }) => !isRestricted)
           .filter(({ places = [], protocol }) => protocol === 'tcp' && places.every(isAddress))
           .map(({ published }) => ({ name, port: published, protocol: 'tcp' as const })),
       ),

@@ -5,6 +5,7 @@ import type { Gap } from './path.ts';
 
 /** Every nftables table of swarmd has this name. */
 const OWN_TABLE = /table (ip6?|bridge) swarm$/;
+const ALLOW_CHAIN = /^chain allow_lists of table ip6? swarm$/;
 const COUNTER = /counter packets \d+ bytes \d+ ?/;
 
 type NodeEvent = TraceFacts['events'][number];
@@ -63,6 +64,13 @@ function dropProblem(facts: TraceFacts, seen: NodeEvent): Problem {
     };
   }
   const words = rule.replace(COUNTER, '').trim();
+  if (ALLOW_CHAIN.test(chain)) {
+    return {
+      what: `The client's address is not in the allow list of the published port, so ${where} drops its packets.`,
+      advice:
+        'Add allow=CIDR for that address to the port, or connect over a network that both share.',
+    };
+  }
   if (OWN_TABLE.test(chain)) {
     return {
       what: `swarmd's own rules block the packets on ${where} (${words || chain}).`,

@@ -1,4 +1,5 @@
 import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import { hasAllowList } from '../../../common/net/allow-lists.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import { containerIn, isRunning, isSleeping, type ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
@@ -12,6 +13,8 @@ export interface PublishedPort {
   readonly target: number;
   /** Host mode: published only on nodes that run a task. */
   readonly isOfHost: boolean;
+  /** It has an allow list, which other nodes need not be on. */
+  readonly isRestricted?: boolean;
   /** The node that chose this port number, if each node chooses its own. */
   readonly nodeId?: string;
   /** The addresses and interfaces that the port is restricted to. */
@@ -54,7 +57,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec, stopped }: Servi
       const { publishedPort: published, targetPort: target } = port;
       if (!protocol) return [];
       const places = bindTargetsOf(port);
-      const at = places && { places };
+      const at = { ...(places && { places }), ...(hasAllowList(port) && { isRestricted: true }) };
       if (published > 0) return [{ protocol, published, target, isOfHost, ...at }];
       return chosenFor(port, tx.find('task', { serviceId: id })).map((one) => ({
         protocol,

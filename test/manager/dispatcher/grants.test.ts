@@ -98,6 +98,7 @@ test('a node can prove to others what it was assigned, with the keys that all ar
       ],
       ingressPortsOn: [],
       ingressPortsProxied: [],
+      restrictedPorts: [],
       routedPorts: [],
       specVersion: undefined,
       includeUnready: false,

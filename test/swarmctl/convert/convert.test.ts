@@ -191,8 +191,20 @@ test('x-swarm sets our own options', () => {
   assert.match(`${convertWeb('x-cron: "@daily"').warnings}`, /did you mean x-swarm: \{ cron/);
 });
 
+test('a port takes an allow list, or one text with all clients', () => {
+  for (const allow of ['[10.0.0.0/8, "fd00::7"]', '"10.0.0.0/8, fd00::7"']) {
+    const { web } = convertWeb(`ports: [{ target: 80, x-swarm: { allow: ${allow} } }]`);
+    assert.deepEqual(web.EndpointSpec?.Ports?.[0]?.Allow, ['10.0.0.0/8', 'fd00::7/128']);
+  }
+});
+
 test('bad values are refused with the cause', () => {
   const cases = {
+    'ports: [{ target: 80, x-swarm: { allow: [] } }]': /expected a list of addresses/,
+    'ports: [{ target: 80, x-swarm: { allow: null } }]': /expected a list of addresses/,
+    'ports: [{ target: 80, x-swarm: { allow: "" } }]': /must be an address or a range/,
+    'ports: ["80:80", { target: 80, published: 80, host_ip: 10.0.0.5, x-swarm: { allow: 10.0.0.1 } }]':
+      /another allow list/,
     'x-swram: {}': /did you mean x-swarm\?/,
     'x-swarm-cron: a': /did you mean x-swarm: \{ cron/,
     'x-swarm: { rebalanse: auto }': /rebalanse: unknown option; did you mean rebalance\?/,

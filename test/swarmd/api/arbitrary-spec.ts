@@ -162,6 +162,7 @@ export const serviceSpecJson = partly({
         Protocol: fc.constantFrom('tcp', 'udp', 'sctp'),
         TargetPort: fc.nat({ max: 65_535 }),
         PublishedPort: fc.nat({ max: 65_535 }),
+        Allow: fc.subarray(['10.0.0.0/8', '2001:db8::/32'], { minLength: 1 }),
         PreferLocal: fc.constant(true),
         ProxyProtocol: fc.integer({ min: 1, max: 2 }),
         HostAddresses: fc.array(fc.ipV4(), { minLength: 1, maxLength: 2 }),

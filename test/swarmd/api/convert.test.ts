@@ -67,16 +67,26 @@ test('the mode of a port may have options behind it, for stack files', () => {
     return serviceSpecFromApi(new JsonReader(json)).endpoint;
   };
   assert.deepEqual(
-    portOf({ PublishMode: 'ingress, ip=10.9.0.1,iface=eth1,prefer=local,proxy-protocol=v2' }),
-    portOf({ HostAddresses: ['10.9.0.1', 'eth1'], PreferLocal: true, ProxyProtocol: 2 }),
+    portOf({
+      PublishMode:
+        'ingress, ip=10.9.0.1,iface=eth1,allow=10.1.2.3/8,allow=FD00::7,prefer=local,proxy-protocol=v2',
+    }),
+    portOf({
+      HostAddresses: ['10.9.0.1', 'eth1'],
+      PreferLocal: true,
+      ProxyProtocol: 2,
+      Allow: ['10.0.0.0/8', 'fd00::7/128'],
+    }),
   );
   // What a file no longer says is taken back.
-  const none = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0 };
+  const none = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0, Allow: [] };
   assert.deepEqual(portOf({ PublishMode: 'ingress,defaults' }), portOf(none));
   assert.deepEqual(
     portOf({ PublishMode: 'ingress,prefer=local' }),
     portOf({ ...none, PreferLocal: true }),
   );
+  for (const port of [{ Allow: ['office'] }, { Allow: [''] }, { PublishMode: 'host,allow=' }])
+    assert.throws(() => portOf(port), /allow must be an address or a range/);
   assert.throws(() => portOf({ ProxyProtocol: 3 }), /ProxyProtocol must be 1, 2, or 0 for none/);
   for (const PublishMode of [
     'ingress,proxy-protocol=v3',

@@ -116,6 +116,7 @@ export class FakeEngine implements EngineApi {
   async admitTraffic(): Promise<void> {}
 
   async setCanary(): Promise<void> {}
+  async setAllowLists(): Promise<void> {}
 
   cpuSeconds(): undefined {}
 

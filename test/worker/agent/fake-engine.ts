@@ -79,6 +79,8 @@ export class FakeEngine {
       startContainer: async (id, signal) =>
         this.hangsIn === 'start' ? hang(signal) : this.#start(id),
       admitTraffic: async (id) => void this.calls.push(`admit ${this.#get(id).config.Image}`),
+      setAllowLists: async (id, allowLists) =>
+        void this.containers.set(id, { ...this.#get(id), allowLists }),
       setCanary: async (id, canary) => void this.containers.set(id, { ...this.#get(id), canary }),
       drain: async (id) => void this.calls.push(`drain ${this.#get(id).config.Image}`),
       runHooks: (id, { phase }) => {

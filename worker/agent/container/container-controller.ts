@@ -22,6 +22,7 @@ import {
   type StartOutcome,
   TemporaryError,
 } from '../controller.ts';
+import { TaskAllowLists } from './allow-lists.ts';
 import { lostWithHost } from './exit-error.ts';
 import { portStatus } from './port-status.ts';
 import { PortWatch, type PortWatchComponents } from './port-watch.ts';
@@ -36,7 +37,7 @@ export interface ContainerControllerComponents
     TaskContainerComponents {
   readonly netdriver: Pick<
     NetDriverApi,
-    'enableService' | 'disableService' | 'listeners' | 'openRequests' | 'setBackup'
+    'renewGrant' | 'enableService' | 'disableService' | 'listeners' | 'openRequests' | 'setBackup'
   >;
   readonly logger: Logger;
   readonly secondWriters: SecondWriters;
@@ -50,6 +51,7 @@ export class ContainerController implements Controller {
   readonly #sidecars: Sidecars;
   readonly #ports: PortWatch;
   readonly #responses: ResponseGate;
+  readonly #allowLists: TaskAllowLists;
   #canary: Task['canary'];
   #isListening = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
@@ -66,6 +68,7 @@ export class ContainerController implements Controller {
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
+    this.#allowLists = new TaskAllowLists(components, init.task, () => this.#main.find());
     this.#responses = new ResponseGate(components.clock, init.task.responseCheck);
   }
 
@@ -78,6 +81,7 @@ export class ContainerController implements Controller {
     await this.#stoppingOnFailure(signal, async (ended) => {
       this.#followProbes(ended, report);
       if (this.#isMarkStale()) await this.#applyMark();
+      await this.#allowLists.apply();
       await this.#components.secondWriters.start(
         { task: this.#task, container: this.#main.require() },
         { signal: ended, report },
@@ -98,6 +102,7 @@ export class ContainerController implements Controller {
     if (this.#main.find()?.state.status === 'created') throw lostWithHost();
     // The previous daemon may have stored the task, but not the container.
     this.#reconcileMark();
+    this.#reconcileAllowLists();
     await this.#stoppingOnFailure(signal, (ended) => {
       this.#followProbes(ended, report);
       this.#ports.follow(ended, report);
@@ -107,7 +112,10 @@ export class ContainerController implements Controller {
     await this.shutdown(signal);
   }
 
-  update({ canary, responseCheck }: Task): void {
+  update(task: Task): void {
+    const { canary, responseCheck } = task;
+    this.#allowLists.update(task);
+    this.#reconcileAllowLists();
     this.#responses.update(responseCheck);
     this.#canary = canary;
     this.#reconcileMark();
@@ -222,6 +230,14 @@ export class ContainerController implements Controller {
     this.#applyMark().catch((error: unknown) =>
       this.#warn(error, 'failed to update the canary mark'),
     );
+  }
+
+  #reconcileAllowLists(): void {
+    this.#allowLists
+      .apply()
+      .catch((error: unknown) =>
+        this.#warn(error, 'failed to update the allow lists of published ports'),
+      );
   }
 
   #inStopOrder(): TaskContainer[] {

@@ -12,7 +12,8 @@ export function portStatus(task: Task, container: Container): PortStatus | undef
   const wanted = (task.endpoint?.ports ?? []).filter((port) => !isIngressPort(port));
   if (wanted.length === 0) return undefined;
   const hostPorts = hostPortsOf(container);
-  return { ports: wanted.flatMap((port) => bound(port, container, hostPorts)) };
+  // An allow list changes while the task runs, so only the service shows it.
+  return { ports: wanted.flatMap(({ allow: _, ...port }) => bound(port, container, hostPorts)) };
 }
 
 /** By `<container port>/<protocol>`, in the order of the bindings. */

@@ -158,6 +158,7 @@ export class ContainerEntry {
       ...(this.probeError && { probeError: this.probeError }),
       ...(this.requestsCut > 0 && { requestsCut: this.requestsCut }),
       ...(this.record.canary && { canary: this.record.canary }),
+      ...(this.record.allowLists && { allowLists: this.record.allowLists }),
       ...(this.seedConflicts.length > 0 && { seedConflicts: this.seedConflicts }),
     };
   }

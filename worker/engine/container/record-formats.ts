@@ -1,6 +1,11 @@
 import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
-import { canaryShape, endpointShape, sandboxShape } from '../../../netdriver/index.ts';
+import {
+  allowListsShape,
+  canaryShape,
+  endpointShape,
+  sandboxShape,
+} from '../../../netdriver/index.ts';
 import { seedShape } from '../seed/seeds.ts';
 import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
 import type { ContainerRecord, HookProgress, InjectedPath, SwarmAttachment } from './record.ts';
@@ -71,6 +76,7 @@ export const CONTAINER_FORMAT = new StoredFormat({
     taskEndpoints: is.listOf(endpointShape),
     holdsTraffic: is.optional(is.boolean),
     canary: is.optional(canaryShape),
+    allowLists: is.optional(allowListsShape),
     peerConfiguresNetwork: is.optional(is.boolean),
     hookProgress: is.optional(
       is.object<HookProgress>({ phase: is.string, succeeded: is.number, pid: is.number }),

@@ -1,3 +1,4 @@
+import type { AllowLists } from '../../../common/net/allow-lists.ts';
 import type { EndpointConfig, SandboxState } from '../../../netdriver/index.ts';
 import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
 import type { Descriptor } from '../../runtime/image/types.ts';
@@ -56,6 +57,8 @@ export interface ContainerRecord {
   readonly holdsTraffic?: boolean;
   /** The task's mark. A restarted daemon announces its endpoints before the agent runs. */
   readonly canary?: CanaryTask | undefined;
+  /** Those of the task's published ports. */
+  readonly allowLists?: AllowLists;
   /** A sidecar or a hook has CAP_NET_ADMIN in this container's network namespace. */
   readonly peerConfiguresNetwork?: boolean;
   readonly hookProgress?: HookProgress;

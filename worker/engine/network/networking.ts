@@ -3,6 +3,7 @@ import { isSwarmError, SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Logger } from '../../../common/logger.ts';
+import type { AllowLists } from '../../../common/net/allow-lists.ts';
 import type { EndpointInfo, NetDriverApi } from '../../../netdriver/index.ts';
 import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
 import type { ContainerEntry } from '../container/container.ts';
@@ -120,6 +121,17 @@ export class Networking {
     await entry.lock.run(() => {
       this.#parts.netdriver.setCanary(entry.id, canary);
       return this.#parts.table.note(entry, { canary, ...this.#sandbox(entry) });
+    });
+  }
+
+  async setAllowLists(entry: ContainerEntry, allowLists: AllowLists): Promise<void> {
+    await entry.lock.run(async () => {
+      try {
+        await this.#parts.netdriver.setAllowLists(entry.id, allowLists);
+      } finally {
+        // A restarted daemon publishes and announces the ports before the agent runs.
+        await this.#parts.table.note(entry, { allowLists, ...this.#sandbox(entry) });
+      }
     });
   }
 

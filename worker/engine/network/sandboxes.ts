@@ -293,6 +293,7 @@ export class Sandboxes {
       configuresNetwork: record.peerConfiguresNetwork ?? mayConfigureNetwork(host),
       filesDir: this.filesDir(record),
       ...(record.canary && { canary: record.canary }),
+      ...(record.allowLists && { allowLists: record.allowLists }),
     };
   }
 }

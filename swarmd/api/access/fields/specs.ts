@@ -9,7 +9,7 @@ export const driver = { $: 'Name', Options: unless('deploy', hide) } as const;
 export const owner = 'Stack SharedWith Detached';
 export const healthcheck = 'Test Interval Timeout StartPeriod StartInterval Retries';
 export const port =
-  'Name Protocol TargetPort PublishedPort PublishMode HostAddresses PreferLocal ProxyProtocol';
+  'Name Protocol TargetPort PublishedPort PublishMode HostAddresses PreferLocal ProxyProtocol Allow';
 export const endpointSpec = { $: 'Mode', Ports: port } as const;
 export const resources = {
   $: 'NanoCPUs MemoryBytes Pids',
