@@ -28,6 +28,6 @@ function senderWarnings(filter: Parts['filter']): string[] {
   if (senders.length === 0) return [];
   return [
     `this node has accepted ${filter.packets} VXLAN packets from non-members: ${senders.join(', ')}. ` +
-      'To drop them, run "swarmctl update --data-path-filter enforce" on a manager.',
+      'To drop them, run "swarmctl swarm update --data-path-filter enforce" on a manager.',
   ];
 }

@@ -7,7 +7,7 @@ export const DATA_PATH_LIMITS = {
   peers: { subject: 'nodes that a node names as holding up a switch', max: 4 },
   error: { subject: "a node's reported cause of a failed switch", max: 500, unit: 'characters' },
   stall: {
-    subject: 'wait of `swarmctl update` for a switch that makes no progress',
+    subject: 'wait of `swarm update` for a switch that makes no progress',
     max: 90,
     unit: 'seconds',
   },

@@ -76,13 +76,13 @@ export function dataPathWarnings(tx: ReadTx): string[] {
     const seen =
       senders.length > 0 ? `; ${listOf(senders, String)} sent some in the last hour` : '';
     warnings.push(
-      `nodes accept VXLAN packets from non-members${seen}. Drop them with "swarmctl update --data-path-filter enforce".`,
+      `nodes accept VXLAN packets from non-members${seen}. Drop them with "swarmctl swarm update --data-path-filter enforce".`,
     );
   }
   if (isPublic && nodes.length > 1) {
     warnings.push(
       'overlay traffic, including that of routes after TLS has ended, crosses public addresses unencrypted. ' +
-        `Allow ${portOf(cluster, EncryptionStage.ON)}/udp between the nodes, and run "swarmctl update --data-path-encryption wireguard".`,
+        `Allow ${portOf(cluster, EncryptionStage.ON)}/udp between the nodes, and run "swarmctl swarm update --data-path-encryption wireguard".`,
     );
   }
   return warnings;

@@ -34,7 +34,7 @@ function filterDetails(tx: ReadTx, nodes: readonly Node[]): string[] {
   const senders = [...new Set(nodes.flatMap(({ vxlanSenders }) => vxlanSenders?.ips ?? []))];
   if (!isFiltered || sendsEncrypted(encryption) || senders.length === 0) return [];
   return [
-    `VXLAN from ${listOf(senders, String)} is dropped as a non-member's; if that is a node behind NAT, run "swarmctl update --data-path-filter report"`,
+    `VXLAN from ${listOf(senders, String)} is dropped as a non-member's; if that is a node behind NAT, run "swarmctl swarm update --data-path-filter report"`,
   ];
 }
 

@@ -49,7 +49,7 @@ export async function forceNewCluster(
   } catch (error) {
     const message = `this node is now the only manager, but the settings were not applied: ${errorMessage(error)}`;
     throw new SwarmError(isSwarmError(error) ? error.code : 'SWM_INTERNAL', message, {
-      hint: 'Set them with "swarmctl update" and "swarmctl node update".',
+      hint: 'Set them with "swarmctl swarm update" and "swarmctl node update".',
       cause: error,
     });
   }

@@ -67,10 +67,10 @@ test('it switches to plaintext and back under requests, and fails none', async (
     while (isSwitching) await request();
   })();
   const switches = (async () => {
-    await lab.swarmctl('manager', 'update', '--data-path-encryption', 'none');
+    await lab.swarmctl('manager', 'swarm', 'update', '--data-path-encryption', 'none');
     assert.equal(await isReadable(), true);
     assert.match((await lab.trySwarmctl('manager', 'info')).stderr, /public addresses unencrypted/);
-    await lab.swarmctl('manager', 'update', '--data-path-encryption', 'wireguard');
+    await lab.swarmctl('manager', 'swarm', 'update', '--data-path-encryption', 'wireguard');
     assert.equal(await isReadable(), false);
   })().finally(() => {
     isSwitching = false;
@@ -85,7 +85,7 @@ test("a packet with a member's source address enters no overlay", async () => {
   await target.send('manager', 'plain', publicOf('worker-1'), publicOf('manager'));
   await request();
   // The same packet is heard once plaintext is accepted again.
-  await lab.swarmctl('manager', 'update', '--data-path-encryption', 'none');
+  await lab.swarmctl('manager', 'swarm', 'update', '--data-path-encryption', 'none');
   await target.send('manager', 'control', publicOf('worker-1'), publicOf('manager'));
   await converges(async () => assert.match(target.listener.output, /control/));
   assert.doesNotMatch(target.listener.output, /plain/);

@@ -116,7 +116,7 @@ function* conflictingOptions(
   }
   const encryption = info.Spec.DataPath?.Encryption ?? 'none';
   if (options.dataPathEncryption && options.dataPathEncryption !== encryption) {
-    const remedy = `Omit the flag. To change the setting, run \`swarmctl update --data-path-encryption ${options.dataPathEncryption}\` on a manager.`;
+    const remedy = `Omit the flag. To change the setting, run \`swarmctl swarm update --data-path-encryption ${options.dataPathEncryption}\` on a manager.`;
     yield error('', `the cluster exists with --data-path-encryption ${encryption}`, remedy);
   }
   const fixed = [

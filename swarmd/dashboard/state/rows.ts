@@ -9,6 +9,7 @@ import type {
   TaskRow,
 } from '../../../common/dashboard.ts';
 import { encryptionOf } from '../../../common/docker/network-options.ts';
+import { modeOf } from '../../../common/net/data-path.ts';
 import {
   activeCanary,
   imageOf,
@@ -23,6 +24,7 @@ import {
   stackOf,
 } from '../../../manager/index.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
+import { EncryptionStage } from '../../../proto/gen/swarm/data_path.ts';
 import type {
   Network,
   NetworkAttachment,
@@ -134,6 +136,8 @@ export function taskRow({
 export function networkRow(tx: ReadTx, network: Network): NetworkRow {
   const { id } = network;
   const { Name, Driver, Ingress, Internal, Options } = networkToApi(network);
+  const [cluster] = tx.all('cluster');
+  const encryptsAll = modeOf(cluster?.dataPath).encryption === EncryptionStage.ON;
   return {
     id,
     name: Name,
@@ -142,7 +146,7 @@ export function networkRow(tx: ReadTx, network: Network): NetworkRow {
     subnets: network.ipam?.configs.map(({ subnet }) => subnet) ?? [],
     isIngress: Ingress,
     isInternal: Internal,
-    isEncrypted: Driver === 'overlay' && encryptionOf(Options) !== undefined,
+    isEncrypted: Driver === 'overlay' && (encryptsAll || encryptionOf(Options) !== undefined),
     nodes: tx.find('node', { networkId: id }).map((node) => ({
       id: node.id,
       addresses: node.attachments.find(({ network }) => network?.id === id)?.addresses ?? [],

@@ -59,7 +59,10 @@ describe('a cluster on public addresses', { skip: noLab }, () => {
     t.diagnostic(created);
     assert.match(created, /WARNING: traffic between nodes would be unencrypted/);
     const added = await cluster(laptop, `add ${PUBLIC} root@vm2`);
-    assert.match(added, /forged.*`swarmctl update --data-path-encryption wireguard`.*2 nodes/s);
+    assert.match(
+      added,
+      /forged.*`swarmctl swarm update --data-path-encryption wireguard`.*2 nodes/s,
+    );
     const changed = await cluster(laptop, 'create --data-path-encryption wireguard root@vm1', 1);
     assert.match(changed, /the cluster exists with --data-path-encryption none/);
   });

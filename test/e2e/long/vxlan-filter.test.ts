@@ -68,10 +68,11 @@ test('an upgrade with a multi-homed node loses no request, and reports a non-mem
 }, async () => {
   await withTraffic(async () => {
     for (const host of lab.hosts) {
-      const enforce = ['update', '--data-path-filter', 'enforce'];
-      assert.notEqual((await lab.trySwarmctl(lab.manager, ...enforce)).code, 0);
       await installOn(lab, host);
       await waitUntilReady(lab);
+      if (host !== lab.manager) continue;
+      const enforce = ['swarm', 'update', '--data-path-filter', 'enforce'];
+      assert.match((await lab.trySwarmctl(host, ...enforce)).stderr, /requires feature level 4/);
     }
   });
   assert.equal(await reachesContainer('reported'), true);
@@ -84,7 +85,7 @@ test('an upgrade with a multi-homed node loses no request, and reports a non-mem
 
 test('one command enforces the filter, and loses no request', { skip }, async () => {
   await withTraffic(async () => {
-    await lab.swarmctl(lab.manager, 'update', '--data-path-filter', 'enforce');
+    await lab.swarmctl(lab.manager, 'swarm', 'update', '--data-path-filter', 'enforce');
     assert.equal(await reachesContainer('enforced'), false);
     await assertWorkloadServes(lab);
   });

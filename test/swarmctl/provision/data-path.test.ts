@@ -129,7 +129,7 @@ test('an existing cluster keeps its setting', async () => {
   assert.deepEqual([added.isEncrypted, added.isExposed], [false, true]);
   assert.match(
     added.text,
-    /^warning : .*unencrypted.*`swarmctl update --data-path-encryption wireguard`\.$/,
+    /^warning : .*unencrypted.*`swarmctl swarm update --data-path-encryption wireguard`\.$/,
   );
   const changed = await check(plain.machines, { ...plain, dataPathEncryption: 'wireguard' });
   assert.match(changed.text, /^error : the cluster exists with --data-path-encryption none/);
@@ -148,8 +148,8 @@ test('an existing cluster keeps its setting', async () => {
 test('an upgraded cluster is told the command for each protection', () => {
   const member = installed(onPublic(1), 'active');
   const upgraded = textOf(dataPathWarnings(runningCluster([member])));
-  assert.match(upgraded, /`swarmctl update --data-path-encryption wireguard`\.$/m);
-  assert.match(upgraded, /only reported.*`swarmctl update --data-path-filter enforce`\.$/m);
+  assert.match(upgraded, /`swarmctl swarm update --data-path-encryption wireguard`\.$/m);
+  assert.match(upgraded, /only reported.*`swarmctl swarm update --data-path-filter enforce`\.$/m);
   const old = textOf(dataPathWarnings(runningCluster([member], {}, {}, 3)));
   assert.match(old, /are accepted.*enforce` once all nodes are upgraded/);
   const filtered = runningCluster([installed(onPrivate(1), 'active')], {}, { Filter: 'enforce' });
