@@ -65,8 +65,8 @@ export function portSecurityRules(
         hook: rule`type filter hook prerouting priority -200; policy accept;`,
         rules: [rule`iifname vmap @ports`],
       },
-      // The bridge itself knows its neighbours, too.
-      gateway: {
+      // The bridge itself knows its neighbours, too. `gateway` alone is a keyword of nft 1.0.2.
+      gateway_input: {
         hook: rule`type filter hook input priority -200; policy accept;`,
         rules: [
           rule`iifname "vxlan*" ether type arp drop`,

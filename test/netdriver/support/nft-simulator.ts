@@ -1,10 +1,12 @@
 import type { TableState } from '../../../netdriver/kernel/nftables/table-state.ts';
+import { checkNames } from './nft-keywords.ts';
 
 /** What nft would hold after running scripts: enough of its language for rendered rulesets. */
 export class NftSimulator {
   readonly tables = new Map<string, Table>();
 
   run(script: string): void {
+    checkNames(script);
     for (const line of script.split('\n').filter(Boolean)) this.#line(line);
   }
 
