@@ -43,17 +43,18 @@ export async function refuseOtherSpec(
   const { role, tokenRole = role, availability } = answer;
   const refuse = (state: string, command: string): never => {
     throw new SwarmError('SWM_UNAVAILABLE', `This node is already part of a swarm, ${state}.`, {
-      hint: `To change that, run "swarmctl node ${command} ${nodeId}" on a manager.`,
+      hint: `To change that, run "${command} ${nodeId}" on a manager.`,
     });
   };
-  if (role === NodeRole.WORKER && tokenRole !== role) refuse('as a worker', 'promote');
+  if (role === NodeRole.WORKER && tokenRole !== role)
+    refuse('as a worker', 'swarmctl node promote');
   if (role === NodeRole.MANAGER && tokenRole !== role && !isNeeded)
-    refuse('as a manager', 'demote');
+    refuse('as a manager', 'swarmctl node demote');
   if (request.availability !== undefined && request.availability !== availability) {
     const [has, wanted] = [availability, request.availability].map((one) =>
       Availability[one].toLowerCase(),
     );
-    refuse(`with the availability ${has}`, `update --availability ${wanted}`);
+    refuse(`with the availability ${has}`, `swarmctl node update --availability ${wanted}`);
   }
   return true;
 }

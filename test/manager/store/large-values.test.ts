@@ -1,6 +1,6 @@
-import { exactInteger } from '../../../common/docker/large-integer.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { exactInteger } from '../../../common/docker/large-integer.ts';
 import { Config, Service } from '../../../proto/gen/swarm/objects.ts';
 import { localStore } from '../../support/local-store.ts';
 
@@ -18,7 +18,10 @@ test('a follower applies an entry with integers beyond 2^53, which 0.1.0 accepte
   const follower = localStore().store;
   for (const { index, data } of leader.proposer.log) follower.apply(index, data);
   const applied = follower.view((tx) => tx.get('service', 'web'));
-  assert.deepEqual(applied?.spec?.mode, { ...spec.mode, replicated: { replicas: exactInteger(2n ** 60n) } });
+  assert.deepEqual(applied?.spec?.mode, {
+    ...spec.mode,
+    replicated: { replicas: exactInteger(2n ** 60n) },
+  });
   assert.equal(Number(applied?.spec?.task?.resources?.swapBytes), -(2 ** 62));
 });
 
