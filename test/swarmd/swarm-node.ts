@@ -25,6 +25,7 @@ export function startable(
     members: () => [],
     onMembers: () => () => undefined,
     hostRoutes: [],
+    hostAddresses: [],
     publicAddresses: [],
     portsInUse: [],
     isConntrackFull: () => false,
