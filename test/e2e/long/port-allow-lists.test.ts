@@ -336,6 +336,16 @@ describe('allow lists of published ports', { skip: noLab }, () => {
     );
   });
 
+  test('the filter goes with the last list', async (t) => {
+    await swarmctl('service scale db=0');
+    t.after(() => swarmctl('service scale db=1'));
+    for (const host of lab.hosts) {
+      await converges(async () =>
+        assert.doesNotMatch(await lab.exec(host, 'nft', 'list', 'chains'), /allow_lists/),
+      );
+    }
+  });
+
   test('a node of 0.3.0 publishes none of the ports', { skip: noHistory('372e0c89') }, async () => {
     await lab.verb('add', 'worker', '--bare');
     const old = '192.168.77.13';
