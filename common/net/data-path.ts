@@ -9,7 +9,7 @@ export { DATA_PATH_FEATURE_LEVEL } from '../docker/api-data-path.ts';
 
 const UNPROTECTED: DataPathMode = { isFiltered: false, encryption: EncryptionStage.OFF };
 
-export function modeOf(dataPath: DataPath | undefined): DataPathMode {
+export function modeInEffect(dataPath: DataPath | undefined): DataPathMode {
   return dataPath?.mode ?? UNPROTECTED;
 }
 

@@ -1,4 +1,4 @@
-import { modeOf, sendsEncrypted } from '../../common/net/data-path.ts';
+import { modeInEffect, sendsEncrypted } from '../../common/net/data-path.ts';
 import {
   CLUSTER,
   type Controller,
@@ -41,7 +41,7 @@ export class DataPathSwitcher implements Controller {
       return cluster?.dataPath;
     });
     if (!written || written.isSwitching) return;
-    const { isFiltered, encryption } = modeOf(written);
+    const { isFiltered, encryption } = modeInEffect(written);
     const isEncrypted = sendsEncrypted(encryption);
     logger.info({ isFiltered, isEncrypted }, 'all nodes have switched their data path');
   }

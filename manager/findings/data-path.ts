@@ -1,5 +1,9 @@
 import type { DataPathStatus, WaitingNode } from '../../common/docker/api-data-path.ts';
-import { DATA_PATH_FEATURE_LEVEL, modeOf, sendsEncrypted } from '../../common/net/data-path.ts';
+import {
+  DATA_PATH_FEATURE_LEVEL,
+  modeInEffect,
+  sendsEncrypted,
+} from '../../common/net/data-path.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import { isPublicAddress } from '../../common/net/public-address.ts';
 import { DataPathObstacle, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
@@ -13,7 +17,7 @@ import { listOf } from './describe.ts';
 const STAGES: readonly DataPathStatus['Encryption'][] = ['off', 'receiving', 'sending', 'on'];
 
 export function dataPathStatus(tx: ReadTx, cluster: Cluster): DataPathStatus {
-  const { isFiltered, encryption } = modeOf(cluster.dataPath);
+  const { isFiltered, encryption } = modeInEffect(cluster.dataPath);
   const Filter = isFiltered ? 'enforce' : 'report';
   const Encryption = STAGES[encryption] ?? 'off';
   if (!isSwitching(cluster)) return { Filter, Encryption };
@@ -52,7 +56,7 @@ function waiting(tx: ReadTx, cluster: Cluster, node: Node): WaitingNode {
 /** The UDP port to which nodes send overlay traffic at a stage, by default the current one. */
 export function portOf(
   { dataPath, vxlanUdpPort }: Cluster,
-  stage = modeOf(dataPath).encryption,
+  stage = modeInEffect(dataPath).encryption,
 ): number {
   return outerPort(sendsEncrypted(stage) ? 'wireguard' : undefined, vxlanUdpPort);
 }
@@ -64,7 +68,7 @@ export function dataPathWarnings(tx: ReadTx): string[] {
   const { Waiting = [] } = dataPathStatus(tx, cluster);
   const stuck = Waiting.find(({ Reason }) => Reason !== 'pending');
   if (stuck) return [`the switch of the data path waits: ${stuck.Message}`];
-  const { isFiltered, encryption } = modeOf(cluster.dataPath);
+  const { isFiltered, encryption } = modeInEffect(cluster.dataPath);
   if (isSwitching(cluster) || encryption !== EncryptionStage.OFF) return [];
   const nodes = switchingNodes(tx);
   const senders = [...new Set(nodes.flatMap(({ vxlanSenders }) => vxlanSenders?.ips ?? []))];

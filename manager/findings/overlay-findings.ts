@@ -1,5 +1,5 @@
 import type { Finding } from '../../common/findings.ts';
-import { modeOf, sendsEncrypted } from '../../common/net/data-path.ts';
+import { modeInEffect, sendsEncrypted } from '../../common/net/data-path.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { nodeName } from '../model/node-name.ts';
@@ -30,7 +30,7 @@ export function overlayFinding(tx: ReadTx, node: Node): Finding | undefined {
 /** A node behind NAT sends from an address that its peers do not know as its own. */
 function filterDetails(tx: ReadTx, nodes: readonly Node[]): string[] {
   const [cluster] = tx.all('cluster');
-  const { isFiltered, encryption } = modeOf(cluster?.dataPath);
+  const { isFiltered, encryption } = modeInEffect(cluster?.dataPath);
   const senders = [...new Set(nodes.flatMap(({ vxlanSenders }) => vxlanSenders?.ips ?? []))];
   if (!isFiltered || sendsEncrypted(encryption) || senders.length === 0) return [];
   return [

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { levelOf } from '../../common/feature-level.ts';
 import {
   DATA_PATH_FEATURE_LEVEL,
-  modeOf,
+  modeInEffect,
   stepTowards,
   targetOf,
 } from '../../common/net/data-path.ts';
@@ -17,7 +17,7 @@ import type { ReadTx } from '../store/types.ts';
 
 /** Whether some node may still lack the mode of the spec. */
 export function isSwitching({ dataPath, spec }: Cluster): boolean {
-  const step = stepTowards(modeOf(dataPath), targetOf(spec?.dataPath));
+  const step = stepTowards(modeInEffect(dataPath), targetOf(spec?.dataPath));
   return step !== undefined || (dataPath?.isSwitching ?? false);
 }
 
@@ -32,7 +32,7 @@ export function switchingNodes(tx: ReadTx): Node[] {
 export function awaitedNodes(tx: ReadTx, { dataPath }: Cluster): Node[] {
   // A node that has failed to leave plaintext does not hold up the way back.
   const isBack =
-    modeOf(dataPath).encryption === EncryptionStage.RECEIVING &&
+    modeInEffect(dataPath).encryption === EncryptionStage.RECEIVING &&
     dataPath?.next?.encryption === EncryptionStage.OFF;
   return switchingNodes(tx).filter(({ dataPathReport: report, description }) => {
     if ((levelOf(description) ?? 0) < DATA_PATH_FEATURE_LEVEL) return false;
@@ -44,7 +44,7 @@ export function awaitedNodes(tx: ReadTx, { dataPath }: Cluster): Node[] {
 /** What to tell the nodes next; undefined if nothing changes now. */
 export function advanceDataPath(tx: ReadTx, cluster: Cluster): DataPath | undefined {
   const { dataPath, spec } = cluster;
-  const [mode, target] = [modeOf(dataPath), targetOf(spec?.dataPath)];
+  const [mode, target] = [modeInEffect(dataPath), targetOf(spec?.dataPath)];
   const next = stepTowards(mode, target);
   const serial = (dataPath?.serial ?? 0) + 1;
   if (!isDeepStrictEqual(next, dataPath?.next)) return { mode, next, serial, isSwitching: true };

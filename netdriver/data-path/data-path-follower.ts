@@ -5,7 +5,7 @@ import { allOf } from '../../common/async/undo.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { DATA_PATH_LIMITS } from '../../common/limits/data-path.ts';
 import type { Logger } from '../../common/logger.ts';
-import { modeOf, sendsEncrypted } from '../../common/net/data-path.ts';
+import { modeInEffect, sendsEncrypted } from '../../common/net/data-path.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import {
   type DataPath,
@@ -96,7 +96,7 @@ export class DataPathFollower implements Startable {
 
   #take(dataPath: DataPath | undefined): void {
     const { filter, overlays } = this.#components;
-    const mode = modeOf(dataPath);
+    const mode = modeInEffect(dataPath);
     this.#told = dataPath;
     this.#rounds = 0;
     overlays.encryptionStage = mode.encryption;
@@ -107,7 +107,8 @@ export class DataPathFollower implements Startable {
   get #nextPort(): number | undefined {
     const next = this.#told?.next;
     const willEncrypt = sendsEncrypted(next?.encryption);
-    if (!next || willEncrypt === sendsEncrypted(modeOf(this.#told).encryption)) return undefined;
+    if (!next || willEncrypt === sendsEncrypted(modeInEffect(this.#told).encryption))
+      return undefined;
     return outerPort(willEncrypt ? 'wireguard' : undefined, this.#components.overlays.dataPathPort);
   }
 
@@ -115,7 +116,7 @@ export class DataPathFollower implements Startable {
     const { file, filter, followSandboxes, overlays } = this.#components;
     if (!this.#isTold) return;
     const told = this.#told;
-    const { encryption } = modeOf(told);
+    const { encryption } = modeInEffect(told);
     await file.save({ mode: told?.mode });
     await filter.protect();
     if (encryption !== this.#appliedStage) {
@@ -144,7 +145,7 @@ export class DataPathFollower implements Startable {
       if (blocked || isReady || !sendsEncrypted(told.next?.encryption)) return blocked;
       return checkHandshakes(components);
     }
-    if (!told.next?.isFiltered || modeOf(told).isFiltered) return undefined;
+    if (!told.next?.isFiltered || modeInEffect(told).isFiltered) return undefined;
     return checkSources(components);
   }
 

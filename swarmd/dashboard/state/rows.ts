@@ -9,7 +9,7 @@ import type {
   TaskRow,
 } from '../../../common/dashboard.ts';
 import { encryptionOf } from '../../../common/docker/network-options.ts';
-import { modeOf } from '../../../common/net/data-path.ts';
+import { modeInEffect } from '../../../common/net/data-path.ts';
 import {
   activeCanary,
   imageOf,
@@ -137,7 +137,7 @@ export function networkRow(tx: ReadTx, network: Network): NetworkRow {
   const { id } = network;
   const { Name, Driver, Ingress, Internal, Options } = networkToApi(network);
   const [cluster] = tx.all('cluster');
-  const encryptsAll = modeOf(cluster?.dataPath).encryption === EncryptionStage.ON;
+  const encryptsAll = modeInEffect(cluster?.dataPath).encryption === EncryptionStage.ON;
   return {
     id,
     name: Name,
