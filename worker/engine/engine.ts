@@ -439,8 +439,8 @@ export class Engine implements EngineApi {
     await this.#parts.networking.disconnect(this.#entry(ref), network, name);
   }
 
-  onEvent(listener: (event: EngineEvent) => void): () => void {
-    return this.#parts.events.listen(listener);
+  onEvent(listener: (event: EngineEvent) => void, options?: { replay: boolean }): () => void {
+    return this.#parts.events.listen(listener, options);
   }
 
   #entry(ref: string): ContainerEntry {

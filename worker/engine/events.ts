@@ -4,6 +4,8 @@ import type { Logger } from '../../common/logger.ts';
 import type { ContainerRecord } from './container/record.ts';
 import type { EngineEvent } from './types.ts';
 
+const BACKLOG_MAX = 256;
+
 /** Tells listeners what happens, with the attributes that Docker's events have. */
 export class EventBus {
   readonly #clock: Clock;
@@ -11,13 +13,19 @@ export class EventBus {
   readonly #listeners = new Listeners<[event: EngineEvent]>((err, { action }) =>
     this.#logger.error({ err, action }, 'engine event listener failed'),
   );
+  /** The exits that adoption finds are emitted before the API exists. */
+  #backlog: EngineEvent[] | undefined = [];
 
   constructor(components: { clock: Clock; logger: Logger }) {
     this.#clock = components.clock;
     this.#logger = components.logger;
   }
 
-  listen(listener: (event: EngineEvent) => void): () => void {
+  listen(listener: (event: EngineEvent) => void, { replay = false } = {}): () => void {
+    if (replay) {
+      for (const event of this.#backlog ?? []) listener(event);
+      this.#backlog = undefined;
+    }
     return this.#listeners.add(listener);
   }
 
@@ -28,6 +36,7 @@ export class EventBus {
     attributes: Readonly<Record<string, string>> = {},
   ): void {
     const event = { type, action, id, attributes, timeMs: this.#clock.now() };
+    if (this.#backlog && this.#backlog.push(event) > BACKLOG_MAX) this.#backlog.shift();
     this.#listeners.emit(event);
   }
 

@@ -400,5 +400,6 @@ export interface EngineApi {
   disconnectNetwork(network: string, ref: string, name?: string): Promise<void>;
 
   /** Health and life of tasks' containers, for the agent; every container event, for the API. */
-  onEvent(listener: (event: EngineEvent) => void): () => void;
+  /** The first listener with `replay` also gets the latest events from before it. */
+  onEvent(listener: (event: EngineEvent) => void, options?: { replay: boolean }): () => void;
 }

@@ -29,7 +29,9 @@ export class EventSources implements Startable {
   async start(): Promise<void> {
     const { node, events } = this.#components;
     this.#stops = [
-      node.engine.onEvent((event) => events.publish({ ...event, scope: 'local' })),
+      node.engine.onEvent((event) => events.publish({ ...event, scope: 'local' }), {
+        replay: true,
+      }),
       whileManager(node, (manager, signal) => onAbort(signal, this.#subscribe(manager))),
     ];
   }
