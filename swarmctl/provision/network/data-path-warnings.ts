@@ -54,5 +54,5 @@ export function* settingWarnings(cluster: Cluster): Iterable<Problem> {
 
 function updateCommand({ nodes }: Cluster, flag: string): string {
   const condition = nodes.every(hasVxlanFilter) ? '' : ' once all nodes are upgraded';
-  return `\`swarmctl update ${flag}\`${condition}`;
+  return `\`swarmctl swarm update ${flag}\`${condition}`;
 }

@@ -59,10 +59,8 @@ describe('a cluster on public addresses', { skip: noLab }, () => {
     t.diagnostic(created);
     assert.match(created, /WARNING: traffic between nodes would be unencrypted/);
     const added = await cluster(laptop, `add ${PUBLIC} root@vm2`);
-    assert.match(
-      added,
-      /forged.*`swarmctl swarm update --data-path-encryption wireguard`.*2 nodes/s,
-    );
+    assert.match(added, /forged.*`swarmctl swarm update --data-path-encryption wireguard`/s);
+    assert.match(added, /The cluster has 2 nodes/);
     const changed = await cluster(laptop, 'create --data-path-encryption wireguard root@vm1', 1);
     assert.match(changed, /the cluster exists with --data-path-encryption none/);
   });
@@ -121,8 +119,8 @@ describe('a cluster on public addresses', { skip: noLab }, () => {
   });
 
   test('check and upgrade name a filter that only reports, and their command ends that', async () => {
-    await swarmctl('update --data-path-filter report');
-    const remedy = /only reported.*?`swarmctl (update [^`]+)`/s;
+    await swarmctl('swarm update --data-path-filter report');
+    const remedy = /only reported.*?`swarmctl (swarm update [^`]+)`/s;
     assert.match(await cluster(laptop, 'upgrade'), remedy);
     const output = await cluster(laptop, 'check');
     assert.match(output, /VXLAN +anyone: the filter only reports/);
