@@ -4,6 +4,9 @@ import { isPublicAddress } from '../../../common/net/public-address.ts';
 import type { Cluster } from '../plan/membership.ts';
 import { type Problem, warning } from '../plan/problem.ts';
 
+const ENCRYPT = '`swarmctl swarm update --data-path-encryption wireguard`';
+const ENFORCE = '`swarmctl swarm update --data-path-filter enforce`';
+
 /** The setting, which the nodes may not have reached yet. */
 export function isEncrypted({ info }: Cluster): boolean {
   return info.Spec.DataPath?.Encryption === 'wireguard';
@@ -30,7 +33,7 @@ export function cleartextWarning(cluster: Cluster | undefined): Problem {
   const exposure =
     "Anyone on the path can read it, including the requests of routes, whose TLS ends at the entry node. Packets with a member's forged source address can enter overlay networks.";
   const remedy = cluster
-    ? `To encrypt it, run ${updateCommand(cluster, '--data-path-encryption wireguard')}.`
+    ? `To encrypt it, run ${whenUpgraded(cluster, ENCRYPT)}.`
     : 'Fix what prevents WireGuard, or choose a private network with --advertise-addr. To accept this, create the cluster with --data-path-encryption none.';
   const text = `traffic between nodes ${cluster ? 'is' : 'would be'} unencrypted on public addresses`;
   return warning('', text, `${exposure} ${remedy}`);
@@ -43,16 +46,15 @@ export function* settingWarnings(cluster: Cluster): Iterable<Problem> {
   if (isEncrypted(cluster)) {
     const causes = (info.DataPathStatus?.Waiting ?? []).slice(0, 4).map(({ Message }) => Message);
     const text = ['the switch to an encrypted data path is not complete', ...causes].join('\n');
-    const command = updateCommand(cluster, '--data-path-encryption wireguard');
+    const command = whenUpgraded(cluster, ENCRYPT);
     yield warning('', text, `To follow it, run ${command}.`);
   }
   if (info.DataPathStatus?.Filter === 'enforce') return;
   const verb = nodes.every(hasVxlanFilter) ? 'only reported' : 'accepted';
-  const remedy = `Any host that reaches ${info.DataPathPort}/udp can send packets into overlay networks. To drop them, run ${updateCommand(cluster, '--data-path-filter enforce')}.`;
+  const remedy = `Any host that reaches ${info.DataPathPort}/udp can send packets into overlay networks. To drop them, run ${whenUpgraded(cluster, ENFORCE)}.`;
   yield warning('', `VXLAN packets from non-members are ${verb}`, remedy);
 }
 
-function updateCommand({ nodes }: Cluster, flag: string): string {
-  const condition = nodes.every(hasVxlanFilter) ? '' : ' once all nodes are upgraded';
-  return `\`swarmctl swarm update ${flag}\`${condition}`;
+function whenUpgraded({ nodes }: Cluster, command: string): string {
+  return nodes.every(hasVxlanFilter) ? command : `${command} once all nodes are upgraded`;
 }
