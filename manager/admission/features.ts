@@ -14,8 +14,8 @@ import { uploadOwner } from '../../common/docker/uploaded-images.ts';
 import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL, hasAllowList } from '../../common/net/allow-lists.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
