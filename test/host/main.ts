@@ -4,12 +4,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { after, before, test } from 'node:test';
+import { after, before } from 'node:test';
 import { VERSION } from '../../common/version.ts';
 import { packageOf } from '../package/revision.ts';
-import { eventually } from '../support/eventually.ts';
 import { busyboxTar } from '../worker/engine/rootfs.ts';
-import { GATEWAY, Guest } from './guest.ts';
+import { backupSteps } from './backup.ts';
+import { converges, GATEWAY, Guest } from './guest.ts';
 
 /** The last release whose daemon binds the API sockets itself. */
 const OLD_RELEASE = '333c462d';
@@ -18,10 +18,12 @@ const SOCKET = '/run/swarm/swarmd.sock';
 /** The image has busybox only; these give it the guest's curl, and the reporter. */
 const TOOLS = '--mount type=bind,src=/usr,dst=/usr,ro --mount type=bind,src=/mnt,dst=/mnt,ro';
 const IDLE = `box sh -c 'trap "exit 0" TERM; sleep 9999 & wait'`;
+const HOG = 'dd if=/dev/zero of=/dev/null bs=64M';
 /** systemd's stop timeout in the guest. One container needs longer. */
 const STOP_TIMEOUT_S = 20;
 
-const guest = new Guest();
+const guest = new Guest({ architecture: 'amd64' });
+const step = guest.step.bind(guest);
 /** What reporter.sh has reported, as `name/event`. */
 const events: string[] = [];
 const listener = createServer((request, response) => {
@@ -29,7 +31,6 @@ const listener = createServer((request, response) => {
   response.end();
 });
 
-const converges = (check: () => unknown) => eventually(check, 300_000);
 const eventsOf = (name: string) =>
   events.flatMap((event) => (event.startsWith(`${name}/`) ? event.split('/').slice(1) : []));
 async function api(path: string, body?: object) {
@@ -41,6 +42,21 @@ const release = async () => (await api('/version')).Platform.Name;
 const warnings = async () => `${(await api('/info')).Warnings}`;
 const install = (files: string) => guest.run(`dpkg --force-confold -i ${files}`);
 
+const filters = (by: object) => encodeURIComponent(JSON.stringify(by));
+
+/** Waits for a container's exit. The events are those since the daemon's start. */
+async function endOf(id: string) {
+  const { ExitCode, OOMKilled } = await converges(async () => {
+    const state = await stateOf(id);
+    assert.equal(state.Status, 'exited');
+    return state;
+  });
+  const oom = await guest.run(
+    `swarmctl events --since 1 --until $(($(date +%s) + 1)) -f container=${id} -f event=oom`,
+  );
+  return { ExitCode, OOMKilled, oomEvents: oom.split('\n').filter(Boolean).length };
+}
+
 /** Calls the API from inside a container, through its mount. Needs no daemon to get there. */
 const ping = (pid: number) =>
   guest.run(`nsenter -t ${pid} -m curl -sS -m 300 --unix-socket /docker.sock http://d/_ping`);
@@ -50,22 +66,13 @@ function reporter(name: string, ...args: readonly (string | number)[]): string {
   return `${TOOLS} box sh /mnt/reporter.sh http://${GATEWAY}:${port} ${name} ${args.join(' ')}`;
 }
 
-/** A test that shows the daemon's log if it fails. */
-function step(title: string, body: () => Promise<void>): void {
-  test(title, () =>
-    body().catch(async (error: unknown) => {
-      console.log(await guest.run('journalctl -q -u "swarmd*" | grep -v event-loop | tail -40'));
-      throw error;
-    }),
-  );
-}
-
 before(async () => {
   await once(listener.listen(0, '127.0.0.1'), 'listening');
   await guest.boot({
     'old.deb': packageOf(OLD_RELEASE),
     'new.deb': `dist/package/swarm-ts_${VERSION}_amd64.deb`,
     'reporter.sh': 'test/host/reporter.sh',
+    'writer.sh': 'test/host/writer.sh',
     'box.tar': await busyboxTar({}, { lib: 'usr/lib', lib64: 'usr/lib64' }),
   });
 });
@@ -175,6 +182,82 @@ step('--cgroup-parent puts a container into a slice of systemd', async () => {
   await guest.run('swarmctl restart sliced; swarmctl rm -f sliced');
 });
 
+step('a route answers over HTTPS, with a certificate of the internal CA', async () => {
+  await guest.run(`
+    swarmctl service create -q --name site --route site.test:80 --stop-signal KILL box busybox httpd -f -h /data
+    swarmctl cert root >/root/ca.pem`);
+  const curl =
+    'curl -sS -m 60 --resolve site.test:443:172.30.2.15 --resolve site.test:80:172.30.2.15';
+  const page = await guest.run(`${curl} --cacert /root/ca.pem https://site.test/seed.txt`);
+  assert.equal(page, 'from the image');
+  const redirect = await guest.run(`${curl} -o /dev/null -w '%{redirect_url}' http://site.test/a`);
+  assert.equal(redirect, 'https://site.test/a');
+  await guest.run('swarmctl service rm site');
+});
+
+step('CPU samples of a task in a slice drive the autoscaler', async () => {
+  const limits = '--limit-cpu 0.1 --cgroup-parent my-app.slice --stop-signal KILL';
+  await guest.run(
+    `swarmctl service create -q --name busy ${limits} --autoscale min=1,max=2,cpu=30 box sh -c 'while :; do :; done'`,
+  );
+  await converges(async () => {
+    const stats = await guest.run(
+      `swarmctl service stats --no-stream --format '{{.CPUPerc}}' busy`,
+    );
+    assert.ok(Number.parseFloat(stats) > 0, stats);
+    assert.equal((await api('/services/busy')).Spec.Mode.Replicated.Replicas, 2);
+  });
+  await guest.run('swarmctl service rm busy');
+});
+
+backupSteps(guest);
+
+step('an OOM kill is reported once, in a slice and outside of one', async () => {
+  for (const parent of ['my-app.slice', '/swarm']) {
+    const id = await guest.run(`swarmctl run -d -m 16m --cgroup-parent ${parent} box ${HOG}`);
+    assert.deepEqual(await endOf(id), { ExitCode: 137, OOMKilled: true, oomEvents: 1 }, parent);
+  }
+});
+
+step(
+  'an OOM kill while the daemon is down is reported, and a SIGKILL is not taken for one',
+  async () => {
+    // The victim is a child process, as under an entrypoint script.
+    const waiter = `-v /run/hog:/hog box sh -c 'until test -e /hog/go; do sleep 1; done; ${HOG}; exit $?'`;
+    const run = (parent: string) =>
+      guest.run(`swarmctl run -d -m 16m --cgroup-parent ${parent} ${waiter}`);
+    const [sliced, plain] = [await run('my-app.slice'), await run('/swarm')];
+    const killed = await guest.run(`swarmctl run -d -m 16m --cgroup-parent my-app.slice ${IDLE}`);
+    const pids = [];
+    for (const id of [sliced, plain, killed]) pids.push((await stateOf(id)).Pid);
+    await guest.run(
+      `systemctl stop swarmd.socket swarmd; touch /run/hog/go; kill -9 ${pids.at(-1)}`,
+    );
+    const scope = `/sys/fs/cgroup/my.slice/my-app.slice/swarm-${sliced}.scope`;
+    const gone = [scope, ...pids.map((pid) => `/proc/${pid}`)].map((path) => `test ! -e ${path}`);
+    await converges(() => guest.run(gone.join('\n')));
+    await guest.run('rm /run/hog/go; systemctl start swarmd.socket swarmd');
+    for (const id of [sliced, plain])
+      assert.deepEqual(await endOf(id), { ExitCode: 137, OOMKilled: true, oomEvents: 1 });
+    assert.deepEqual(await endOf(killed), { ExitCode: 137, OOMKilled: false, oomEvents: 0 });
+    // The next run has the same scope, which the kernel log still names.
+    await guest.run(`swarmctl start ${sliced}; swarmctl kill ${sliced}`);
+    assert.deepEqual(await endOf(sliced), { ExitCode: 137, OOMKilled: false, oomEvents: 1 });
+  },
+);
+
+step("an OOM kill in a slice is the task's error, and `why` explains it", async () => {
+  const flags = '--limit-memory 16m --cgroup-parent my-app.slice --restart-condition none';
+  await guest.run(`swarmctl service create -d --name hog ${flags} box ${HOG}`);
+  await converges(async () => {
+    const [{ Status }] = await api(`/tasks?filters=${filters({ service: ['hog'] })}`);
+    assert.deepEqual([Status.State, Status.Reason], ['failed', 'oom-killed']);
+    assert.match(Status.Err, /^OOM kill/);
+  });
+  assert.match(await guest.run('swarmctl why hog || true'), /ran out of memory/);
+  await guest.run('swarmctl service rm hog');
+});
+
 step('an option that cgroup v2 lacks gets a warning', async () => {
   const body = { Image: 'box', Cmd: ['true'], HostConfig: { MemorySwappiness: 10 } };
   const { Warnings } = await api('/containers/create', body);
@@ -213,7 +296,7 @@ step('a reboot drains tasks, and gives each container its signal and grace perio
 });
 
 step('DNS outlives a stopped daemon, and a reboot still stops its containers', async () => {
-  const [{ Id }] = await api('/containers/json?filters=%7B%22name%22:%5B%22web%22%5D%7D');
+  const [{ Id }] = await api(`/containers/json?filters=${filters({ name: ['web'] })}`);
   const { Pid } = await stateOf(Id);
   await guest.run('swarmctl rm -f slow; systemctl stop swarmd.socket swarmd');
   await converges(() => guest.run(`nsenter -t ${Pid} -n busybox nslookup -type=a web. 127.0.0.11`));

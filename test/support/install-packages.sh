@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# install-packages.sh lab|clocks|tests|long|host|wine|bench: installs the Debian packages that a lab, a lab with --clocks,
-# `npm test`, `test:long`, `test:host` or the benches need. It starts no service and replaces no installed program. Without
+# install-packages.sh lab|clocks|tests|long|host|arm64|wine|bench: installs the Debian packages that a lab, a lab with --clocks,
+# `npm test`, `test:long`, `test:host`, `test:arm64` or the benches need. It starts no service and replaces no installed program. Without
 # root or apt-get it only lists what is missing.
 set -euo pipefail
 
@@ -28,9 +28,10 @@ case ${1:-} in
   clocks) wanted=("${LAB[@]}" "${CLOCKS[@]}") ;;
   tests | long) wanted=("${LAB[@]}" "${CLOCKS[@]}" "${TESTS[@]}") ;;
   host) wanted=(debootstrap:debootstrap mke2fs:e2fsprogs qemu-system-x86_64:qemu-system-x86 /bin/busybox:busybox-static) ;;
+  arm64) wanted=("${LAB[@]}" debootstrap:debootstrap mke2fs:e2fsprogs qemu-system-aarch64:qemu-system-arm) ;;
   wine) wanted=(wine:wine /usr/lib/wine/wine64:wine64) ;;
   bench) wanted=("${LAB[@]}" "${BENCH[@]}") ;;
-  *) echo "usage: $0 lab|clocks|tests|long|host|wine|bench" >&2; exit 2 ;;
+  *) echo "usage: $0 lab|clocks|tests|long|host|arm64|wine|bench" >&2; exit 2 ;;
 esac
 [[ $1 != long && $1 != bench ]] || wanted+=("${SNAPSHOTS[@]}")
 [ "$1" != long ] || wanted+=(debootstrap:debootstrap systemd-nspawn:systemd-container jq:jq)
