@@ -19,6 +19,7 @@ const BENCH_GAPS: readonly { request?: RegExp; path: RegExp; ours?: RegExp }[] =
   { request: /^swarm minimal > GET/, path: /^Spec\.(CAConfig|Dispatcher|Orchestration|Raft)\b/ },
   { request: /\/nodes/, path: /^((manager|worker)\.)?(Description\.|Status\.Addr$)/ },
   { request: /GET \/swarm$/, path: /^DefaultAddrPool$/, ours: /^$/ },
+  { path: /^(Spec\.DataPath|DataPathStatus)\.Filter$/, ours: /^report$/ },
   // The bench has no worker.
   { request: /^GET \/nodes /, path: /^worker\./ },
   { request: /^GET \/nodes \{"role":\{"worker"/, path: /^$/ },

@@ -17,6 +17,10 @@ export const reasons: Readonly<Record<string, Reason>> = {
     where: 'any request with a JSON body',
     reason: 'A body that is not a JSON object gets 400 before any other check.',
   },
+  dataPath: {
+    where: '`GET /swarm`, `GET /info`',
+    reason: 'The swarm also has `Spec.DataPath` and `DataPathStatus`.',
+  },
   wrongType: {
     where: 'any request with a JSON body',
     reason:

@@ -94,6 +94,7 @@ export function serviceSamples(fixtures: Fixtures): Sample[] {
               PublishMode: 'ingress',
               ProxyProtocol: 0,
               HostAddresses: ['eth1000'],
+              Allow: ['10.0.0.0/8'],
             },
           ],
         },

@@ -68,7 +68,7 @@ describe('the mesh of hosts that get IPv6 one after the other', { skip: noRoot }
   test('without IPv6 nothing of it is there, and nothing is missed', async () => {
     for (const host of lab.hosts) {
       await answer(host.ip, 'task0', 'task1');
-      assert.equal(inside(host.kernel, '', 'nft', 'list', 'tables').trim(), 'table ip swarm');
+      assert.deepEqual([...host.kernel.nftTables('')].sort(), ['ip swarm', 'ip swarm_vxlan']);
       assert.deepEqual(host.repairs, []);
     }
   });

@@ -164,8 +164,10 @@ describe('the driver of a node', () => {
   });
 
   test('leaving the swarm removes overlays and ingress, with containers still attached', async () => {
+    const unused = await newNode();
+    await unused.driver.leaveSwarm();
+    const before = snapshot(unused.kernel);
     const node = await newNode();
-    const before = snapshot(node.kernel);
     await node.driver.setNodeAttachments(attachments);
     const id = await runTask(node);
     await node.driver.leaveSwarm();
