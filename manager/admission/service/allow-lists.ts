@@ -18,7 +18,8 @@ import type { RollbackKind } from '../rollback-kind.ts';
 
 /**
  * A port without the field keeps the list that it had `before`, and an empty list lifts it unless the label
- * names the port. A changed label applies to the ports that it names or named. Throws SWM_INVALID_ARGUMENT.
+ * names the port. A changed label applies to the ports that it names. Its removal lifts nothing, since Ansible
+ * replaces all labels. Throws SWM_INVALID_ARGUMENT.
  */
 export function withSettledAllowLists(spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
   const misplaced = containerOf(spec)?.labels[ALLOW_LABEL];
@@ -45,8 +46,7 @@ export function withSettledAllowLists(spec: ServiceSpec, before?: ServiceSpec): 
         'Remove one of them.',
       );
     }
-    if (entry) return entry.cidrs;
-    return !isChanged && stored.some((one) => names(one, port)) ? [] : (sent ?? kept);
+    return entry?.cidrs ?? sent ?? kept;
   });
   return withLists(spec, lists);
 }

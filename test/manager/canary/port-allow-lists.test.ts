@@ -100,14 +100,14 @@ test('a rollback narrows a list, and widens one only on request', async (t) => {
   assert.deepEqual(await enforced(bench), ['v1']);
 });
 
-test('the label sets and lifts a list, and never disagrees with it', async (t) => {
+test('the label sets a list that outlasts it, and never disagrees with it', async (t) => {
   const bench = await CanaryBench.start(t, db());
   const labelOf = () => bench.service.spec?.annotations?.labels[ALLOW_LABEL];
   await bench.label(ALLOW_LABEL, ` 5432/tcp = ${VPN}, 10.9.9.9\n`);
   await publish(bench, endpointOf([]));
   assert.equal(listOf(bench), `${VPN},10.9.9.9/32`);
   await bench.label(ALLOW_LABEL, '');
-  assert.equal(listOf(bench), '');
+  assert.deepEqual([listOf(bench), labelOf()], [`${VPN},10.9.9.9/32`, '']);
   await bench.label(ALLOW_LABEL, `5432=${OFFICE}`);
   await publish(bench, endpointOf([VPN]));
   assert.deepEqual([listOf(bench), labelOf()], [VPN, undefined]);
