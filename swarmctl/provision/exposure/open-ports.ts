@@ -129,6 +129,8 @@ function useOf(listener: Listener, state: NodeState): Use | undefined {
     if (state.routePorts.includes(port) && (isDaemon || process === 'haproxy')) {
       return { owner: 'routes', access: `${ANYONE}, or as each route allows` };
     }
+    // It only reserves a published port.
+    if (isDaemon) return undefined;
   }
   const owner = process ? `process ${process}` : 'the kernel';
   return { owner, access: `${ANYONE}: swarmd does not filter it`, risk: processRisk(listener) };
