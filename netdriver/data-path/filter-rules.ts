@@ -13,6 +13,8 @@ const UDP_HEADER = 8;
 const PROBED_MAX = 4_096;
 /** `cluster add` probes the port from a non-member with this header, which a VXLAN device discards. */
 const EMPTY_HEADER = rule`@th,64,32 0`;
+/** Lets such a probe pass `SourcePolicies`. */
+export const PROBE_MARK = 0x7377_0001;
 /** ICMP in IPv4, behind the UDP, VXLAN and Ethernet headers. */
 const INNER_ICMP = rule`@th,224,16 0x0800 @th,312,8 1`;
 
@@ -80,7 +82,7 @@ export function filterRules(state: FilterState): Ruleset {
         hook: rule`type filter hook input priority 10; policy accept;`,
         // The verdict has its own rule, since a full set ends the rule that updates it.
         rules: [
-          rule`${vxlan} ${EMPTY_HEADER} accept`,
+          rule`${vxlan} ${EMPTY_HEADER} meta mark set ${PROBE_MARK} accept`,
           rule`${stranger} counter update @${word(SENDERS)} { ${ip} saddr }`,
           ...probes,
           ...verdicts[drops],

@@ -4,6 +4,7 @@ import type { Family } from '../kernel/nftables/rule-text.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, isKernelError, type Kernel } from '../kernel/types.ts';
 import { type FilterState, filterRules, probedSet, SENDERS, sourcesOf } from './filter-rules.ts';
+import { SourcePolicies } from './source-policies.ts';
 
 export interface FilterSettings extends Pick<FilterState, 'probedPort'> {
   readonly isEnforced: boolean;
@@ -13,6 +14,7 @@ export interface FilterSettings extends Pick<FilterState, 'probedPort'> {
 export class MemberFilter {
   readonly #kernel: Kernel;
   readonly #table: TableWriter;
+  readonly #policies: SourcePolicies;
   #socket: Pick<FilterState, 'family' | 'port'> | undefined;
   #peers: readonly GossipPeer[] | undefined;
   #settings: FilterSettings = { isEnforced: false };
@@ -23,6 +25,7 @@ export class MemberFilter {
   constructor(components: { readonly kernel: Kernel }) {
     this.#kernel = components.kernel;
     this.#table = new TableWriter(components, { netns: HOST });
+    this.#policies = new SourcePolicies(components);
   }
 
   get peers(): readonly GossipPeer[] {
@@ -100,14 +103,21 @@ export class MemberFilter {
   /** Resolves with what others had changed. */
   async repair(): Promise<string | undefined> {
     await (this.#peers ? this.written() : this.#write());
-    return this.#table.repair();
+    const damage = await this.#table.repair();
+    if (this.#peers) await this.#policies.repair();
+    return damage;
+  }
+
+  /** For a start without a stored mode. An enforced filter stays, since that file may have been damaged. */
+  async removeLeftovers(): Promise<void> {
+    if (this.#policies.members.length === 0) await removeFilter(this.#kernel);
   }
 
   async leave(): Promise<void> {
     this.#socket = undefined;
     this.#peers = undefined;
     this.#members = new Set();
-    await this.#table.set();
+    await Promise.all([this.#table.set(), this.#policies.set(undefined)]);
     await removeFilter(this.#kernel);
   }
 
@@ -122,7 +132,7 @@ export class MemberFilter {
     return this.#writing;
   }
 
-  /** Until the members are known, a previous run's table stays. After a reboot, nothing is let in. */
+  /** Until the members are known, those of a previous run stay. After a reboot, nothing is let in. */
   async #sync(): Promise<void> {
     const socket = this.#socket;
     if (!socket) return;
@@ -131,10 +141,14 @@ export class MemberFilter {
       const isThere = this.#kernel.nftTables(HOST).includes(this.#name);
       if (isThere || !isEnforced) return;
     }
-    this.#members = new Set(this.peers.flatMap((peer) => sourcesOf(peer, socket.family)));
+    const known = this.#peers?.flatMap((peer) => sourcesOf(peer, socket.family));
+    this.#members = new Set(known ?? this.#policies.members);
     const members = [...this.#members];
     const drops = isEnforced ? 'all' : this.#dropsPings ? 'pings' : 'nothing';
-    await this.#table.set(filterRules({ ...socket, members, drops, probedPort }));
+    await Promise.all([
+      this.#table.set(filterRules({ ...socket, members, drops, probedPort })),
+      this.#policies.set(isEnforced ? { ...socket, members } : undefined),
+    ]);
   }
 
   #recorded(set: string): string[] {
@@ -151,4 +165,5 @@ export class MemberFilter {
 export async function removeFilter(kernel: Kernel): Promise<void> {
   const present = kernel.nftTables(HOST).filter((name) => name.endsWith(` ${VXLAN_TABLE}`));
   for (const name of present) await kernel.removeNftTable(HOST, name);
+  await new SourcePolicies({ kernel }).set(undefined);
 }

@@ -16,7 +16,19 @@ export type IpsecOp =
   | { op: 'del-state'; destination: string; spi: number }
   /** Lets pass only what a state with this `reqid` encrypts or has decrypted; without one, nothing. */
   | { op: 'set-policy'; direction: 'in' | 'out'; port: number; isIpv6?: boolean; reqid?: number }
-  | { op: 'del-policy'; direction: 'in' | 'out'; port: number; isIpv6?: boolean };
+  | { op: 'del-policy'; direction: 'in' | 'out'; port: number; isIpv6?: boolean }
+  | ({ op: 'set-source-policy' | 'del-source-policy' } & SourcePolicy);
+
+/**
+ * For plaintext that arrives at a UDP port: admits one source address or one packet mark, and without either
+ * blocks the rest. All other policies of the host take precedence.
+ */
+export interface SourcePolicy {
+  readonly port: number;
+  readonly isIpv6: boolean;
+  readonly source?: string;
+  readonly mark?: number;
+}
 
 /** What a WireGuard device knows. Keys are public ones in base64. */
 export interface WireguardState {

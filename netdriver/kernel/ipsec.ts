@@ -1,7 +1,14 @@
-import type { EspState, IpsecOp } from './encryption.ts';
+import type { EspState, IpsecOp, SourcePolicy } from './encryption.ts';
 import type { Namespaces } from './namespaces.ts';
 import { ChangeFeed, ipsecRemovals } from './netlink/changes.ts';
-import { decodeState, describeIpsec, dumpStates, ipsecRequest } from './netlink/ipsec.ts';
+import {
+  decodeSourcePolicy,
+  decodeState,
+  describeIpsec,
+  dumpPolicies,
+  dumpStates,
+  ipsecRequest,
+} from './netlink/ipsec.ts';
 import { NETLINK, NetlinkSocket } from './netlink/socket.ts';
 import { HOST, type Netns } from './types.ts';
 
@@ -42,6 +49,16 @@ export class Ipsec {
     try {
       const bodies = socket.dump(dumpStates, 'listing IPsec states');
       return bodies.flatMap((body) => decodeState(body) ?? []);
+    } finally {
+      socket.close();
+    }
+  }
+
+  sourcePolicies(): SourcePolicy[] {
+    const socket = this.#open();
+    try {
+      const bodies = socket.dump(dumpPolicies, 'listing IPsec policies');
+      return bodies.flatMap((body) => decodeSourcePolicy(body) ?? []);
     } finally {
       socket.close();
     }

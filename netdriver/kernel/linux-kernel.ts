@@ -3,7 +3,7 @@ import { paced, unpaced } from '../base/steps.ts';
 import type { FlowFilter, OpenConnection } from './conntrack/arguments.ts';
 import { ConnectionTracker } from './conntrack/connection-tracker.ts';
 import { dropCounts } from './drop-counts.ts';
-import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
+import type { EspState, IpsecOp, SourcePolicy, WireguardOp, WireguardState } from './encryption.ts';
 import { Ipsec } from './ipsec.ts';
 import { Iptables } from './iptables/iptables.ts';
 import { Ipvs } from './ipvs.ts';
@@ -185,6 +185,10 @@ export class LinuxKernel implements Kernel {
 
   espStates(): readonly EspState[] {
     return this.#ipsec.states();
+  }
+
+  sourcePolicies(): readonly SourcePolicy[] {
+    return this.#ipsec.sourcePolicies();
   }
 
   hasWireguard(): boolean {

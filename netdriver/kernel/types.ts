@@ -1,5 +1,5 @@
 import type { FlowFilter, OpenConnection } from './conntrack/arguments.ts';
-import type { EspState, IpsecOp, WireguardOp, WireguardState } from './encryption.ts';
+import type { EspState, IpsecOp, SourcePolicy, WireguardOp, WireguardState } from './encryption.ts';
 import type { L4Protocol } from './l4-protocol.ts';
 import type { Packet } from './nftables/packet.ts';
 import type { RuleText } from './nftables/rule-text.ts';
@@ -325,6 +325,8 @@ export interface Kernel {
   applyIpsec(ops: readonly IpsecOp[]): Promise<void>;
   /** All ESP states of the host's namespace, foreign ones included. */
   espStates(): readonly EspState[];
+  /** Throws EPROTONOSUPPORT on a kernel without XFRM. */
+  sourcePolicies(): readonly SourcePolicy[];
 
   hasWireguard(): boolean;
   /** Throws ENODEV without the device. */

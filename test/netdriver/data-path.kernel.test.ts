@@ -114,12 +114,14 @@ describe('the VXLAN filter', { skip: noRoot }, () => {
     await assertDropped(fromOutside, 'flushed');
   });
 
-  test('holds through a restart of the daemon, and is gone after leaving', async () => {
+  test('holds through a firewall reload while the daemon is down, and is gone after leaving', async () => {
     const state = b.driver.sandbox(containers[1]?.containerId ?? '');
     assert.ok(state);
     inside(a.kernel, '', 'ip', 'route', 'del', b.ip);
     await b.driver.stop();
     await assertDropped(fromOutside, 'stopped');
+    inside(b.kernel, '', 'nft', 'flush', 'ruleset');
+    await assertDropped(fromOutside, 'stopped and flushed');
     b.driver = b.renew();
     await b.driver.start([state]);
     await b.driver.joinSwarm(b.identity);
@@ -130,5 +132,6 @@ describe('the VXLAN filter', { skip: noRoot }, () => {
     await assertDropped(fromOutside, 'restarted');
     await b.driver.leaveSwarm();
     assert.doesNotMatch(remains(b).nft, /swarm_vxlan/);
+    assert.equal(inside(b.kernel, '', 'ip', 'xfrm', 'policy'), '');
   });
 });

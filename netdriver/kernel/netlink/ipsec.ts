@@ -1,7 +1,8 @@
-import type { EspState, IpsecOp } from '../encryption.ts';
+import type { EspState, IpsecOp, SourcePolicy } from '../encryption.ts';
 import { AF_INET, AF_INET6 } from './constants.ts';
 import {
   attribute,
+  decodeAttributes,
   ipBytes,
   ipText,
   type NetlinkRequest,
@@ -16,19 +17,23 @@ export const XFRM_MSG = {
   DELSA: 17,
   GETSA: 18,
   DELPOLICY: 20,
+  GETPOLICY: 21,
   UPDPOLICY: 25,
   FLUSHSA: 28,
   FLUSHPOLICY: 29,
 } as const;
 /** Bits of the groups that hear of states and of policies. */
 export const XFRM_GROUPS = (1 << 2) | (1 << 3);
-const XFRMA = { TMPL: 5, ALG_AEAD: 18, REPLAY_ESN_VAL: 23 } as const;
+const XFRMA = { TMPL: 5, ALG_AEAD: 18, MARK: 21, REPLAY_ESN_VAL: 23 } as const;
 const IPPROTO_ESP = 50;
 const IPPROTO_UDP = 17;
 const TRANSPORT_MODE = 0;
 const STATE_ESN = 128;
 const POLICY = { in: 0, out: 1, allow: 0, block: 1 } as const;
 const SELECTOR_SIZE = 56;
+const POLICY_SIZE = 168;
+/** Near the lowest precedence. They also identify the source policies among the host's. */
+const SOURCE_PRIORITY = { admit: 0xffff_7300, block: 0xffff_7301 } as const;
 const ALL = 0xffffffff;
 
 const ALGORITHM = 'rfc4106(gcm(aes))';
@@ -50,6 +55,12 @@ export function ipsecRequest(op: IpsecOp): NetlinkRequest {
       return { type: XFRM_MSG.UPDPOLICY, flags: 0, body: newPolicy(op) };
     case 'del-policy':
       return { type: XFRM_MSG.DELPOLICY, flags: 0, body: policyId(op) };
+    case 'set-source-policy':
+      return { type: XFRM_MSG.UPDPOLICY, flags: 0, body: newSourcePolicy(op) };
+    case 'del-source-policy': {
+      const id = Buffer.concat([selectorOf(op), Buffer.alloc(8), ...markOf(op)]);
+      return { type: XFRM_MSG.DELPOLICY, flags: 0, body: id };
+    }
   }
 }
 
@@ -58,6 +69,22 @@ export const dumpStates: NetlinkRequest = {
   flags: NLM_F_DUMP,
   body: Buffer.alloc(0),
 };
+
+export const dumpPolicies: NetlinkRequest = { ...dumpStates, type: XFRM_MSG.GETPOLICY };
+
+/** Undefined for any other policy. */
+export function decodeSourcePolicy(body: Buffer): SourcePolicy | undefined {
+  const priority = body.readUInt32LE(152);
+  if (priority !== SOURCE_PRIORITY.admit && priority !== SOURCE_PRIORITY.block) return undefined;
+  const sourceBytes = body.readUInt8(43) / 8;
+  const mark = decodeAttributes(body.subarray(POLICY_SIZE)).get(XFRMA.MARK)?.readUInt32LE();
+  return {
+    port: body.readUInt16BE(32),
+    isIpv6: body.readUInt16LE(40) === AF_INET6,
+    ...(sourceBytes > 0 && { source: ipText(body.subarray(16, 16 + sourceBytes)) }),
+    ...(mark !== undefined && { mark }),
+  };
+}
 
 /** Undefined for what is not ESP. */
 export function decodeState(body: Buffer): EspState | undefined {
@@ -108,7 +135,7 @@ function stateId({ destination, spi }: IpsecOp & { op: 'del-state' }): Buffer {
 
 /** struct xfrm_userpolicy_info: selector, limits, use, and the rest; with one template, or to block. */
 function newPolicy({ reqid, ...policy }: IpsecOp & { op: 'set-policy' }): Buffer {
-  const info = Buffer.alloc(168);
+  const info = Buffer.alloc(POLICY_SIZE);
   selectorOf(policy).copy(info);
   unlimited(info, SELECTOR_SIZE);
   info.writeUInt8(POLICY[policy.direction], 160);
@@ -123,6 +150,20 @@ function newPolicy({ reqid, ...policy }: IpsecOp & { op: 'set-policy' }): Buffer
   return Buffer.concat([info, attribute(XFRMA.TMPL, template)]);
 }
 
+function newSourcePolicy(policy: SourcePolicy): Buffer {
+  const info = Buffer.alloc(POLICY_SIZE);
+  const blocks = policy.source === undefined && policy.mark === undefined;
+  selectorOf(policy).copy(info);
+  unlimited(info, SELECTOR_SIZE);
+  info.writeUInt32LE(blocks ? SOURCE_PRIORITY.block : SOURCE_PRIORITY.admit, 152);
+  info.writeUInt8(blocks ? POLICY.block : POLICY.allow, 161);
+  return Buffer.concat([info, ...markOf(policy)]);
+}
+
+function markOf({ mark }: SourcePolicy): Buffer[] {
+  return mark === undefined ? [] : [attribute(XFRMA.MARK, Buffer.concat([u32(mark), u32(ALL)]))];
+}
+
 function policyId(policy: IpsecOp & { op: 'del-policy' }): Buffer {
   const id = Buffer.alloc(64);
   selectorOf(policy).copy(id);
@@ -130,9 +171,18 @@ function policyId(policy: IpsecOp & { op: 'del-policy' }): Buffer {
   return id;
 }
 
-/** struct xfrm_selector: from anywhere to anywhere, UDP to one port. */
-function selectorOf({ port, isIpv6 }: { port: number; isIpv6?: boolean }): Buffer {
+/** struct xfrm_selector: UDP to one port, from `source` or from anywhere. */
+function selectorOf({
+  port,
+  isIpv6,
+  source,
+}: {
+  port: number;
+  isIpv6?: boolean;
+  source?: string;
+}): Buffer {
   const selector = Buffer.alloc(SELECTOR_SIZE);
+  if (source) selector.writeUInt8(8 * ipBytes(source).copy(selector, 16), 43);
   selector.writeUInt16BE(port, 32);
   selector.writeUInt16BE(0xffff, 34);
   selector.writeUInt16LE(familyOf(isIpv6), 40);
@@ -151,7 +201,6 @@ function unlimited(info: Buffer, at: number): void {
 
 /** In words, without the key. */
 export function describeIpsec(op: IpsecOp): string {
-  const subject =
-    'spi' in op ? `${op.destination} ${op.spi.toString(16)}` : `${op.direction} ${op.port}`;
-  return `${op.op} ${subject}`;
+  if ('spi' in op) return `${op.op} ${op.destination} ${op.spi.toString(16)}`;
+  return `${op.op} ${'direction' in op ? op.direction : (op.source ?? 'any')} ${op.port}`;
 }

@@ -150,6 +150,10 @@ export class FakeKernel implements Kernel {
     }
   }
 
+  sourcePolicies(): never {
+    throw new KernelError('EPROTONOSUPPORT', 'there is no XFRM');
+  }
+
   espStates(): readonly EspState[] {
     return this.ipsec?.states ?? [];
   }
