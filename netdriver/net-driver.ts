@@ -59,7 +59,7 @@ export class NetDriver implements NetDriverApi {
 
   async start(running: readonly SandboxState[]): Promise<void> {
     const assigned = await this.#parts.attachmentsFile.load();
-    await this.#parts.dataPath.recall(assigned.mode);
+    this.#parts.dataPath.recall(assigned.mode);
     this.#parts.follower.start();
     await this.#parts.esp.start();
     this.#parts.wireguard.start();

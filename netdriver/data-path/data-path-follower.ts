@@ -61,8 +61,8 @@ export class DataPathFollower implements Startable {
   }
 
   /** Takes the mode of the previous run. Call it before overlays are adopted. */
-  async recall(mode: DataPathMode | undefined): Promise<void> {
-    if (!mode) return this.#components.filter.removeLeftovers();
+  recall(mode: DataPathMode | undefined): void {
+    if (!mode) return;
     this.#appliedStage = undefined;
     this.#take({ mode, serial: 0, isSwitching: false });
   }

@@ -108,11 +108,6 @@ export class MemberFilter {
     return damage;
   }
 
-  /** For a start without a stored mode. An enforced filter stays, since that file may have been damaged. */
-  async removeLeftovers(): Promise<void> {
-    if (this.#policies.members.length === 0) await removeFilter(this.#kernel);
-  }
-
   async leave(): Promise<void> {
     this.#socket = undefined;
     this.#peers = undefined;

@@ -11,7 +11,7 @@ import {
   sandboxConfig,
 } from './support/builders.ts';
 import { testGrantKeys, testPeers } from './support/granted-driver.ts';
-import { inside, Laboratory, noRoot, remains, type TestHost } from './support/hosts.ts';
+import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
 import { listenForMarkers, sendMarker } from './support/marker.ts';
 import { ask, greet } from './support/sockets.ts';
 
@@ -131,7 +131,7 @@ describe('the VXLAN filter', { skip: noRoot }, () => {
     );
     await assertDropped(fromOutside, 'restarted');
     await b.driver.leaveSwarm();
-    assert.doesNotMatch(remains(b).nft, /swarm_vxlan/);
+    assert.doesNotMatch(b.kernel.nftTables('').join(), /swarm_vxlan/);
     assert.equal(inside(b.kernel, '', 'ip', 'xfrm', 'policy'), '');
   });
 });

@@ -38,7 +38,7 @@ test('a kernel without WireGuard has no key, and no network that asks for it', a
   const kernel = new FakeKernel();
   const wireguard = joined(kernel);
   assert.equal(wireguard.key.length, 0);
-  await assert.rejects(wireguard.protect('secret'), /network secret is encrypted with WireGuard/);
+  await assert.rejects(wireguard.protect('network a'), /network a is encrypted with WireGuard/);
   assert.deepEqual(kernel.netnsNames(), []);
 });
 

@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { systemClock } from '../../../common/async/clock.ts';
 import { createLogger, type Logger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
+import { VXLAN_TABLE } from '../../../netdriver/base/names.ts';
 import type { NetDriverInit } from '../../../netdriver/compose.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { Namespaces } from '../../../netdriver/kernel/namespaces.ts';
@@ -172,7 +173,7 @@ export class Laboratory {
   }
 }
 
-/** What a host has in its kernel that a driver could have left. */
+/** What a host has in its kernel that a driver could have left, besides the VXLAN filter of a member. */
 export function remains(host: TestHost): { netns: string[]; links: string[]; nft: string } {
   const nft = (...words: string[]) => inside(host.kernel, '', 'nft', ...words);
   return {
@@ -183,6 +184,7 @@ export function remains(host: TestHost): { netns: string[]; links: string[]; nft
       .filter((name) => name !== 'lo' && name !== 'up0'),
     nft: nft('list', 'tables')
       .split('\n')
+      .filter((table) => !table.endsWith(VXLAN_TABLE))
       .filter((table) => table && !onlyRestrictsForwarding(nft('list', table)))
       .join('\n'),
   };

@@ -24,7 +24,7 @@ export class NftSimulator {
   /** Everything as plain values, to compare. */
   state(): unknown {
     return Object.fromEntries(
-      [...this.tables].map(([name, table]) => [
+      [...this.tables].sort().map(([name, table]) => [
         name,
         {
           maps: Object.fromEntries(
