@@ -146,11 +146,12 @@ step('an image that fits no allowed node is refused', async () => {
   const refusal = /the image is for linux\/amd64, which this linux\/arm64 node cannot execute/;
   await assert.rejects(guest.run(`swarmctl run --rm ${image('busybox')} true`), refusal);
   const flags = '--no-resolve-image --constraint node.role==manager';
-  await assert.rejects(
-    guest.run(`swarmctl service create -q --name stuck ${flags} ${image('nginx')}`),
-    refusal,
-  );
-  assert.match(await guest.run('swarmctl why stuck || true'), /the image is for another platform/);
+  await guest.run(`swarmctl service create -d --name stuck ${flags} ${image('nginx')}`);
+  await converges(async () => {
+    const why = await guest.run('swarmctl why stuck || true');
+    assert.match(why, /the image is for another platform/);
+    assert.match(why, refusal);
+  });
   await guest.run('swarmctl service rm stuck');
 });
 
