@@ -1,11 +1,8 @@
 // The clients that a published port admits.
-import type { RestrictedPorts } from '../../proto/gen/swarm/gossip.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
-import { groupBy } from '../group-by.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { ROUTE_LIMITS } from '../limits/routes.ts';
 import { sourceRangeOf } from '../routes/values.ts';
-import { toGossipPort } from './published-ports.ts';
 
 export const ALLOW_LISTS_FEATURE_LEVEL = 4;
 
@@ -40,13 +37,4 @@ export function hasAllowList(port: PortConfig): boolean {
 
 export function withAllowList(port: PortConfig, cidrs: readonly string[]): PortConfig {
   return { ...port, allow: cidrs.length > 0 ? { cidrs: [...cidrs] } : undefined };
-}
-
-/** The gossip representation of those ingress ports that have a list. */
-export function toRestrictedPorts(ports: readonly PortConfig[]): RestrictedPorts[] {
-  const groups = groupBy(ports.filter(hasAllowList), (port) => allowListOf(port).join());
-  return [...groups.values()].map((group) => ({
-    allow: [...allowListOf(group[0])],
-    ports: group.map(toGossipPort),
-  }));
 }

@@ -1,8 +1,9 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../../common/limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { hasAllowList, toRestrictedPorts } from '../../../common/net/allow-lists.ts';
+import { hasAllowList } from '../../../common/net/allow-lists.ts';
 import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
+import { toRestrictedPorts } from '../../../common/net/restricted-ports.ts';
 import { ServiceGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';

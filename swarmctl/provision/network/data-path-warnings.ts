@@ -1,5 +1,5 @@
+import { DATA_PATH_FEATURE_LEVEL } from '../../../common/docker/api-data-path.ts';
 import type { NodeObject } from '../../../common/docker/api-types.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../../common/net/data-path.ts';
 import { isPublicAddress } from '../../../common/net/public-address.ts';
 import type { Cluster } from '../plan/membership.ts';
 import { type Problem, warning } from '../plan/problem.ts';

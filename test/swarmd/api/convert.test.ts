@@ -172,9 +172,14 @@ test('no JSON makes the conversion fail other than with a bad request', () => {
 });
 
 test('a cluster spec that is read and sent back is the same spec', () => {
+  // Always complete: an absent field means the stored value, which only the manager knows.
+  const dataPath = fc.record({
+    Filter: fc.constantFrom('enforce', 'report'),
+    Encryption: fc.constantFrom('wireguard', 'none'),
+  });
   fc.assert(
-    fc.property(clusterSpecJson, (json) => {
-      const sent = clusterSpecFromApi(overTheWire(json));
+    fc.property(clusterSpecJson, dataPath, (json, DataPath) => {
+      const sent = clusterSpecFromApi(overTheWire({ ...json, DataPath }));
       const stored = ClusterSpec.decode(ClusterSpec.encode(sent).finish());
       const again = clusterSpecFromApi(overTheWire(clusterSpecToApi(stored)));
       assert.deepEqual(ClusterSpec.decode(ClusterSpec.encode(again).finish()), stored);
@@ -186,6 +191,7 @@ test('a cluster spec that is read and sent back is the same spec', () => {
 test('an empty cluster spec is the defaults', () => {
   assert.deepEqual(clusterSpecToApi(clusterSpecFromApi(overTheWire({}))), {
     Name: 'default',
+    DataPath: { Filter: 'report', Encryption: 'none' },
     Labels: {},
     Orchestration: { TaskHistoryRetentionLimit: 5 },
     Raft: {
