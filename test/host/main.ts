@@ -283,20 +283,29 @@ step('a reboot drains tasks, and gives each container its signal and grace perio
   await converges(() =>
     assert.deepEqual([eventsOf('slow'), eventsOf('late')], [['started'], ['started']]),
   );
+  // A daemon that was down for long in an earlier step may have replaced the task.
+  const earlier = eventsOf('task').length - 1;
   await guest.reboot();
   await converges(() => {
-    assert.deepEqual(eventsOf('task'), ['started', 'USR1', 'drained', 'finished', 'started']);
+    assert.deepEqual(eventsOf('task').slice(earlier), [
+      'started',
+      'USR1',
+      'drained',
+      'finished',
+      'started',
+    ]);
     assert.deepEqual(eventsOf('slow'), ['started', 'QUIT', 'finished', 'started']);
   });
   assert.deepEqual(eventsOf('late'), ['started', 'TERM']);
   assert.equal((await stateOf('late')).ExitCode, 137);
-  assert.ok(events.indexOf('task/finished') < events.indexOf('slow/finished'), 'in parallel');
+  assert.ok(events.lastIndexOf('task/finished') < events.indexOf('slow/finished'), 'in parallel');
   await converges(() => guest.run('curl -sSf -m 10 http://172.30.2.15:8080/seed.txt'));
   assert.equal(await guest.run('curl -sS --unix-socket /var/run/docker.sock http://d/_ping'), 'OK');
 });
 
 step('DNS outlives a stopped daemon, and a reboot still stops its containers', async () => {
-  const [{ Id }] = await api(`/containers/json?filters=${filters({ name: ['web'] })}`);
+  const containers: { Id: string; Names: string[] }[] = await api('/containers/json');
+  const Id = containers.find(({ Names }) => Names[0]?.includes('web'))?.Id ?? '';
   const { Pid } = await stateOf(Id);
   await guest.run('swarmctl rm -f slow; systemctl stop swarmd.socket swarmd');
   await converges(() => guest.run(`nsenter -t ${Pid} -n busybox nslookup -type=a web. 127.0.0.11`));
