@@ -1,3 +1,4 @@
+import type { Info } from '../../common/docker/api-types.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { CliError } from '../cli-error.ts';
 import type { ApiClient } from '../client.ts';
@@ -53,7 +54,13 @@ export function currentContext(context: Context): StoredContext | undefined {
 }
 
 export function readCurrentCluster({ api }: Context): ReturnType<typeof readCluster> {
-  return readCluster(api).catch((error: unknown) => {
+  return readCluster(api).catch(async (error: unknown) => {
+    const info = await api.get<Info>('/info').catch(() => undefined);
+    if (info?.Swarm.LocalNodeState === 'locked') {
+      throw new CliError(
+        'cannot read the current cluster: its manager is locked\nRun `swarmctl swarm unlock`.',
+      );
+    }
     throw new CliError(
       `cannot read the current cluster: ${errorMessage(error)}\nChoose one with \`swarmctl context use\`, or create one with \`swarmctl cluster create\`.`,
     );

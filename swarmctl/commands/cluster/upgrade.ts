@@ -46,6 +46,8 @@ interface Flags {
 }
 
 const DEFAULT_TIMEOUT_S = PROVISION_LIMITS.ready.max;
+/** Releases from this feature level on record the owners of objects. */
+const OWNERS_LEVEL = 3;
 
 export function register(cluster: Command, context: Context): void {
   const command = cluster
@@ -125,7 +127,9 @@ async function upgrade(
   print(context, `\nUpgraded ${plural(pending.length, 'node')} to ${VERSION}.`);
   const skipped = members.filter(({ isSkipped }) => isSkipped);
   if (skipped.length > 0) print(context, `Skipped: ${namesOf(skipped)}.`);
-  else if (oldManagers.length > 0)
+  else if (
+    oldManagers.some(({ node }) => (node.Description.Engine.FeatureLevel ?? 0) < OWNERS_LEVEL)
+  )
     print(context, 'Next, review the owners: `swarmctl owner ls --undecided`.');
   reportProblems(context, dataPathWarnings(await driver.cluster().catch(() => discovery.cluster)));
 }

@@ -66,6 +66,13 @@ export function membershipProblems(facts: Facts, cluster: Cluster | undefined): 
     return [error(name, text, 'See `swarmctl info` there, and check that its managers are up.')];
   }
   if (nodeOf(cluster, facts)) return [];
+  // A daemon without a session knows only the addresses of its managers.
+  const isOwn = ({ NodeID, Addr }: { NodeID: string; Addr: string }) =>
+    cluster?.nodes.some((one) => (NodeID ? one.ID === NodeID : one.ManagerStatus?.Addr === Addr));
+  if (managers?.some(isOwn)) {
+    const remedy = 'Run `swarmctl leave --force` there, which stops its tasks, and add it again.';
+    return [error(name, 'was removed from this cluster, but has not left it', remedy)];
+  }
   const addresses = managers?.map(({ Addr }) => Addr).join(', ') ?? 'unknown';
   const remedy =
     'Omit the machine, or run `swarmctl leave` there, which stops its tasks. To extend that cluster, use `swarmctl cluster add` with its context, or with `-H ssh://MANAGER`.';

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeObject } from '../../../common/docker/api-types.ts';
 import { VERSION } from '../../../common/version.ts';
+import type { Context } from '../../../swarmctl/context.ts';
+import { readCurrentCluster } from '../../../swarmctl/provision/cluster-context.ts';
 import type { Facts } from '../../../swarmctl/provision/facts/facts.ts';
 import { type Cluster, isResumable } from '../../../swarmctl/provision/plan/membership.ts';
 import { isManager, type PlanOptions, planCluster } from '../../../swarmctl/provision/plan/plan.ts';
@@ -147,4 +149,24 @@ test('an existing cluster refuses another version, and flags that cannot take ef
 test('a stopped member does not count as a new node', () => {
   const cluster = clusterOf([node(fresh(1), 'manager'), node(fresh(2), 'worker')]);
   assert.match(problems([fresh(2, 'has membership')], cluster), /^error vm2: .* not respond$/);
+});
+
+test('a node that was removed is not taken for a member of another cluster', () => {
+  const [manager, removed] = [installed(fresh(1), 'active'), installed(fresh(2), 'active')];
+  const own = node(manager, 'manager');
+  const RemoteManagers = [{ NodeID: own.ID, Addr: '10.0.0.1:2377' }];
+  const info = removed.info && {
+    ...removed.info,
+    Swarm: { ...removed.info.Swarm, RemoteManagers },
+  };
+  assert.match(problems([{ ...removed, info }], clusterOf([own])), /vm2: was removed from this/);
+});
+
+test('a locked manager is to be unlocked, not replaced by a new cluster', async () => {
+  const get = async (path: string) => {
+    if (path === '/info') return { Swarm: { LocalNodeState: 'locked' } };
+    throw new Error('Swarm is encrypted');
+  };
+  const context = { api: { get } } as unknown as Context;
+  await assert.rejects(readCurrentCluster(context), /locked\nRun `swarmctl swarm unlock`\.$/);
 });
