@@ -5,7 +5,7 @@ import type { SandboxState } from '../../netdriver/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, ingressNetwork, sandboxConfig } from './support/builders.ts';
-import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';
+import { Laboratory, noRoot, type TestHost } from './support/hosts.ts';
 import { ask, greet, IMPATIENCE_MS } from './support/sockets.ts';
 
 describe('the mesh of hosts that get IPv6 one after the other', { skip: noRoot }, () => {
