@@ -28,7 +28,7 @@ export interface FilteredPort {
   readonly protocol: L4Protocol;
   readonly hostPort: number;
   readonly targetIp: string;
-  /** CIDR, of both families. Absent admits all clients, and empty none. */
+  /** IPv4 and IPv6 CIDRs. Absent admits all clients, and empty none. */
   readonly allow?: readonly string[];
 }
 

@@ -23,7 +23,7 @@ export interface HostPort {
   /** Its family is that of the connections. */
   readonly targetIp: string;
   readonly targetPort: number;
-  /** CIDR, of both families. Absent admits all clients, and empty none. */
+  /** IPv4 and IPv6 CIDRs. Absent admits all clients, and empty none. */
   readonly allow?: readonly string[];
 }
 

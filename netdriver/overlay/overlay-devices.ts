@@ -129,7 +129,7 @@ export class OverlayDevices {
     if (this.#isThere) await this.#kernel.deleteLinks(this.netns, this.#allVxlans);
   }
 
-  /** Puts back what others removed or changed; `port` is the data path port. */
+  /** Reconciles the devices after external changes; `port` is the data path port. */
   async repair(port: number, endpoints: readonly LocalEndpoint[]): Promise<Repair[]> {
     const { netns } = this;
     if (!this.#isThere) {

@@ -174,7 +174,7 @@ describe('allow lists of published ports', { skip: noLab }, () => {
     );
 
   before(async () => {
-    assert.ok(!IS_IPV6, 'the test needs hosts with both families');
+    assert.ok(!IS_IPV6, 'the test needs dual-stack hosts');
     lab = await Lab.up({ workers: 1 });
     const { stdout } = await lab.client('ip', '-o', 'address', 'show', 'to', FRIEND[0]);
     const device = stdout.split(/\s+/)[1] ?? '';
