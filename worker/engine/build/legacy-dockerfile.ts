@@ -1,5 +1,6 @@
 /** What later versions of buildah do themselves, done to the Dockerfile for one before 1.27. */
 import { type Instruction, parseDockerfile } from '../../../common/dockerfile/parser.ts';
+import { groupBy } from '../../../common/group-by.ts';
 import {
   type DockerfileInit,
   type ImageUse,
@@ -61,20 +62,13 @@ const isHealthcheck = ({ name }: Instruction): boolean => name === 'HEALTHCHECK'
 
 function stagesOf(instructions: readonly Instruction[], uses: readonly ImageUse[]): Stage[] {
   const starts = instructions.flatMap(({ name }, index) => (name === 'FROM' ? [index] : []));
-  const usesOf = groupBy(uses);
+  const usesOf = groupBy(uses, ({ instruction }) => instruction);
   return starts.map((start, index) => {
     const all = instructions.slice(start, starts[index + 1]);
     const [from, ...steps] = all as [Instruction, ...Instruction[]];
     const name = parseFrom(from).alias ?? `stage-${index}`;
     return { from, steps, name, uses: all.flatMap((one) => usesOf.get(one) ?? []) };
   });
-}
-
-function groupBy(uses: readonly ImageUse[]): Map<Instruction, ImageUse[]> {
-  const groups = new Map<Instruction, ImageUse[]>();
-  for (const use of uses)
-    groups.set(use.instruction, [...(groups.get(use.instruction) ?? []), use]);
-  return groups;
 }
 
 /** A stage uses only earlier ones. */
