@@ -18,8 +18,9 @@ export function missingFrom(
 
 function* stillUp(tx: ReadTx, gone: readonly SimWorker[]): Generator<string> {
   for (const { name } of gone) {
-    const state = tx.get('node', name)?.status?.state;
-    if (state !== NodeState.DOWN) yield `${name} is ${NodeState[state ?? 0]}, and lost`;
+    const node = tx.get('node', name);
+    const state = node?.status?.state;
+    if (node && state !== NodeState.DOWN) yield `${name} is ${NodeState[state ?? 0]}, and lost`;
   }
 }
 

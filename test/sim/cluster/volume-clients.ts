@@ -5,7 +5,7 @@ import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { narrow } from '../../../manager/model/volumes/copy-state.ts';
 import { hasWriter, locateVolumes } from '../../../manager/model/volumes/locate-volume.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
-import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import type { Task, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { type VolumeServiceInit, volumeService } from '../../manager/store/volume-service.ts';
 import { VolumeOracle } from '../checks/volume-oracle.ts';
@@ -67,6 +67,11 @@ export class VolumeClients {
       if (lost.has(worker) || !worker?.engine.volumes.contents.has(claim.volume)) {
         this.#release(life, claim);
       }
+    }
+    for (const { name: nodeId } of this.#cluster.workers.filter((worker) => lost.has(worker))) {
+      if (!life.store.view((tx) => awaitsReportOf(tx, nodeId))) continue;
+      const request = life.manager?.control.removeNode({ nodeId, force: true });
+      this.#log(life, `node rm ${nodeId}`, request);
     }
   }
 
@@ -162,4 +167,12 @@ function copyToAdopt(tx: ReadTx): VolumeClaim | undefined {
 
 function ownedClaims({ store }: ManagerLife): VolumeClaim[] {
   return store.view((tx) => [...tx.all('claim')].filter(({ owners }) => owners.length > 0));
+}
+
+/** Whether a task waits for the volumes of a node that is down, and advises to remove it. */
+function awaitsReportOf(tx: ReadTx, nodeId: string): boolean {
+  const advice = `its volumes and is down: start the node, or run "swarmctl node rm ${nodeId}"`;
+  const isWaiting = ({ desiredState, nodeId, status }: Task) =>
+    !nodeId && desiredState <= TaskState.RUNNING && status?.err.includes(advice);
+  return tx.get('node', nodeId) !== undefined && [...tx.all('task')].some(isWaiting);
 }
