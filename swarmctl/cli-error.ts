@@ -10,6 +10,20 @@ export class CliError extends Error {
   }
 }
 
+/** A host could not be reached, or the connection to it broke. */
+export class ConnectionError extends CliError {
+  /** The cause in a few words. */
+  readonly reason: string;
+  /** The daemon cannot have received the request. */
+  readonly isUnsent: boolean;
+
+  constructor(message: string, reason: string, isUnsent: boolean) {
+    super(message);
+    this.reason = reason;
+    this.isUnsent = isUnsent;
+  }
+}
+
 /** Runs a parser that the daemon shares, and reports its refusal with the remedy. */
 export function withHint<T>(parse: () => T): T {
   try {

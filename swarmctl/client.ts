@@ -5,7 +5,7 @@ import { finished } from 'node:stream/promises';
 import type { Caller } from '../common/access.ts';
 import { parseJson, stringifyJson } from '../common/docker/exact-json.ts';
 import { VERSION } from '../common/version.ts';
-import { CliError } from './cli-error.ts';
+import { CliError, ConnectionError } from './cli-error.ts';
 import { CHOOSE_CLUSTER, type Connection, type Credentials, connectionTo } from './connection.ts';
 
 export const DEFAULT_HOST = 'unix:///run/swarm/swarmd.sock';
@@ -20,9 +20,33 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-interface ApiOptions extends Credentials {
-  /** The host serves the engines of all nodes as one. */
-  readonly isCluster?: boolean;
+/** One request, which a router may attempt on several hosts. */
+export interface Call<T> {
+  readonly kind: 'read' | 'write' | 'upload';
+  /** Any manager gives the same answer, whatever the command. */
+  readonly isClusterWide: boolean;
+  readonly signal: AbortSignal | undefined;
+  attempt(
+    host: string,
+    headers: Readonly<Record<string, string>>,
+    watch?: (request: ClientRequest) => void,
+  ): Promise<T>;
+  /** A read of the same API. */
+  ping(): Promise<unknown>;
+}
+
+/** Chooses the host of each request. */
+export interface Router {
+  hostFor(isClusterWide: boolean): string;
+  send<T>(call: Call<T>): Promise<T>;
+}
+
+export interface ApiOptions extends Credentials {
+  /** Set for the engines of all nodes: where a manager serves them. */
+  readonly clusterHost?: (host: string) => string;
+  /** The requests may fail over, also in a command for one node. */
+  readonly isClusterWide?: boolean;
+  readonly router?: Router | undefined;
   /** Why there is no host. Every request throws it. */
   readonly failure?: Error;
   /** Gets the text of each `Warning` header of a successful response. */
@@ -55,20 +79,34 @@ export function ignoreNotFound(error: unknown): undefined {
 
 /** The Docker Engine API of one node. Paths are without version. */
 export class ApiClient {
-  readonly host: string;
+  readonly #host: string;
   readonly #options: ApiOptions;
-  #connection: Promise<Connection> | undefined;
+  readonly #connections = new Map<string, Promise<Connection>>();
 
   constructor(host: string, options: ApiOptions = {}) {
-    this.host = host;
+    this.#host = host;
     this.#options = options;
   }
 
-  /** The engines of all nodes, as the same manager serves them. */
-  async ofCluster(): Promise<ApiClient> {
-    if (this.#options.isCluster || (await this.#isUserApi())) return this;
-    const { clusterHost } = await import('./cluster-host.ts');
-    return new ApiClient(clusterHost(this.host), { ...this.#options, isCluster: true });
+  /** Changes when a context fails over. */
+  get host(): string {
+    const { router, isClusterWide = false } = this.#options;
+    return this.#apiAt(router?.hostFor(isClusterWide) ?? this.#host);
+  }
+
+  /**
+   * The engines of all nodes, as the same manager serves them. Its requests fail over, unless
+   * `isClusterWide` is false, which leaves that to the command.
+   */
+  async ofCluster(isClusterWide = true): Promise<ApiClient> {
+    const options = { ...this.#options, isClusterWide };
+    if (options.clusterHost) return new ApiClient(this.#host, options);
+    const clusterHost = (await this.#isUserApi())
+      ? (host: string) => host
+      : (await import('./cluster-host.ts')).clusterHost;
+    // Throws for a host that has no cluster API.
+    clusterHost(this.#host);
+    return new ApiClient(this.#host, { ...options, clusterHost });
   }
 
   get<T>(
@@ -88,17 +126,16 @@ export class ApiClient {
   }
 
   /** The answer as soon as its headers are there; its body as it comes. */
-  async stream(
+  stream(
     method: 'GET' | 'HEAD' | 'POST',
     path: string,
     options: RequestOptions = {},
   ): Promise<IncomingMessage> {
-    const request = await this.#open(method, path, options);
-    return this.#answer(request, options.signal);
+    return this.#send(method, path, options, (answer) => answer);
   }
 
   /** Sends a stream (a tar, say) and gives back the answer as it comes. */
-  async upload(
+  upload(
     method: 'POST' | 'PUT',
     path: string,
     body: Readable,
@@ -108,37 +145,39 @@ export class ApiClient {
     // Else the server closes right after its answer, and with what it did not read, the answer is lost.
     const open = { Connection: 'keep-alive' };
     const headers = { 'Content-Type': 'application/x-tar', ...open, ...extraHeaders };
-    const request = await this.#open(method, path, { query, headers }, body);
-    try {
-      return await this.#answer(request);
-    } catch (error) {
-      request.destroy();
-      throw error;
-    }
+    return this.#send(method, path, { query, headers, upload: body }, (answer, request) =>
+      answer.catch((error: unknown) => {
+        request.destroy();
+        throw error;
+      }),
+    );
   }
 
   /**
    * A connection that carries bytes both ways after the request. `end()` on it is the end of the
    * input; the output goes on until the server closes.
    */
-  async hijack(path: string, options: RequestOptions = {}): Promise<Duplex> {
+  hijack(path: string, options: RequestOptions = {}): Promise<Duplex> {
     const headers = { ...options.headers, Connection: 'Upgrade', Upgrade: 'tcp' };
-    const request = await this.#open('POST', path, { body: {}, ...options, headers });
-    return new Promise((resolve, reject) => {
-      request.once('upgrade', (_response, socket, head) => {
-        if (head.length > 0) socket.unshift(head);
-        resolve(socket);
+    const upgraded = (answer: Promise<IncomingMessage>, request: ClientRequest) =>
+      new Promise<Duplex>((resolve, reject) => {
+        request.once('upgrade', (_response, socket, head) => {
+          if (head.length > 0) socket.unshift(head);
+          resolve(socket);
+        });
+        answer.then((response) => {
+          response.destroy();
+          reject(
+            new CliError(`${this.host} did not upgrade the connection: is a proxy in between?`),
+          );
+        }, reject);
       });
-      this.#answer(request, options.signal).then((answer) => {
-        answer.destroy();
-        reject(new CliError(`${this.host} did not upgrade the connection: is a proxy in between?`));
-      }, reject);
-    });
+    return this.#send('POST', path, { body: {}, ...options, headers }, upgraded);
   }
 
   /** Connects two streams with the API, without a request, until the API closes the connection. */
   async carry(input: Readable, output: NodeJS.WritableStream): Promise<void> {
-    const { options } = await this.#connect();
+    const { options } = await this.#connect(this.host);
     // A request names the socket otherwise than a connection does.
     const place = { ...options, path: options.socketPath };
     const connection = options.agent.createConnection(place) as Duplex;
@@ -146,7 +185,7 @@ export class ApiClient {
     try {
       await finished(connection, { writable: false });
     } catch (error) {
-      throw this.#explain(error as Error);
+      throw explain(this.host, error as Error);
     } finally {
       input.destroy();
     }
@@ -156,41 +195,76 @@ export class ApiClient {
   async #isUserApi(): Promise<boolean> {
     if (this.#options.token) return true;
     if (!this.#options.tlscert || !/^(tcp|https):/.test(this.host)) return false;
-    const caller = await this.get<Caller>('/whoami').catch((error) => {
+    const anyManager = new ApiClient(this.#host, { ...this.#options, isClusterWide: true });
+    const caller = await anyManager.get<Caller>('/whoami').catch((error) => {
       if (error instanceof ApiError && error.status !== 404) throw error;
     });
     return caller?.Via === 'certificate';
   }
 
-  #connect(): Promise<Connection> {
+  #apiAt(host: string): string {
+    return this.#options.clusterHost?.(host) ?? host;
+  }
+
+  #connect(host: string): Promise<Connection> {
     if (this.#options.failure) throw this.#options.failure;
-    if (!this.#connection && DESKTOP_SOCKET.test(this.host)) {
+    const known = this.#connections.get(host);
+    if (known) return known;
+    if (DESKTOP_SOCKET.test(host)) {
       this.#options.onWarning?.(
-        `${this.host} is a desktop Docker engine, not swarmd. ${CHOOSE_CLUSTER}`,
+        `${host} is a desktop Docker engine, not swarmd. ${CHOOSE_CLUSTER}`,
       );
     }
-    this.#connection ??= connectionTo(this.host, this.#options);
-    return this.#connection;
+    const connection = connectionTo(host, this.#options);
+    this.#connections.set(host, connection);
+    return connection;
   }
 
   async #json<T>(method: string, path: string, options: RequestOptions): Promise<T> {
-    const request = await this.#open(method, path, options);
-    const answer = await this.#answer(request, options.signal);
-    const body = await readText(answer).catch((error) => {
-      throw options.signal?.aborted ? options.signal.reason : error;
-    });
+    const body = await this.#send(method, path, options, async (answer) =>
+      readText(await answer).catch((error) => {
+        throw options.signal?.aborted ? options.signal.reason : error;
+      }),
+    );
     return (body.trim() === '' ? undefined : parseJson(body)) as T;
+  }
+
+  #send<T>(
+    method: string,
+    path: string,
+    options: RequestOptions & { readonly upload?: Readable },
+    finish: (answer: Promise<IncomingMessage>, request: ClientRequest) => Promise<T>,
+  ): Promise<T> {
+    const { signal, upload } = options;
+    const attempt: Call<T>['attempt'] = async (manager, extraHeaders, watch) => {
+      const host = this.#apiAt(manager);
+      const headers = { ...options.headers, ...extraHeaders };
+      const request = await this.#open(host, method, path, { ...options, headers }, upload);
+      watch?.(request);
+      return finish(this.#answer(host, request, signal), request);
+    };
+    const { router, isClusterWide = false } = this.#options;
+    if (!router) return attempt(this.#host, {});
+    const isRead = method === 'GET' || method === 'HEAD';
+    return router.send({
+      kind: upload ? 'upload' : isRead ? 'read' : 'write',
+      isClusterWide: isClusterWide || path.startsWith('/cluster/'),
+      signal,
+      attempt,
+      ping: async () => (await this.stream('HEAD', '/_ping')).resume(),
+    });
   }
 
   /** Sends the request: with `upload`, with `options.body` as JSON, or without a body. */
   async #open(
+    host: string,
     method: string,
     path: string,
     { query = {}, body, headers, signal }: RequestOptions,
     upload?: Readable,
   ): Promise<ClientRequest> {
-    const { options, request: send } = await this.#connect();
-    this.#options.onRequest?.(`${method} ${path} at ${this.host}`);
+    const { options, request: send } = await this.#connect(host);
+    this.#options.onRequest?.(`${method} ${path} at ${host}`);
     const given = Object.entries(query).filter(([, value]) => value !== undefined);
     const search = stringify(Object.fromEntries(given) as Record<string, string>);
     const json = body === undefined ? undefined : Buffer.from(stringifyJson(body));
@@ -214,11 +288,11 @@ export class ApiClient {
     return request;
   }
 
-  #answer(request: ClientRequest, signal?: AbortSignal): Promise<IncomingMessage> {
+  #answer(host: string, request: ClientRequest, signal?: AbortSignal): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       // Stays: a connection that breaks later is told by the answer, and must not end the process.
       request.on('error', (error) =>
-        reject(signal?.aborted ? signal.reason : this.#explain(error)),
+        reject(signal?.aborted ? signal.reason : explain(host, error)),
       );
       request.once('response', (answer) => {
         const { statusCode = 0 } = answer;
@@ -233,18 +307,25 @@ export class ApiClient {
       });
     });
   }
+}
 
-  #explain(error: NodeJS.ErrnoException): Error {
-    const reason = UNREACHABLE[error.code ?? ''];
-    if (this.host === DEFAULT_HOST && process.platform !== 'linux') {
-      return new CliError(`No cluster is selected. ${CHOOSE_CLUSTER}`);
-    }
-    if (!reason) return error;
-    const hasNoDaemon = this.host === DEFAULT_HOST && error.code === 'ENOENT';
-    return new CliError(
-      `Cannot connect to swarmd at ${this.host}: ${reason}. Is swarmd running? (use -H or SWARM_HOST for another host)${hasNoDaemon ? ` ${CHOOSE_CLUSTER}` : ''}`,
-    );
+/** `isUnsent` is a router's mark on an error that preceded the connection. */
+function explain(host: string, error: NodeJS.ErrnoException & { isUnsent?: boolean }): Error {
+  const { code = '', message, isUnsent = false } = error;
+  const reason = UNREACHABLE[code];
+  if (host === DEFAULT_HOST && process.platform !== 'linux') {
+    return new CliError(`No cluster is selected. ${CHOOSE_CLUSTER}`);
   }
+  if (!reason) {
+    if (!isUnsent || error instanceof CliError) return error;
+    return new ConnectionError(`Cannot connect to swarmd at ${host}: ${message}`, message, true);
+  }
+  const hasNoDaemon = host === DEFAULT_HOST && code === 'ENOENT';
+  return new ConnectionError(
+    `Cannot connect to swarmd at ${host}: ${reason}. Is swarmd running? (use -H or SWARM_HOST for another host)${hasNoDaemon ? ` ${CHOOSE_CLUSTER}` : ''}`,
+    reason,
+    isUnsent,
+  );
 }
 
 /** These products make their own context the current one when they start. */

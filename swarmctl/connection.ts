@@ -1,4 +1,5 @@
 import { Agent, type RequestOptions, request } from 'node:http';
+import { join } from 'node:path';
 import type { TlsFlags } from '../common/net/tls-files.ts';
 import { CliError } from './cli-error.ts';
 import type { SshDestination } from './ssh/destination.ts';
@@ -19,6 +20,14 @@ export interface Credentials extends TlsFlags {
   readonly requiresTls?: boolean;
   /** For `ssh://`: the remote program that has `system dial-stdio`, and a jump host. */
   readonly ssh?: { readonly program: readonly string[]; readonly jump: SshDestination | undefined };
+  /** For `ssh://`, unless the user's ssh configuration has one. */
+  readonly connectTimeoutMs?: number;
+}
+
+/** The TLS files in a directory, by the names that Docker gives them. */
+export function filesIn(directory: string): TlsFlags {
+  const file = (name: string) => join(directory, `${name}.pem`);
+  return { tlscacert: file('ca'), tlscert: file('cert'), tlskey: file('key') };
 }
 
 /** How to reach the API of a node: what `request` of Node's http or https is given for it. */
@@ -43,7 +52,12 @@ export async function connectionTo(host: string, tls: Credentials): Promise<Conn
   }
   if (host.startsWith('ssh://')) {
     const { SshAgent } = await import('./ssh/agent.ts');
-    return { options: { agent: new SshAgent(host, tls.ssh?.program, tls.ssh?.jump) }, request };
+    return {
+      options: {
+        agent: new SshAgent(host, { ...tls.ssh, connectTimeoutMs: tls.connectTimeoutMs }),
+      },
+      request,
+    };
   }
   const [, scheme, v6, name = v6, port] = HOST.exec(host.toLowerCase()) ?? [];
   if (!scheme || !name) throw new CliError(`invalid host ${host}: ${FORMS}`);

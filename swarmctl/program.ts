@@ -5,6 +5,7 @@ import { usageOf } from './command.ts';
 import { addCommands } from './command-table.ts';
 import { type Caller, type Context, describeError } from './context.ts';
 import { clusterName, isDestructive } from './contexts/destructive.ts';
+import type { Failover } from './contexts/failover/failover.ts';
 import { createRootCommand, type GlobalOptions, parseGlobalOptions } from './global-options.ts';
 import { ignoreFlag } from './options/docker-flags.ts';
 import { applyImageEnvironment } from './options/image-environment.ts';
@@ -42,8 +43,9 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
       if (!NEEDS_NO_TARGET.test(rest[0] ?? 'help')) throw failure;
       return { host: '', failure };
     });
+    const { api, failover } = await createClient(target, options, { env, err });
     const own = {
-      api: await createClient(target, options, { env, err }),
+      api,
       targetFlags: options,
       exit: { code: 0 },
       env,
@@ -54,6 +56,7 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     const context: Context = Object.setPrototypeOf(own, init);
     const program = await createProgram(context, rest);
     program.hook('preAction', (_program, command) => {
+      failover?.select(command);
       const name = clusterName(target);
       if (name && isDestructive(command) && !isQuiet(options)) err.write(`Cluster: ${name}\n`);
     });
@@ -87,15 +90,17 @@ async function createClient(
   target: Target,
   options: GlobalOptions,
   caller: Caller,
-): Promise<ApiClient> {
+): Promise<{ api: ApiClient; failover: Failover | undefined }> {
   const log = (prefix: string) => (text: string) => caller.err.write(`${prefix}: ${text}\n`);
-  const node = new ApiClient(target.host, {
+  const settings = {
     ...target,
     token: caller.env['SWARM_USER_TOKEN']?.trim(),
     ...(isQuiet(options) ? {} : { onWarning: log('WARNING') }),
     ...(options.debug || options.logLevel === 'debug' ? { onRequest: log('DEBUG') } : {}),
-  });
-  return options.cluster ? node.ofCluster() : node;
+  };
+  const failover = target.createFailover?.(settings);
+  const node = new ApiClient(target.host, { ...settings, router: failover });
+  return { api: options.cluster ? await node.ofCluster(false) : node, failover };
 }
 
 /** With the commands that `words` need, the beginning of a command line; without them, with all. */

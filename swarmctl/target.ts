@@ -1,17 +1,16 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import type { TlsFlags } from '../common/net/tls-files.ts';
+import { resolve } from 'node:path';
 import { CliError } from './cli-error.ts';
 import { DEFAULT_HOST } from './client.ts';
-import type { Credentials } from './connection.ts';
+import { type Credentials, filesIn } from './connection.ts';
 import type { Caller } from './context.ts';
 import { DEFAULT_CONTEXT, selectContext, selectHost } from './contexts/selection.ts';
+import type { ContextTarget } from './contexts/target.ts';
 import { dockerConfigDirectory } from './docker-config.ts';
 import type { GlobalOptions } from './global-options.ts';
 
 /** The API that commands go to. */
-export interface Target extends Credentials {
-  readonly host: string;
+export interface Target extends ContextTarget {
   /** The name of the stored context that has the host. */
   readonly context?: string | undefined;
 }
@@ -32,6 +31,7 @@ export async function findTarget(options: GlobalOptions, caller: Caller): Promis
   const keepsContext = context && (context.tlscacert || !(options.tls || options.tlsverify));
   const defaults = keepsContext ? context : defaultCredentials(options, env);
   return {
+    ...(context?.createFailover && { createFailover: context.createFailover }),
     ...defaults,
     host,
     context: context && name,
@@ -77,28 +77,7 @@ function defaultCredentials(options: GlobalOptions, env: NodeJS.ProcessEnv): Cre
   };
 }
 
-/** The names that Docker gives them. */
-function filesIn(folder: string): TlsFlags {
-  const file = (name: string) => join(folder, `${name}.pem`);
-  return { tlscacert: file('ca'), tlscert: file('cert'), tlskey: file('key') };
-}
-
-async function contextTarget(env: NodeJS.ProcessEnv, name: string): Promise<Target> {
+async function contextTarget(env: NodeJS.ProcessEnv, name: string): Promise<ContextTarget> {
   // Loaded on demand: commands on a node use the local socket.
-  const { contextHost, contextPaths, readContext } = await import('./contexts/store.ts');
-  const { meta: path, tls: certificates } = contextPaths(env, name);
-  const context = readContext(env, name);
-  const host = context && contextHost(context);
-  if (!host) {
-    const problem = existsSync(path) ? `has no host in ${path}` : 'does not exist';
-    throw new CliError(
-      `context "${name}" ${problem} (choose another from "swarmctl context ls", or use -H)`,
-    );
-  }
-  if (context.Endpoints?.docker?.SkipTLSVerify) {
-    throw new CliError(
-      `Docker context "${name}" disables TLS verification (SkipTLSVerify), which swarmctl does not support: use -H and the --tls flags`,
-    );
-  }
-  return { ...(existsSync(certificates) ? filesIn(certificates) : {}), host };
+  return (await import('./contexts/target.ts')).contextTarget(env, name);
 }

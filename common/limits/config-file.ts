@@ -23,6 +23,7 @@ export const CONFIG_FILE_LIMITS = {
   cdiSpec: { subject: 'CDI spec file', max: MIB, unit: 'bytes' },
   cdiSpecs: { subject: 'CDI spec files in one directory', max: 1_024 },
   contextArchive: { subject: 'archive of `context import`', max: 4 * MIB, unit: 'bytes' },
+  contextEndpoints: { subject: 'hosts that a context tries after its own', max: 64 },
   clientFile: {
     subject: "env file, label file, seccomp profile, PEM file or Docker's `config.json`",
     max: 4 * MIB,

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { CliError } from '../cli-error.ts';
+import { CliError, ConnectionError } from '../cli-error.ts';
 import { parseDestination, type SshDestination } from './destination.ts';
 import { skipShellOutput } from './shell-output.ts';
 import { spawnSsh } from './spawn.ts';
@@ -15,11 +15,20 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   // With ControlPersist, ssh discards the proxy's stderr.
   [/UNKNOWN port 65535/, 'The jump host failed. Run this with SWARM_SSH_REUSE=0 to see why.'],
-  [
-    /connect to host|not responding/,
-    'If the machine is down, use another manager, as in -H ssh://USER@MANAGER.',
-  ],
 ];
+const HOST_DOWN = /connect to host|not responding/;
+const OTHER_MANAGER = 'If the machine is down, use another manager, as in -H ssh://USER@MANAGER.';
+/** What ssh, the remote shell and `dial-stdio` print only before a request can reach the daemon. */
+const BEFORE_REQUEST =
+  /^ssh: (connect to host|Could not resolve)|during banner exchange|^kex_exchange_identification|^Host key verification failed|swarmctl: (command )?not found|not found: swarmctl|^Cannot connect to swarmd at unix:/m;
+
+interface SshOptions {
+  /** The remote command that has `system dial-stdio`. */
+  readonly program?: readonly string[];
+  readonly jump?: SshDestination | undefined;
+  /** Set for a context that fails over. */
+  readonly connectTimeoutMs?: number | undefined;
+}
 
 /**
  * Reaches the API of `ssh://[USER@]HOST[:PORT][/SOCKET]` through the user's `ssh`. Connections are kept
@@ -30,18 +39,20 @@ export class SshAgent extends Agent {
   readonly #destination: SshDestination;
   readonly #command: readonly string[];
 
-  /** `program` is the remote command that has `system dial-stdio`. */
-  constructor(host: string, program: readonly string[] = ['swarmctl'], jump?: SshDestination) {
+  constructor(host: string, { program = ['swarmctl'], jump, connectTimeoutMs }: SshOptions = {}) {
     super({ keepAlive: true });
     this.#host = host;
-    this.#destination = { ...parseDestination(host), jump };
+    this.#destination = { ...parseDestination(host), jump, connectTimeoutMs };
     const { socket } = this.#destination;
     const api = socket ? ['-H', `unix://${socket}`] : [];
     this.#command = [...program, ...api, 'system', 'dial-stdio'];
   }
 
   override createConnection(): Duplex {
-    return new SshConnection(this.#host, spawnSsh(this.#destination, this.#command));
+    const failsOver = this.#destination.connectTimeoutMs !== undefined;
+    return new SshConnection(spawnSsh(this.#destination, this.#command), (output, hasAnswered) =>
+      failure(this.#host, output, { hasAnswered, failsOver }),
+    );
   }
 
   override keepSocketAlive(connection: Duplex): boolean {
@@ -57,7 +68,7 @@ class SshConnection extends Duplex {
   readonly #stdout: Socket;
   readonly #stderr: Socket;
 
-  constructor(host: string, ssh: ChildProcess) {
+  constructor(ssh: ChildProcess, explain: (output: string, hasAnswered: boolean) => Error) {
     super();
     this.#ssh = ssh;
     [this.#stdin, this.#stdout, this.#stderr] = ssh.stdio as unknown as [Socket, Socket, Socket];
@@ -66,15 +77,21 @@ class SshConnection extends Duplex {
       stderrTail = `${stderrTail}${chunk}`.slice(-STDERR_MAX);
     });
     const filter = skipShellOutput();
+    let hasAnswered = false;
     this.#stdout.on('data', (chunk) => {
-      if (!this.push(filter(chunk))) this.#stdout.pause();
+      const response = filter(chunk);
+      hasAnswered ||= response.length > 0;
+      if (!this.push(response)) this.#stdout.pause();
     });
     // A write fails because ssh exited, which `close` reports.
     this.#stdin.on('error', () => {});
     ssh.once('error', (error) => this.destroy(new CliError(`cannot run ssh: ${error.message}`)));
     ssh.once('close', (code, signal) => {
       if (code === 0) this.push(null);
-      else this.destroy(failure(host, stderrTail.trim() || `ssh exited with ${code ?? signal}`));
+      else
+        this.destroy(
+          explain(stderrTail.trim() || `ssh exited with ${code ?? signal}`, hasAnswered),
+        );
     });
   }
 
@@ -109,7 +126,19 @@ class SshConnection extends Duplex {
   }
 }
 
-function failure(host: string, output: string): CliError {
-  const [, remedy = ''] = REMEDIES.find(([pattern]) => pattern.test(output)) ?? [];
-  return new CliError(`${host}: ${output}\n${remedy}`.trim());
+function failure(
+  host: string,
+  output: string,
+  { hasAnswered, failsOver }: { readonly hasAnswered: boolean; readonly failsOver: boolean },
+): CliError {
+  const fallback = HOST_DOWN.test(output) && !failsOver ? OTHER_MANAGER : '';
+  const [, remedy = fallback] = REMEDIES.find(([pattern]) => pattern.test(output)) ?? [];
+  const message = `${host}: ${output}\n${remedy}`.trim();
+  // Other hosts would refuse the same key, and may ban the client for it.
+  if (/Permission denied \(/.test(output)) return new CliError(message);
+  const lastLine = output.slice(output.lastIndexOf('\n') + 1);
+  const reason = /^Cannot connect to swarmd.*(no such socket|refused)/.test(lastLine)
+    ? 'swarmd is not running'
+    : lastLine.replace(/^ssh: connect to host \S+ port \d+: /, '');
+  return new ConnectionError(message, reason, !hasAnswered && BEFORE_REQUEST.test(output));
 }

@@ -11,6 +11,8 @@ export interface SshDestination {
   /** The path of an API socket on the host. */
   readonly socket?: string | undefined;
   readonly jump?: SshDestination | undefined;
+  /** Shorter than the default, where another host can be tried. */
+  readonly connectTimeoutMs?: number | undefined;
 }
 
 /** Parses `[ssh://][USER@]HOST[:PORT][/SOCKET]`. Throws CliError. */

@@ -7,7 +7,9 @@ import { loginArguments, type SshDestination } from './destination.ts';
 
 const PERSIST_SECONDS = 120;
 const KEEPALIVE_SECONDS = 10;
-const CONNECT_TIMEOUT_SECONDS = 30;
+const CONNECT_TIMEOUT_MS = 30_000;
+/** Through a proxy, the timeout includes the login to it. */
+const PROXY_TIMEOUT_MIN_MS = 15_000;
 const LOCAL_TIMEOUT_MS = 10_000;
 /** macOS limits a socket path to 103 bytes. Our name and the temporary suffix of ssh take 34. */
 const SOCKET_DIRECTORY = /^\/[\w./+-]{1,68}$/;
@@ -17,27 +19,45 @@ const resolved = new Map<string, readonly string[]>();
 /** The options that share one connection between commands, and detect a dead one. */
 export function connectionOptions(destination: SshDestination): readonly string[] {
   const login = loginArguments(destination);
-  const key = login.join(' ');
-  const options = resolved.get(key) ?? missingOptions(effectiveConfig(login), socketDirectory());
+  const { connectTimeoutMs } = destination;
+  const key = [...login, connectTimeoutMs].join(' ');
+  const options =
+    resolved.get(key) ??
+    missingOptions(effectiveConfig(login), socketDirectory(), connectTimeoutMs);
   resolved.set(key, options);
   return options;
 }
 
 /** Makes the next command log in again, as a new group membership requires. Open sessions continue. */
-export function closeSharedConnection(destination: SshDestination): Promise<void> {
-  const words = [...connectionOptions(destination), '-O', 'stop', ...loginArguments(destination)];
+export async function closeSharedConnection(destination: SshDestination): Promise<void> {
   // It fails when there is no shared connection, which is the goal.
-  return new Promise((done) => execFile('ssh', words, { timeout: LOCAL_TIMEOUT_MS }, () => done()));
+  await control(destination, 'stop');
+}
+
+/** Whether another command needs no login, and so prompts for nothing. */
+export function hasSharedConnection(destination: SshDestination): Promise<boolean> {
+  return control(destination, 'check');
+}
+
+function control(destination: SshDestination, command: string): Promise<boolean> {
+  const words = [...connectionOptions(destination), '-O', command, ...loginArguments(destination)];
+  return new Promise((done) =>
+    execFile('ssh', words, { timeout: LOCAL_TIMEOUT_MS }, (error) => done(!error)),
+  );
 }
 
 /** Our defaults for what `config`, the output of `ssh -G`, leaves unset. */
-export function missingOptions(config: string, directory: string | undefined): string[] {
+export function missingOptions(
+  config: string,
+  directory: string | undefined,
+  connectTimeoutMs = CONNECT_TIMEOUT_MS,
+): string[] {
   const setting = (name: string) => settingOf(config, name);
   // A program that is not OpenSSH may reject any option.
   if (!setting('hostname')) return [];
   const options: string[] = [];
-  if (setting('connecttimeout') === 'none')
-    options.push(`ConnectTimeout=${CONNECT_TIMEOUT_SECONDS}`);
+  const timeoutMs = Math.max(connectTimeoutMs, hasProxy(config) ? PROXY_TIMEOUT_MIN_MS : 0);
+  if (setting('connecttimeout') === 'none') options.push(`ConnectTimeout=${timeoutMs / 1000}`);
   if (setting('serveraliveinterval') === '0')
     options.push(`ServerAliveInterval=${KEEPALIVE_SECONDS}`);
   if (directory && !setting('controlpath')) {
@@ -55,9 +75,12 @@ export function directTarget(
 ): { host: string; port: number } | undefined {
   const config = effectiveConfig(loginArguments(destination));
   const host = settingOf(config, 'hostname');
-  if (!host || settingOf(config, 'proxyjump') || settingOf(config, 'proxycommand'))
-    return undefined;
+  if (!host || hasProxy(config)) return undefined;
   return { host, port: Number(settingOf(config, 'port')) };
+}
+
+function hasProxy(config: string): boolean {
+  return Boolean(settingOf(config, 'proxyjump') || settingOf(config, 'proxycommand'));
 }
 
 function settingOf(config: string, name: string): string | undefined {

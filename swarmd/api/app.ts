@@ -14,6 +14,7 @@ import { REQUEST_LIMITS } from '../../common/limits/http.ts';
 import { callerOf } from './access/caller.ts';
 import { localEngines } from './access/engines.ts';
 import { guardRoutes } from './access/guard.ts';
+import { checkManagerPreconditions } from './access/manager-precondition.ts';
 import { auditRequests } from './audit/hook.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
@@ -128,6 +129,7 @@ export function createApp(
   extend: (app: FastifyInstance) => void = () => {},
 ): FastifyInstance {
   const app = emptyApp(components.logger.child({ module: 'api' }));
+  checkManagerPreconditions(app, components);
   guardRoutes(app, components.node, localEngines(components.node, components.clusterVolumes));
   auditRequests(app, components);
   app.setNotFoundHandler(notFoundHandler);

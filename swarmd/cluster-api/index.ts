@@ -5,6 +5,7 @@ import type { MemberLinks } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { Engines } from '../api/access/engines.ts';
 import { guardRoutes } from '../api/access/guard.ts';
+import { checkManagerPreconditions } from '../api/access/manager-precondition.ts';
 import { emptyApp } from '../api/app.ts';
 import { auditRequests } from '../api/audit/hook.ts';
 import type { EntryProxies } from '../api/entry/proxies.ts';
@@ -85,6 +86,7 @@ export function createClusterApi(
   auditRequests(app, components);
   const parts = { node, engines, clock, logger, locator: new Locator() };
   const allEngines = clusterEngines(parts);
+  checkManagerPreconditions(app, parts);
   guardRoutes(app, node, allEngines);
   for (const routes of ROUTES) routes(app, parts);
   app.setNotFoundHandler((request, reply) => {

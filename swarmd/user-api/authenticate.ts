@@ -16,6 +16,8 @@ import type { AnonymousConnections } from './anonymous-connections.ts';
 export interface AuthenticationComponents {
   readonly users: UserAuthenticator;
   readonly anonymous: AnonymousConnections;
+  /** Runs first, because authentication needs a leader too, and its failure permits no failover of a write. */
+  readonly checkPrecondition?: (request: IncomingMessage) => Promise<void>;
   readonly audit?: AuditRecorder | undefined;
 }
 
@@ -33,6 +35,7 @@ export function requireUser(
     delete request.headers.authorization;
     let login: Login;
     try {
+      await components.checkPrecondition?.(request);
       login = await authenticate(components, request, authorization);
     } catch (error) {
       const { status, ...body } = httpErrorOf(error);

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Startable } from '../../common/async/startable.ts';
 import type { AuditRecorder } from '../../common/audit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
+import { checkManagerPrecondition } from '../api/access/manager-precondition.ts';
 import { rejectBrowserRequests } from '../api/http/browser-guard.ts';
 import { Listener, type RequestListener } from '../api/index.ts';
 import { UserAuthenticator } from '../api/users/authenticator.ts';
@@ -76,7 +77,9 @@ export class UserApi implements Startable {
     const server = userServer(tls, anonymous);
     const address = { kind: 'tcp', ...this.#address, tls: { ...tls, ca: '' } } as const;
     const users = new UserAuthenticator(this.#components);
-    const guarded = rejectBrowserRequests(requireUser({ users, anonymous, audit }, route), address);
+    const checkPrecondition = checkManagerPrecondition.bind(undefined, this.#components);
+    const authenticated = requireUser({ users, anonymous, audit, checkPrecondition }, route);
+    const guarded = rejectBrowserRequests(authenticated, address);
     const listener = new Listener(guarded, address, ROLE, server);
     await listener.start();
     this.#open = { server, listener };

@@ -1,0 +1,68 @@
+// Remembers that a context's own host timed out, so that the next commands do not wait for it again.
+import { readFile, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
+import { parseDestination } from '../../ssh/destination.ts';
+import { directTarget } from '../../ssh/multiplex.ts';
+import type { FailoverInit } from './endpoints.ts';
+
+const FORMAT_VERSION = 1;
+const LIFETIME_MS = 10 * 60_000;
+const PORT_TIMEOUT_MS = 250;
+
+export interface Outage {
+  readonly version: number;
+  readonly primary: string;
+  /** The manager that answered instead. */
+  readonly host: string;
+  readonly reason: string;
+  /** Milliseconds since the epoch. */
+  readonly since: number;
+  /** If so, an open port shows that the outage is over. */
+  readonly wasPortClosed: boolean;
+}
+
+/** The file only saves time, so a failure to write it is ignored. */
+export async function rememberOutage(
+  { outageFile, primary }: FailoverInit,
+  host: string,
+  reason: string,
+): Promise<void> {
+  const wasPortClosed = !(await isPortOpen(primary));
+  const since = Date.now();
+  const outage: Outage = { version: FORMAT_VERSION, primary, host, reason, since, wasPortClosed };
+  await writeFileAtomic(outageFile, JSON.stringify(outage)).catch(() => {});
+}
+
+export async function forgetOutage({ outageFile }: FailoverInit): Promise<void> {
+  await rm(outageFile, { force: true }).catch(() => {});
+}
+
+/** Removes a file that is damaged, expired or outdated. */
+export async function recallOutage(init: FailoverInit): Promise<Outage | undefined> {
+  const outage: Outage | undefined = await readFile(init.outageFile, 'utf8')
+    .then(JSON.parse)
+    .catch(() => undefined);
+  const holds =
+    outage?.version === FORMAT_VERSION &&
+    outage.primary === init.primary &&
+    init.alternates.includes(outage.host) &&
+    Math.abs(Date.now() - outage.since) < LIFETIME_MS &&
+    !(outage.wasPortClosed && (await isPortOpen(init.primary)));
+  if (holds) return outage;
+  await forgetOutage(init);
+  return undefined;
+}
+
+/** False where that cannot be seen from here, as behind a jump host. */
+async function isPortOpen(host: string): Promise<boolean> {
+  const [, v6, name = v6, port] = /^tcp:\/\/(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(host) ?? [];
+  const tcp = name && { host: name, port: Number(port) };
+  const target = host.startsWith('ssh:') ? directTarget(parseDestination(host)) : tcp;
+  if (!target || target.port > 65_535) return false;
+  const socket = connect({ ...target, timeout: PORT_TIMEOUT_MS });
+  return new Promise<boolean>((resolve) => {
+    socket.once('connect', () => resolve(true));
+    socket.once('timeout', () => resolve(false)).on('error', () => resolve(false));
+  }).finally(() => socket.destroy());
+}
