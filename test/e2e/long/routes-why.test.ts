@@ -87,7 +87,11 @@ test('a service without replicas, and constraints that match no node', { skip },
   await becomesHealthy(t);
   await swarmctl('node update --label-add edge=1 manager');
   await swarmctl('route config --constraint-add node.labels.edge==1');
+  await assert.rejects(swarmctl('node update --label-rm edge manager'), /last entry node/);
+  // Without a route the label may go, and the route returns to no entry node.
+  await swarmctl(`service update --route-rm ${HOST} shop`);
   await swarmctl('node update --label-rm edge manager');
+  await swarmctl(`service update -d --route-add ${HOST}:80,hsts shop`);
   await runRemedy(await why(t, HOST, 1, /no node satisfies/));
   await runRemedy(await why(t, HOST, 1, /entry node worker-1/));
   await becomesHealthy(t);
