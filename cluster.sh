@@ -27,7 +27,7 @@
 #   ./cluster.sh poweroff HOST                  simulate a power cut
 #   ./cluster.sh clock HOST +SECONDS|-SECONDS   offset the clock of its swarmd
 #   ./cluster.sh client COMMAND...              run a command outside the swarm, on 192.168.77.1 and fd77::1
-#   ./cluster.sh prepare                        only install dependencies and build
+#   ./cluster.sh prepare                        install dependencies, also restic for backups, and build
 #
 # SWARM_PACKAGE=DIR        run the programs of a package unpacked in DIR (for up)
 # SWARM_RUNTIMES=DIR       run the containerd and runc in DIR/bin (for up); see test/support/fetch-runtimes.sh
@@ -81,30 +81,48 @@ prepare() {
   local packages=lab
   [ -z "${clocks:-}" ] || packages=clocks # Set by up --clocks.
   "$REPO/test/support/install-packages.sh" $packages || die "could not install the packages that a lab needs"
-  "$REPO/test/support/install-pinned.sh" restic || say "could not install restic; backups need 0.17.1 or later in PATH"
   command -v node >/dev/null || die "needs Node.js 20.19 or later (https://nodejs.org)"
   cd "$REPO"
   if [ ! -d node_modules ] || [ package-lock.json -nt node_modules/.package-lock.json ]; then
     say "installing npm packages"
     npm install >/tmp/swarm-npm.log 2>&1 || die "npm install failed, see /tmp/swarm-npm.log"
   fi
-  (flock 9; build) 9<package.json # Several labs may come up at the same time.
+  (flock 9; bundle) 9<package.json # Several labs may come up at the same time.
 }
 
-build() {
-  if [ ! -f dist/swarmd/main.js ] || [ -n "$(newer_sources)" ]; then
-    say "building"
-    npm run -s build >/tmp/swarm-build.log 2>&1 || { cat /tmp/swarm-build.log >&2; die "the build failed"; }
-    touch dist/swarmd/main.js
-  fi
-  # As the package has them: they start in a third of the time, and what is tested is what is installed.
-  [ dist/programs/swarmd.mjs -nt dist/swarmd/main.js ] || node dist/test/lab/write-programs.js dist/programs
+# What only backups and tests need. Compiling restic takes minutes.
+prepare_all() {
+  prepare prepare
+  [ -z "${SWARM_LAB_PREPARED:-}" ] || return 0
+  "$REPO/test/support/install-pinned.sh" restic || say "could not install restic; backups need 0.17.1 or later in PATH"
+  (flock 9; compile) 9<package.json
 }
 
-newer_sources() {
-  find common manager netdriver proto swarmctl swarmd test worker package.json tsconfig.json \
-    \( -name '*.ts' -o -name '*.proto' -o -name '*.json' \) \
-    -not -path 'proto/gen/*' -not -path '*/dist/*' -newer dist/swarmd/main.js -print -quit
+# As the package has them: they start in a third of the time, and what is tested is what is installed.
+bundle() {
+  is_stale dist/programs/swarmd.mjs || return 0
+  say "building"
+  ! is_stale proto/gen/swarm/objects.ts proto || quietly npm run -s build:proto
+  ! is_stale manager/raft/dist/index.js manager/raft || quietly npm run -s build:raft
+  quietly node --import tsx test/lab/write-programs.ts dist/programs
+  touch dist/programs/swarmd.mjs
+}
+
+compile() {
+  is_stale dist/swarmd/main.js || return 0
+  say "compiling"
+  quietly npm run -s build:ts
+  quietly npm run -s build:npm
+  touch dist/swarmd/main.js
+}
+
+quietly() { "$@" >/tmp/swarm-build.log 2>&1 || { cat /tmp/swarm-build.log >&2; die "the build failed"; }; }
+
+is_stale() { # is_stale FILE [SOURCE...]
+  local file=$1; shift
+  [ $# -gt 0 ] || set -- common dashboard manager netdriver packaging proto swarmctl swarmd test worker package.json tsconfig.json
+  [ ! -f "$file" ] || [ -n "$(find "$@" -regextype egrep -regex '.*\.(tsx?|proto|json|css|html)' \
+    -not -path 'proto/gen/*' -not -path '*/dist/*' -newer "$file" -print -quit)" ]
 }
 
 ### The switch: a bridge in a namespace of its own, which is also the client outside the swarm
@@ -128,7 +146,7 @@ add_addresses() { # add_addresses NETNS DEVICE LAST-NUMBER
 install_programs() { # install_programs HOST [CHECKOUT]
   local bin=$DIR/hosts/$1/bin program words
   mkdir -p "$bin"
-  [ ! -x "$RESTIC" ] || ln -sf "$RESTIC" "$bin/restic"
+  ln -sf "$RESTIC" "$bin/restic" # Dangles until `prepare`, which also works beside a running lab.
   for program in swarmd swarmctl; do
     words=$(command_of "$program" "${2:-}")
     if [ "$program" = swarmd ]; then
@@ -192,7 +210,7 @@ YML
   wait_for "the lab's registry" in_switch curl -gfs "http://$registry/v2/"
 }
 
-push_images() { [ -f "$DIR/no-registry" ] || in_switch node "$REPO/dist/test/lab/push-images.js" "http://$(registry)"; }
+push_images() { [ -f "$DIR/no-registry" ] || in_switch node "$REPO/dist/programs/push-images.mjs" "http://$(registry)"; }
 
 in_switch() { nsenter --net="/run/netns/$SWITCH" "$@"; }
 
@@ -460,6 +478,7 @@ up() {
   echo "The swarm is up. Try:"
   echo "  ./cluster.sh exec $(first_manager) swarmctl service ps web"
   echo "  eval \"\$(./cluster.sh env $(first_manager))\" && docker node ls"
+  [ -x "$RESTIC" ] || echo "  ./cluster.sh prepare   # installs restic, to try backups"
   echo "  ./cluster.sh down"
 }
 
@@ -551,7 +570,7 @@ case $verb in
   up) up "$@" ;;
   down) down ;;
   status) status ;;
-  prepare) prepare prepare ;;
+  prepare) prepare_all ;;
   add) add "$@" ;;
   load) load "$@" ;;
   client) client "$@" ;;

@@ -105,6 +105,7 @@ export class Lab {
         : Array.from({ length: count }, (_, i) => `${role}-${i + 1}`);
     const lab = new Lab([...names('manager', managers), ...names('worker', workers)], options);
     await lab.#script(['down']);
+    if (!process.env['SWARM_LAB_PREPARED']) await lab.verb('prepare');
     await lab.verb(...args);
     if (swarm) await lab.makeSwarm(initFlags);
     return lab;

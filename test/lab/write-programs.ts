@@ -1,4 +1,6 @@
 import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
 import { writeBundled } from '../support/bundled.ts';
 
 /** Usage: write-programs FOLDER. Has the hosts of a lab run what the package has, which also starts faster. */
@@ -6,3 +8,11 @@ const [folder] = process.argv.slice(2);
 if (!folder) throw new Error('usage: write-programs FOLDER');
 mkdirSync(folder, { recursive: true });
 await writeBundled(folder);
+await build({
+  entryPoints: ['test/lab/push-images.ts'],
+  outfile: join(folder, 'push-images.mjs'),
+  bundle: true,
+  packages: 'external',
+  platform: 'node',
+  format: 'esm',
+});
