@@ -204,24 +204,9 @@ const PROGRAM: Table = {
     },
   },
   ...SYSTEM,
+  options: () => import('./commands/system/options.ts'),
   version: () => import('./commands/system/version.ts'),
   inspect: () => import('./commands/system/inspect.ts'),
-};
-
-/** What users of Compose and Kubernetes try first. */
-const MISTAKEN_COMMANDS: Readonly<Record<string, string>> = {
-  'swarmctl compose': `Compose's commands are under "swarmctl stack", as in "swarmctl stack up".`,
-  'swarmctl deploy': 'Use "swarmctl stack deploy".',
-  'swarmctl up': 'Use "swarmctl stack up".',
-  'swarmctl down': 'Use "swarmctl stack down".',
-  'stack build': '"swarmctl stack deploy" builds the images whose sources changed.',
-  'stack scale': 'Use "swarmctl service scale STACK_SERVICE=N", or set deploy.replicas.',
-  'swarmctl promote': 'Use "swarmctl service promote", "node promote" or "volume promote".',
-  'stack promote': 'Use "swarmctl service promote STACK_SERVICE".',
-  'service abort': '"swarmctl service rollback SERVICE" rejects a canary.',
-  'service autoscale': 'Use "swarmctl service update --autoscale min=2,max=20,cpu=70 SERVICE".',
-  'service canary': 'Use "swarmctl service update --canary steps=10/50,interval=1m SERVICE".',
-  'cluster ls': '"swarmctl context ls" lists clusters, and "swarmctl node ls" their nodes.',
 };
 
 /**
@@ -239,9 +224,6 @@ export async function addCommands(
   const all = Object.entries(table);
   const called = all.filter(([names]) => names.split(' ').includes(name));
   const below = called.length > 0 ? rest : [];
-  const hint = MISTAKEN_COMMANDS[`${program.name()} ${name}`];
-  if (hint)
-    program.on('command:*', () => program.error(`error: unknown command '${name}'\n(${hint})`));
   for (const [names, entry] of called.length > 0 ? called : all) {
     if (typeof entry === 'function') (await entry()).register(program, context);
     else {

@@ -1,11 +1,21 @@
-import { type Command, Help, type Option } from 'commander';
+import { Command, Help, type Option } from 'commander';
 import { PflagCommand } from '../common/cli/pflag-command.ts';
+import { isUnsafeGuess } from './contexts/destructive.ts';
+import { hintFor } from './help/mistakes.ts';
+import { overview } from './help/overview.ts';
 
 /** Docker treats an empty value of these flags, as in `--restart "$UNSET"`, as no value. */
 const EMPTY_IS_UNSET =
   /^(cidfile|endpoint-mode|log-driver|pull|restart(-condition)?|(update|rollback)-(failure-action|order))$/;
 
+/** Commander's typings omit this method. */
+const { unknownCommand } = Command.prototype as unknown as { unknownCommand(): never };
+
 class CliHelp extends Help {
+  override formatHelp(command: Command, help: Help): string {
+    return command.parent ? super.formatHelp(command, help) : overview(command, help);
+  }
+
   /** Repeatable options default to an empty list, which commander would print as `default: []`. */
   override optionDescription(option: Option): string {
     const text = super.optionDescription(option);
@@ -20,6 +30,17 @@ export class CliCommand extends PflagCommand {
 
   override createHelp(): Help {
     return Object.assign(new CliHelp(), this.configureHelp());
+  }
+
+  /** Commander suggests the most similar visible command. */
+  protected unknownCommand(): never {
+    const [word = ''] = this.args;
+    const hint = hintFor(this.name(), word);
+    if (hint) this.error(`error: unknown command '${word}'\n(${hint})`);
+    const guesses = this.createHelp()
+      .visibleCommands(this)
+      .filter((command) => !isUnsafeGuess(command));
+    return unknownCommand.call(this.configureHelp({ visibleCommands: () => guesses }));
   }
 
   protected override setFlag(option: Option, value: string | undefined): void {
@@ -51,10 +72,13 @@ export class CliCommand extends PflagCommand {
   }
 }
 
+/** Its words after `swarmctl`, as in `volume ls`. */
+export function commandPath(command: Command): string {
+  return command.parent ? `${commandPath(command.parent)} ${command.name()}`.trim() : '';
+}
+
 /** How a command is used, for the end of its error messages. */
 export function usageOf(command: Command): string {
-  const names: string[] = [];
-  for (let at: Command | null = command; at; at = at.parent) names.unshift(at.name());
-  const path = names.join(' ');
+  const path = `swarmctl ${commandPath(command)}`.trim();
   return `\nUsage:  ${path} ${command.usage()}\n\nRun '${path} --help' for more information`;
 }

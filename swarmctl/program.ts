@@ -1,7 +1,7 @@
 import { type Command, CommanderError } from 'commander';
 import { CliError } from './cli-error.ts';
 import { ApiClient } from './client.ts';
-import { usageOf } from './command.ts';
+import { commandPath, usageOf } from './command.ts';
 import { addCommands } from './command-table.ts';
 import { type Caller, type Context, describeError } from './context.ts';
 import { clusterName, isDestructive } from './contexts/destructive.ts';
@@ -22,10 +22,20 @@ const BAD_FLAG = new Set([
 ]);
 
 /** These work with a broken current context, which they may be about to replace. */
-const NEEDS_NO_TARGET = /^(context|cluster|help|-h|--help)$/;
+const NEEDS_NO_TARGET = /^(context|cluster|options|help|-h|--help)$/;
 
-const UNKNOWN_NAME =
-  /service (\S+) not found|no such (?:container|task or service|service, task or node): (\S+)/i;
+const UNKNOWN_NAME = /not found|no such/i;
+/** In a project's directory, these take a service's name in the Compose file. */
+const TAKES_SHORT_NAMES = /^(why|job (?!ls).*|service (logs|ps|stats|promote))$/;
+/** The tables that show one node, and the commands that show all. */
+const ALL_NODES: Readonly<Record<string, string>> = {
+  'volume ls': 'volume ls --cluster',
+  'image ls': 'image ls --cluster',
+  images: 'images --cluster',
+  'container ls': '--cluster ps',
+  ps: '--cluster ps',
+  'system df': '--cluster system df',
+};
 
 export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
   readonly out: Output;
@@ -60,13 +70,24 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
       const name = clusterName(target);
       if (name && isDestructive(command) && !isQuiet(options)) err.write(`Cluster: ${name}\n`);
     });
+    program.hook('preAction', async (_program, command) => {
+      if (TAKES_SHORT_NAMES.test(commandPath(command)) && command.args.length > 0)
+        await (await import('./stack/name-hints.ts')).expandShortNames(context, command);
+    });
+    program.hook('postAction', async (_program, command) => {
+      const other = ALL_NODES[commandPath(command)];
+      const { cluster, format, quiet } = command.opts();
+      if (!other || !clusterName(target) || cluster || format || quiet || isQuiet(options)) return;
+      // The table is out: a failure here must not fail the command.
+      await (await import('./output/one-node.ts')).noteOneNode(context, other).catch(() => {});
+    });
     await program.parseAsync(rest, { from: 'user' }).catch((error: unknown) => {
       context.exit.code = reportFailure(err, error);
       context.exit.lastError = error;
     });
-    const [, service, other] = UNKNOWN_NAME.exec(String(context.exit.lastError)) ?? [];
-    const word = service ?? other;
-    if (word) await (await import('./stack/name-hints.ts')).suggestFullName(context, word);
+    const failure = String(context.exit.lastError);
+    if (UNKNOWN_NAME.test(failure))
+      await (await import('./stack/name-hints.ts')).suggestFullName(context, failure);
     return context.exit.code;
   } catch (error) {
     return reportFailure(err, error);
@@ -118,28 +139,7 @@ export async function createProgram(
     ignoreFlag(command, '--orchestrator <name>', 'stacks always run on the swarm');
   }
   inherit(program);
-  groupHelp(program);
   return program;
-}
-
-/** The help lists commands by what they are about; first what this program is for. */
-const HELP_GROUPS: Readonly<Record<string, string>> = {
-  'Swarm commands:':
-    'cluster init join join-token leave ca swarm node stack service job port-forward route cert network secret config backup user owner whoami top',
-  'Container commands:':
-    'container run create start stop restart kill rm ps exec attach logs inspect cp port stats ' +
-    'pause unpause rename update wait commit diff export volume',
-  'Image commands:':
-    'image images build builder pull push rmi tag history load save import login logout',
-  'System commands:': 'context why alert webhook dashboard info version events audit system',
-};
-
-function groupHelp(program: Command): void {
-  for (const [title, names] of Object.entries(HELP_GROUPS)) {
-    for (const name of names.split(' ')) {
-      program.commands.find((command) => command.name() === name)?.helpGroup(title);
-    }
-  }
 }
 
 /** Sub-commands made with `command()` take over settings at their creation; aliases of them do not. */

@@ -4,6 +4,8 @@ import type { Target } from '../target.ts';
 /** By verb, so that a new `rm` or `prune` needs no entry. */
 const VERBS =
   /^(rm|rmi|down|prune|kill|stop|leave|demote|drain|revoke|restore|recover|release|adopt|rollback|disconnect|cancel|unshare)$/;
+/** These name their cluster themselves, or act on none, but also remove or interrupt something. */
+const OTHER_VERBS = /^(remove|destroy|reboot|restart|pause|suspend|rotate|import)$/;
 const LOCAL_HOST = /^(unix:|\w+:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\/?$)/i;
 
 export function isDestructive(command: Command): boolean {
@@ -11,6 +13,14 @@ export function isDestructive(command: Command): boolean {
   if (group === 'context') return false;
   // A deploy removes the services that left the file; a promotion discards recent writes.
   return VERBS.test(verb) || verb === 'deploy' || (group === 'volume' && verb === 'promote');
+}
+
+/** A suggestion gets pasted without a thought. Mistyping `deploy` is too common to go without one. */
+export function isUnsafeGuess(command: Command): boolean {
+  const verb = command.name();
+  return (
+    VERBS.test(verb) || OTHER_VERBS.test(verb) || (isDestructive(command) && verb !== 'deploy')
+  );
 }
 
 /** Undefined for this machine's own daemon, whose output stays the same as Docker's. */

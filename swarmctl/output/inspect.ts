@@ -42,6 +42,7 @@ export async function inspectAll(
     try {
       found.push(await fetch(name));
     } catch (error) {
+      context.exit.lastError = error;
       const gone = isNotFound(error);
       problems.push(gone ? withErrorCode(missing(name), error) : describeError(error));
     }

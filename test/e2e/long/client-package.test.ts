@@ -40,7 +40,7 @@ for (const [name, node] of Object.entries({
     };
     await quietly('npm', `install -g --offline --no-update-notifier --prefix ${home} ${tarball}`);
     // The help loads every command.
-    assert.match(await quietly('swarmctl', '--help'), /Swarm commands/);
+    assert.match(await quietly('swarmctl', '--help'), /A normal day/);
     assert.match(await quietly('swarmctl', 'stack config --env-file app.env'), /image: shop/);
     const engine = await FakeEngine.start();
     t.after(() => engine.stop());

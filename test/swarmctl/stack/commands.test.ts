@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose interpolates them
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
+import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
 import type { StackMember } from '../../../common/docker/api-stack-commands.ts';
 import { systemHost } from '../../../swarmctl/compose/cli.ts';
 import { loadExternalVolumes } from '../../../swarmctl/compose/load/load-project.ts';
@@ -126,10 +127,11 @@ test('the habits of Compose get a hint outside the stack commands', async () => 
   engine.serve({
     'GET /stacks/shop': { json: { Name: 'shop', Services: [WEB] } },
     'GET /services/web': { status: 404, json: { message: 'service web not found' } },
-    'GET /findings': { status: 404, json: { message: 'no such service, task or node: web' } },
+    'GET /volumes/data': { status: 404, json: { message: 'get data: no such volume' } },
+    [`GET ${CLUSTER_VOLUMES_PATH}`]: { json: { Volumes: [{ Name: 'shop_data' }] } },
   });
   const hints = {
-    'why web': /Did you mean service shop_web/,
+    'volume inspect data': /Did you mean volume shop_data/,
     'service scale web=3': /Did you mean service shop_web/,
     'compose up -d': /under "swarmctl stack"/,
     'stack scale web=3': /swarmctl service scale/,
@@ -140,6 +142,31 @@ test('the habits of Compose get a hint outside the stack commands', async () => 
     assert.match(stderr, hint);
     assert.equal(code, 1);
   }
+});
+
+test("in a project's directory, commands that look at a service take its short name", async () => {
+  const asked = async (line: string, others: string[] = []) => {
+    engine.serve({
+      'GET /stacks/shop': { json: { Name: 'shop', Services: [WEB, member('shop')] } },
+      'GET /services': { json: others.map((Name) => ({ Spec: { Name } })) },
+    });
+    await run(engine, line.split(' '), { env: { COMPOSE_FILE: project.file } });
+    return engine.asked.filter((one) => !/^GET \/(stacks|services\?)/.test(one))[0] ?? '';
+  };
+  const requests = {
+    'why web': /object=shop_web&/,
+    'why web.2': /object=shop_web\.2&/,
+    'why web --type node': /object=web&/,
+    'why shop': /object=shop&/,
+    'why other': /object=other&/,
+    'job run web': /^POST \/jobs\/shop_web\/run/,
+    'job suspend web': /\/jobs\/shop_web$/,
+    'service promote web': /\/services\/shop_web$/,
+    'service rm web': /^DELETE \/services\/web$/,
+  };
+  for (const [line, request] of Object.entries(requests)) assert.match(await asked(line), request);
+  assert.match(await asked('why web', ['web']), /object=web&/);
+  assert.match(await asked('why web', ['website']), /object=shop_web&/);
 });
 
 test('external volumes are read without the variables of services', () => {

@@ -1,0 +1,14 @@
+import type { Command } from 'commander';
+import { type Context, print } from '../../context.ts';
+import { optionList } from '../../help/overview.ts';
+
+export function register(program: Command, context: Context): void {
+  program
+    .command('options', { hidden: true })
+    .description('List the global options')
+    .action(() => {
+      const help = program.createHelp();
+      const options = optionList(help, help.visibleOptions(program));
+      print(context, `Options, before the command:\n${options}`);
+    });
+}
