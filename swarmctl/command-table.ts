@@ -59,6 +59,9 @@ const PROGRAM: Table = {
       add: () => import('./commands/cluster/add.ts'),
       check: () => import('./commands/cluster/check.ts'),
       upgrade: () => import('./commands/cluster/upgrade.ts'),
+      reboot: () => import('./commands/cluster/reboot.ts'),
+      'remove rm': () => import('./commands/cluster/remove.ts'),
+      destroy: () => import('./commands/cluster/destroy.ts'),
     },
   },
   swarm: {

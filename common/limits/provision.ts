@@ -18,4 +18,14 @@ export const PROVISION_LIMITS = {
   aptLock: { subject: 'wait for another apt or dpkg process', max: 600, unit: 'seconds' },
   install: { subject: 'upload or installation of the package', max: 3600, unit: 'seconds' },
   ready: { subject: 'wait for a node to join or become ready', max: 120, unit: 'seconds' },
+  maintenance: {
+    subject: 'default wait for a machine to reboot, or for services to recover',
+    max: 600,
+    unit: 'seconds',
+  },
+  rebootResume: {
+    subject: 'time for which an interrupted `cluster reboot` skips the machines it has rebooted',
+    max: 86_400,
+    unit: 'seconds',
+  },
 } as const satisfies LimitTable;

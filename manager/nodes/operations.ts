@@ -58,13 +58,18 @@ export async function removeNode(
   const { clusterId } = context;
   await writeOnce(context, (tx) => {
     const node = requireObject(tx, 'node', id);
+    const remove = `"swarmctl cluster remove ${id}"`;
     if (context.members.members().some(({ nodeId }) => nodeId === id)) {
       throw failedPrecondition(
         `node ${id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
+        `Run ${remove}, which also moves its tasks and volumes, or first "swarmctl node demote ${id}".`,
       );
     }
     if (!force && node.status?.state === NodeState.READY) {
-      throw failedPrecondition(`node ${id} is not down and can't be removed`);
+      throw failedPrecondition(
+        `node ${id} is not down and can't be removed`,
+        `Run ${remove}, which also moves its tasks and volumes, or first "swarmctl leave" on that node.`,
+      );
     }
     tx.update('cluster', blacklist(requireObject(tx, 'cluster', clusterId), node, now(context)));
     tx.remove('node', id);

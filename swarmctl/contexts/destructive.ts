@@ -11,6 +11,7 @@ const LOCAL_HOST = /^(unix:|\w+:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\/?$)/
 export function isDestructive(command: Command): boolean {
   const [group, verb] = [command.parent?.name(), command.name()];
   if (group === 'context') return false;
+  if (group === 'cluster') return verb === 'remove' || verb === 'reboot';
   // A deploy removes the services that left the file; a promotion discards recent writes.
   return VERBS.test(verb) || verb === 'deploy' || (group === 'volume' && verb === 'promote');
 }

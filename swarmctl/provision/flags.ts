@@ -4,13 +4,22 @@ import { PROVISION_LIMITS } from '../../common/limits/provision.ts';
 import { parseIp, parseSubnet } from '../../common/net/cidr.ts';
 import { splitOnce } from '../../common/text.ts';
 import { CliError, withHint } from '../cli-error.ts';
-import { collect, parseCount, splitCsv } from '../options/parse.ts';
+import { collect, parseCount, parseDuration, splitCsv } from '../options/parse.ts';
 import { parseDestination, type SshDestination } from '../ssh/destination.ts';
 import type { Selectors } from './network/endpoints.ts';
 import type { ProvisionOptions } from './provision.ts';
 import { machineName } from './remote/machine.ts';
 
 export const HOSTS_HELP = '[USER@]HOST[:PORT] or an alias of your ssh configuration';
+
+export const NODE_HELP = 'SSH destination, hostname or ID of a node';
+
+export interface PlanFlags {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  /** In milliseconds. */
+  readonly timeout?: number;
+}
 
 export interface ProvisionFlags extends Omit<ProvisionOptions, 'selectors'> {
   readonly advertiseAddr: readonly string[];
@@ -35,10 +44,26 @@ export function addProvisionFlags(command: Command): Command {
 }
 
 export function addInstallFlags(command: Command): Command {
+  command.option('--release <dir|url>', 'location of the server packages of this version');
+  return addPlanFlags(command);
+}
+
+export function addPlanFlags(command: Command): Command {
   return command
-    .option('--release <dir|url>', 'location of the server packages of this version')
     .option('--dry-run', 'check the machines and show the plan, but change nothing')
     .option('-y, --yes', 'do not ask for confirmation');
+}
+
+/** `subject` completes "time for". The value is in milliseconds. */
+export function addTimeoutFlag(command: Command, subject: string, defaultSeconds: number): Command {
+  const help = `time for ${subject} (default: ${defaultSeconds}s)`;
+  return command.option('--timeout <duration>', help, parseTimeoutMs);
+}
+
+function parseTimeoutMs(value: string): number {
+  const ms = parseDuration(value) / 1e6;
+  if (ms > 0) return ms;
+  throw new InvalidArgumentError('use a positive duration, such as 5m');
 }
 
 function parseManagers(value: string): number {

@@ -35,6 +35,20 @@ export async function rememberNodes(
   }
 }
 
+/** Removes nodes from every context of the cluster. */
+export async function forgetNodes(
+  caller: Caller,
+  clusterId: string,
+  ids: readonly string[],
+): Promise<void> {
+  for (const context of await contextsOf(caller, clusterId)) {
+    const kept = storedNodes(context).filter(([id]) => !ids.includes(id));
+    if (kept.length === storedNodes(context).length) continue;
+    const Metadata = { ...context.Metadata, SwarmNodes: Object.fromEntries(kept) };
+    await writeContext(caller.env, { ...context, Metadata });
+  }
+}
+
 function storedNodes({ Metadata }: StoredContext): [string, unknown][] {
   return Object.entries(Metadata?.['SwarmNodes'] ?? {});
 }

@@ -4,8 +4,10 @@ import type { Info } from '../../common/docker/api-types.ts';
 import { PROVISION_LIMITS } from '../../common/limits/provision.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
+import { closeSharedConnection } from '../ssh/multiplex.ts';
+import type { Facts } from './facts/facts.ts';
 import { installPackage, type PackageFile, type Report, reconnecting } from './install.ts';
-import type { NodePlan } from './plan/plan.ts';
+import { type NodePlan, needsGrant } from './plan/plan.ts';
 import { RemoteError } from './remote/errors.ts';
 import type { Machine } from './remote/machine.ts';
 
@@ -24,6 +26,8 @@ script=/usr/share/swarm-ts/docker-ssh
 command -v docker || [ ! -x $script ] || ln -sf $script /usr/local/bin/docker
 `;
 
+const GRANT = 'gpasswd -a "$1" swarm';
+
 /** Performs the steps before `init` or `join`. */
 export async function prepareNode(
   machine: Machine,
@@ -35,11 +39,30 @@ export async function prepareNode(
     await installPackage(machine, file, report, { recommended: true });
   }
   await reconnecting(report, async () => {
-    if (steps.includes('grant')) await machine.run('gpasswd -a "$1" swarm', { args: [facts.user] });
+    if (steps.includes('grant')) await machine.run(GRANT, { args: [facts.user] });
     if (!steps.includes('init') && !steps.includes('join')) return;
     if (role === 'manager') await machine.run(LINK_DOCKER);
     await machine.run(START, { timeoutMs });
     report('installed');
+  });
+}
+
+/** Lets a context use a manager that was promoted after it had joined. */
+export async function prepareContextHost(machine: Machine, facts: Facts): Promise<void> {
+  await machine.run(LINK_DOCKER);
+  if (!needsGrant(facts)) return;
+  await machine.run(GRANT, { args: [facts.user] });
+  await closeSharedConnection(machine.destination);
+}
+
+/** Stops the node's tasks, unless an earlier attempt got through. It needs no quorum. */
+export async function leaveCluster(machine: Machine): Promise<void> {
+  const state = async () => (await machine.api<Info>('GET', '/info')).Swarm.LocalNodeState;
+  await eventually(async () => {
+    await machine.run('systemctl is-active -q swarmd || systemctl start swarmd', { timeoutMs });
+    if ((await state()) !== 'inactive') await machine.api('POST', '/swarm/leave?force=1');
+    const after = await state();
+    if (after !== 'inactive') throw new CliError(`the node is still ${after}`);
   });
 }
 

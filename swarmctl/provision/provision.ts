@@ -8,9 +8,11 @@ import type { ManagerApi } from './cluster-reader.ts';
 import type { Facts } from './facts/facts.ts';
 import type { PackageFile } from './install.ts';
 import type { Inventory } from './inventory.ts';
+import { keptVolumeWarnings, readContents } from './maintenance/contents.ts';
 import { checkNetwork } from './network/check.ts';
 import { type DataPath, describeDataPath } from './network/data-path.ts';
 import type { Selectors } from './network/endpoints.ts';
+import { isMember } from './plan/membership.ts';
 import { type Plan, type PlanOptions, planCluster, type Survey } from './plan/plan.ts';
 import { error } from './plan/problem.ts';
 import { Progress } from './progress.ts';
@@ -39,6 +41,10 @@ export async function preflight(
   const plan = planCluster(survey, options);
   const network = await checkNetwork(surveyor.machineOf, survey, plan, options);
   surveyor.problems.push(...plan.problems, ...network.problems);
+  for (const { name } of survey.machines.filter((facts) => facts.info && !isMember(facts))) {
+    const { volumes } = await readContents(surveyor.machineOf(name));
+    surveyor.problems.push(...keptVolumeWarnings(name, volumes));
+  }
   return { plan, addresses: network.addresses, dataPath: network.dataPath };
 }
 

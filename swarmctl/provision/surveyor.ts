@@ -21,6 +21,8 @@ const PENDING_TIMEOUT_MS = 30_000;
 /** Logs in to machines and reads their state. It collects failures, to report all of them at once. */
 export class Surveyor {
   readonly problems: Problem[] = [];
+  /** The machines that have been inspected so far. */
+  readonly inspected: Facts[] = [];
   readonly #context: Context;
   readonly #fleet: Fleet;
   readonly #machines = new Map<string, Machine>();
@@ -111,13 +113,15 @@ export class Surveyor {
     const logins = machines.map((machine) => machine.login().then(() => machine));
     await Promise.allSettled(logins);
     const results = await Promise.allSettled(logins.map(async (each) => this.#settled(await each)));
-    return results.flatMap((result, index) => {
+    const inspected = results.flatMap((result, index) => {
       if (result.status === 'fulfilled') return [result.value];
       if (!(result.reason instanceof RemoteError)) throw result.reason;
       const { reason, remedy } = result.reason;
       this.problems.push(problem(machines[index]?.name ?? '', reason, remedy));
       return [];
     });
+    this.inspected.push(...inspected);
+    return inspected;
   }
 
   /** An installation or a join outlives an interrupted run. */

@@ -23,3 +23,11 @@ export function leaveWarning(members: readonly MemberStatus[] | undefined): stri
     `Without a Raft quorum your swarm will be inaccessible. ${end}`
   );
 }
+
+/** The safe way for a manager to leave. */
+export function leaveHint(nodeId: string, members: readonly MemberStatus[] | undefined): string {
+  if (members?.length === 1) {
+    return 'To keep the swarm, first promote another node with "swarmctl node promote NODE". To end it on all machines, run "swarmctl cluster destroy NAME".';
+  }
+  return `Run "swarmctl cluster remove ${nodeId}", which also moves its tasks and volumes. Or run "swarmctl node demote ${nodeId}", and leave again.`;
+}

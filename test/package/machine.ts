@@ -8,6 +8,8 @@ import { converges, directoryOf, LAB_NAME, script } from '../e2e/lab.ts';
 import { systemImage } from './system-image.ts';
 
 const PREFIX_LENGTH = 24;
+/** With `--keep-unit`, systemd-nspawn leaves a reboot to its supervisor. */
+const EXIT_REBOOT = 133;
 const BOOT = join(import.meta.dirname, 'boot.sh');
 const ENV = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive' };
 
@@ -21,6 +23,10 @@ export class Machine {
   readonly #image: string;
   readonly #home: string;
   #supervisor = 0;
+  /** How often the machine has rebooted itself. */
+  reboots = 0;
+  /** Delays the next boot after a reboot until it resolves. */
+  beforeBoot: () => Promise<unknown> = async () => {};
 
   constructor(init: { name: string; address: string; suite?: string }) {
     this.name = init.name;
@@ -64,6 +70,7 @@ export class Machine {
       { stdio: ['ignore', log, log], detached: true },
     );
     closeSync(log);
+    child.once('exit', (code) => code === EXIT_REBOOT && this.#reboot());
     this.#supervisor = child.pid ?? 0;
     writeFileSync(join(this.#home, 'pid'), `${this.#supervisor}`);
     await converges(async () => {
@@ -94,6 +101,13 @@ export class Machine {
     return stdout.trim();
   }
 
+  async #reboot(): Promise<void> {
+    this.reboots++;
+    await this.powerOff();
+    await this.beforeBoot();
+    await this.boot();
+  }
+
   #first(): number {
     const children = `/proc/${this.#supervisor}/task/${this.#supervisor}/children`;
     const [first] = readFileSync(children, 'utf8').split(' ');
@@ -117,7 +131,9 @@ export function plug(name: string, address: string): string {
   ip('-n', lab, 'link', 'set', cable, 'master', 'br0', 'up');
   ip('-n', netns, 'link', 'set', 'lo', 'up');
   ip('-n', netns, 'address', 'add', `${address}/${PREFIX_LENGTH}`, 'dev', 'eth0');
-  ip('-n', netns, 'link', 'set', 'eth0', 'up');
+  // A constant MAC address keeps the peers' ARP caches valid across a reboot.
+  const octets = address.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
+  ip('-n', netns, 'link', 'set', 'eth0', 'address', ['02', '00', ...octets].join(':'), 'up');
   ip('-n', netns, 'route', 'add', 'default', 'via', '192.168.77.1');
   return netns;
 }

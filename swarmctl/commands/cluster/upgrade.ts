@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { sleep, systemClock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../common/errors.ts';
@@ -7,10 +7,16 @@ import { plural } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { collectCsv, parseDuration } from '../../options/parse.ts';
+import { collectCsv } from '../../options/parse.ts';
 import { confirm } from '../../options/prompt.ts';
 import { currentContext } from '../../provision/cluster-context.ts';
-import { addInstallFlags, HOSTS_HELP, parseHosts } from '../../provision/flags.ts';
+import {
+  addInstallFlags,
+  addTimeoutFlag,
+  HOSTS_HELP,
+  type PlanFlags,
+  parseHosts,
+} from '../../provision/flags.ts';
 import { rememberNodes } from '../../provision/inventory.ts';
 import { dataPathWarnings } from '../../provision/network/data-path-warnings.ts';
 import { isManager } from '../../provision/plan/plan.ts';
@@ -36,13 +42,10 @@ import { haltText, namesOf, upgradeTable } from '../../provision/upgrade/report.
 import { rollOut } from '../../provision/upgrade/rollout.ts';
 import { SshDriver } from '../../provision/upgrade/ssh-driver.ts';
 
-interface Flags {
+interface Flags extends PlanFlags {
   readonly skip: readonly string[];
   readonly backup: boolean;
-  readonly timeout?: number;
   readonly release?: string;
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }
 
 const DEFAULT_TIMEOUT_S = PROVISION_LIMITS.ready.max;
@@ -55,21 +58,11 @@ export function register(cluster: Command, context: Context): void {
     .description("Upgrade all nodes to this client's version over SSH, one at a time")
     .argument('[host...]', `${HOSTS_HELP}, for nodes that no context knows`)
     .option('--skip <node>', 'leave out a node, such as one that is down', collectCsv, [])
-    .option('--no-backup', 'do not back up the cluster state first')
-    .option(
-      '--timeout <duration>',
-      `time for each node to become healthy (default: ${DEFAULT_TIMEOUT_S}s)`,
-      parseTimeoutMs,
-    );
+    .option('--no-backup', 'do not back up the cluster state first');
+  addTimeoutFlag(command, 'each node to become healthy', DEFAULT_TIMEOUT_S);
   addInstallFlags(command).action((hosts: string[], flags: Flags) =>
     Surveyor.use(context, (surveyor) => upgrade(context, surveyor, hosts, flags)),
   );
-}
-
-function parseTimeoutMs(value: string): number {
-  const ms = parseDuration(value) / 1e6;
-  if (ms > 0) return ms;
-  throw new InvalidArgumentError('use a positive duration, such as 5m');
 }
 
 async function upgrade(
@@ -103,15 +96,15 @@ async function upgrade(
   if (flags.dryRun) return print(context, 'Dry run: nothing was changed.');
   if (pending.length > 0 && context.input.isTTY) await confirm(context, flags);
   await remember(context, surveyor, discovery);
-  if (pending.length === 0) return driver.updateSpec(restoreHeartbeat);
+  if (pending.length === 0) return driver.managers.updateSpec(restoreHeartbeat);
 
   print(context, '');
   const backup = await prepare(driver, installing, backupSource);
   const timeoutMs = flags.timeout ?? DEFAULT_TIMEOUT_S * 1000;
-  await driver.updateSpec(extendHeartbeat);
+  await driver.managers.updateSpec(extendHeartbeat);
   await sleep(systemClock, extensionDelayMs(discovery.cluster.info.Spec));
   const halt = await rollOut({ clock: systemClock, driver, members, timeoutMs, report });
-  await driver.updateSpec(restoreHeartbeat).catch((error: unknown) => {
+  await driver.managers.updateSpec(restoreHeartbeat).catch((error: unknown) => {
     context.err.write(
       `\nCannot restore the heartbeat period: ${errorMessage(error)}\nThe next run restores it.\n`,
     );
@@ -131,7 +124,10 @@ async function upgrade(
     oldManagers.some(({ node }) => (node.Description.Engine.FeatureLevel ?? 0) < OWNERS_LEVEL)
   )
     print(context, 'Next, review the owners: `swarmctl owner ls --undecided`.');
-  reportProblems(context, dataPathWarnings(await driver.cluster().catch(() => discovery.cluster)));
+  reportProblems(
+    context,
+    dataPathWarnings(await driver.managers.cluster().catch(() => discovery.cluster)),
+  );
 }
 
 function printPlan(

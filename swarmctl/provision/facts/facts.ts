@@ -49,7 +49,7 @@ export type Trait =
   // Running processes.
   | ('daemon' | 'installer' | 'dockerd')
   // State on disk.
-  | ('membership' | 'docker-swarm-at-boot');
+  | ('membership' | 'daemon-at-boot' | 'docker-swarm-at-boot');
 
 export interface Facts extends SystemFacts {
   /** The machine's SSH destination. */

@@ -22,6 +22,7 @@ done
 [ -d /run/systemd/system ] && echo has systemd
 [ -e /var/lib/swarm/swarm/node.json ] && echo has membership
 systemctl is-active -q swarmd && echo has daemon
+systemctl is-enabled -q swarmd && echo has daemon-at-boot
 flock -n 9 9</run/swarm-ts-install.lock || [ ! -e /run/swarm-ts-install.lock ] || echo has installer
 for process in /proc/[0-9]*; do
   read -r name <$process/comm && [ "$name" = dockerd ] &&

@@ -31,6 +31,22 @@ export function nodeOf(cluster: Cluster | undefined, { info }: Facts): NodeObjec
   return cluster?.nodes.find(({ ID }) => ID === info?.Swarm.NodeID);
 }
 
+/** A stopped or locked daemon does not report its node ID. */
+export function isMachineOf(node: NodeObject, facts: Facts): boolean {
+  const id = facts.info?.Swarm.NodeID;
+  if (id) return id === node.ID;
+  const hasAddress = facts.addresses.some(({ ip }) => ip === node.Status.Addr);
+  return isMember(facts) && hasAddress && facts.hostname === nodeName(node);
+}
+
+/** Whether the machine still acts as a node that `cluster` no longer has. */
+export function wasRemoved(facts: Facts, cluster: Cluster | undefined): boolean {
+  // A daemon without a session knows only the addresses of its managers.
+  const isOwn = ({ NodeID, Addr }: { NodeID: string; Addr: string }) =>
+    cluster?.nodes.some((one) => (NodeID ? one.ID === NodeID : one.ManagerStatus?.Addr === Addr));
+  return !nodeOf(cluster, facts) && Boolean(facts.info?.Swarm.RemoteManagers?.some(isOwn));
+}
+
 export function nodeName(node: NodeObject): string {
   return node.Description.Hostname ?? node.ID;
 }
@@ -66,11 +82,8 @@ export function membershipProblems(facts: Facts, cluster: Cluster | undefined): 
     return [error(name, text, 'See `swarmctl info` there, and check that its managers are up.')];
   }
   if (nodeOf(cluster, facts)) return [];
-  // A daemon without a session knows only the addresses of its managers.
-  const isOwn = ({ NodeID, Addr }: { NodeID: string; Addr: string }) =>
-    cluster?.nodes.some((one) => (NodeID ? one.ID === NodeID : one.ManagerStatus?.Addr === Addr));
-  if (managers?.some(isOwn)) {
-    const remedy = 'Run `swarmctl leave --force` there, which stops its tasks, and add it again.';
+  if (wasRemoved(facts, cluster)) {
+    const remedy = `Run \`swarmctl cluster remove ${name}\`, which stops its tasks, and add it again.`;
     return [error(name, 'was removed from this cluster, but has not left it', remedy)];
   }
   const addresses = managers?.map(({ Addr }) => Addr).join(', ') ?? 'unknown';

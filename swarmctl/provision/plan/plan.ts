@@ -54,9 +54,7 @@ export function planCluster({ machines, peers, cluster }: Survey, options: PlanO
   const nodes = machines.map((facts): NodePlan => {
     const node = nodeOf(cluster, facts);
     const role = (node ? isManager(node) : newManagers.includes(facts)) ? 'manager' : 'worker';
-    const needsGrant =
-      role === 'manager' && facts.user !== 'root' && !facts.groups.includes('swarm');
-    const grant: Step[] = needsGrant ? ['grant'] : [];
+    const grant: Step[] = role === 'manager' && needsGrant(facts) ? ['grant'] : [];
     const enter = !cluster && facts === joining[0] ? 'init' : 'join';
     return { facts, role, steps: isMember(facts) ? grant : [...setUp(facts), ...grant, enter] };
   });
@@ -78,6 +76,10 @@ export function planCluster({ machines, peers, cluster }: Survey, options: PlanO
 
 export function isManager(node: NodeObject): boolean {
   return node.Spec.Role === 'manager';
+}
+
+export function needsGrant({ user, groups }: Facts): boolean {
+  return user !== 'root' && !groups.includes('swarm');
 }
 
 function managersToAdd(

@@ -1,20 +1,10 @@
-import { systemClock } from '../../../common/async/clock.ts';
-import { retry } from '../../../common/async/retry.ts';
-import type {
-  ClusterSpec,
-  Info,
-  NodeObject,
-  Swarm,
-  TaskObject,
-} from '../../../common/docker/api-types.ts';
+import type { Info, NodeObject, TaskObject } from '../../../common/docker/api-types.ts';
 import type { Diagnosis, Finding } from '../../../common/findings.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { splitOnce } from '../../../common/text.ts';
 import { VERSION } from '../../../common/version.ts';
 import { CliError } from '../../cli-error.ts';
 import { ignoreNotFound } from '../../client.ts';
-import { FAILOVER_TIMEOUT_MS } from '../../poll.ts';
-import { apiOf, readCluster } from '../cluster-reader.ts';
 import {
   installPackage,
   type PackageFile,
@@ -24,11 +14,11 @@ import {
   uploadPackage,
 } from '../install.ts';
 import { eventually } from '../node-steps.ts';
-import type { Cluster } from '../plan/membership.ts';
 import { nodeName } from '../plan/membership.ts';
 import { isManager } from '../plan/plan.ts';
 import { error, type Problem } from '../plan/problem.ts';
 import type { Machine } from '../remote/machine.ts';
+import { Managers } from '../remote/managers.ts';
 import type { DaemonState } from './health.ts';
 import { actionOf, earlyBuildProblem, type Member } from './plan.ts';
 import type { ClusterDriver } from './rollout.ts';
@@ -55,15 +45,11 @@ interface Init {
 /** Performs the steps of an upgrade through the machines' root sessions. */
 export class SshDriver implements ClusterDriver {
   readonly #init: Init;
-  /** The one that answered last comes first. */
-  #managers: readonly Machine[];
+  readonly managers: Managers;
 
   constructor(init: Init) {
     this.#init = init;
-    this.#managers = init.members
-      .filter(({ node, facts }) => facts && isManager(node))
-      .sort((a, b) => Number(!a.facts?.info) - Number(!b.facts?.info))
-      .map((member) => this.#machine(member));
+    this.managers = Managers.among(init.members, init.machineOf);
   }
 
   /** The checks that need more than facts. */
@@ -106,7 +92,9 @@ export class SshDriver implements ClusterDriver {
 
   async upgrade(member: Member): Promise<void> {
     const [machine, report] = [this.#machine(member), this.#report(member)];
-    const key = isManager(member.node) ? await eventually(() => this.#unlockKey()) : undefined;
+    const key = isManager(member.node)
+      ? await eventually(() => this.managers.unlockKey())
+      : undefined;
     const state = () =>
       this.daemon(member).then(
         ({ swarm }) => swarm,
@@ -129,15 +117,15 @@ export class SshDriver implements ClusterDriver {
   nodes(via?: Member): Promise<NodeObject[]> {
     return via && isManager(via.node)
       ? this.#machine(via).api('GET', '/nodes')
-      : this.#read('/nodes');
+      : this.managers.get('/nodes');
   }
 
   tasks({ node }: Member): Promise<TaskObject[]> {
-    return this.#read(`/tasks?filters=${JSON.stringify({ node: [node.ID] })}`);
+    return this.managers.get(`/tasks?filters=${JSON.stringify({ node: [node.ID] })}`);
   }
 
   async findings(): Promise<readonly Finding[] | undefined> {
-    return (await this.#read<Diagnosis>('/findings').catch(ignoreNotFound))?.findings;
+    return (await this.managers.get<Diagnosis>('/findings').catch(ignoreNotFound))?.findings;
   }
 
   async daemon(member: Member): Promise<DaemonState> {
@@ -149,50 +137,11 @@ export class SshDriver implements ClusterDriver {
     return { swarm: info.Swarm, invocation, containers };
   }
 
-  cluster(): Promise<Cluster> {
-    return this.#onManager((manager) => readCluster(apiOf(manager)));
-  }
-
-  /** Writes the cluster's spec, unless `change` returns undefined. */
-  updateSpec(change: (spec: ClusterSpec) => ClusterSpec | undefined): Promise<void> {
-    return retry(systemClock, { delayMs: 1_000, timeoutMs: FAILOVER_TIMEOUT_MS }, () =>
-      this.#onManager(async (manager) => {
-        const { Spec, Version } = await manager.api<Swarm>('GET', '/swarm');
-        const body = change(Spec);
-        if (body) await manager.api('POST', `/swarm/update?version=${Version.Index}`, { body });
-      }),
-    );
-  }
-
   /** Empty if the machine is unreachable. */
   journal(member: Member): Promise<string> {
     return this.#machine(member)
       .run(JOURNAL)
       .catch(() => '');
-  }
-
-  async #unlockKey(): Promise<string | undefined> {
-    const { Spec } = await this.#read<Swarm>('/swarm');
-    if (!Spec.EncryptionConfig?.AutoLockManagers) return undefined;
-    return (await this.#read<{ UnlockKey: string }>('/swarm/unlockkey')).UnlockKey;
-  }
-
-  #read<T>(path: string): Promise<T> {
-    return this.#onManager((manager) => manager.api<T>('GET', path));
-  }
-
-  async #onManager<T>(request: (manager: Machine) => Promise<T>): Promise<T> {
-    let failure: unknown;
-    for (const manager of this.#managers) {
-      try {
-        const result = await request(manager);
-        this.#managers = [...new Set([manager, ...this.#managers])];
-        return result;
-      } catch (cause) {
-        failure ??= cause;
-      }
-    }
-    throw failure;
   }
 
   #machine({ facts }: Member): Machine {

@@ -18,7 +18,7 @@ import { fromManager } from '../http/errors.ts';
 import { readJson } from '../http/json-body.ts';
 import { Query } from '../http/query.ts';
 import { warnOfIgnoredFields } from '../ignored-fields.ts';
-import { leaveWarning } from '../leave-warning.ts';
+import { leaveHint, leaveWarning } from '../leave-warning.ts';
 import { localCopyWarnings } from '../local-copies.ts';
 import { clusterOf } from '../lookup.ts';
 import type { InitRequest, JoinRequest, SwarmNodeApi } from '../node-api.ts';
@@ -55,12 +55,14 @@ export const swarmRoutes: RouteGroup = (app, components) => {
     return reply.send();
   });
 
-  app.get('/swarm/leave', async (): Promise<RemovalPreview> => {
+  app.get('/swarm/leave', async (request): Promise<RemovalPreview> => {
     const { localNodeState, nodeId } = node.state();
     if (localNodeState === 'inactive') throw noSwarm();
     // A local read, since a manager may be leaving a swarm that has no leader.
     const recorded = node.manager?.readLocal((tx) => lastCopyWarnings(tx, nodeId));
-    return { Warnings: recorded ?? (await localCopyWarnings(components)) };
+    const Warnings = recorded ?? (await localCopyWarnings(components));
+    if (!new Query(request).flag('images')) return { Warnings };
+    return { Warnings, LocalOnlyImages: await localOnlyImageIds(node) };
   });
 
   app.post('/swarm/leave', async (request, reply) => {
@@ -110,7 +112,7 @@ export const swarmRoutes: RouteGroup = (app, components) => {
 };
 
 async function leave(node: SwarmNodeApi, force: boolean): Promise<void> {
-  const { localNodeState, role } = node.state();
+  const { localNodeState, nodeId, role } = node.state();
   if (localNodeState === 'inactive') throw noSwarm();
   if (!force && localNodeState === 'locked') {
     throw new SwarmError(
@@ -119,9 +121,21 @@ async function leave(node: SwarmNodeApi, force: boolean): Promise<void> {
     );
   }
   if (!force && role === 'manager') {
-    throw new SwarmError('SWM_UNAVAILABLE', leaveWarning(node.manager?.members()));
+    const members = node.manager?.members();
+    const hint = leaveHint(nodeId, members);
+    throw new SwarmError('SWM_UNAVAILABLE', leaveWarning(members), { hint });
   }
   await node.leave(force);
+}
+
+async function localOnlyImageIds({ engine: { images } }: SwarmNodeApi): Promise<string[]> {
+  const ids: string[] = [];
+  for (const { id, repoDigests, repoTags } of await images.list()) {
+    const name = repoDigests[0] ?? repoTags[0];
+    // The image may have been removed meanwhile.
+    if (name && (await images.localOnlyBytes(name).catch(() => 0)) > 0) ids.push(id);
+  }
+  return ids;
 }
 
 async function unlock(node: SwarmNodeApi, key: string): Promise<void> {

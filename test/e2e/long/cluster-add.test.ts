@@ -30,8 +30,6 @@ describe('cluster add', { skip: noLab }, () => {
     first.child.kill('SIGKILL');
     await vm2.powerOff();
     await vm2.boot();
-    // Its MAC address is new.
-    for (const peer of [laptop, vm1]) await peer.run('ip', 'neighbour', 'flush', 'all');
 
     const second = add();
     await second.printed(/installing/);
