@@ -193,6 +193,7 @@ export { defaultOrderOf } from './model/update-order.ts';
 export { claimId, ownerName, usesOf } from './model/volumes/claims.ts';
 export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
 export { withoutPolicies } from './model/volumes/declared-policies.ts';
+export { hasManyWriters } from './model/volumes/many-writers.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';

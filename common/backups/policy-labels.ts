@@ -1,4 +1,5 @@
 // The labels that declare standby copies and backups. They are apart from the parser, which loads croner.
+import { WRITERS_LABEL } from '../docker/volume-policy.ts';
 import { invalid } from '../errors.ts';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -33,16 +34,22 @@ export function policyKindOf(label: string): PolicyKind | undefined {
   return POLICY_KINDS.find((kind) => label.startsWith(`${POLICY_LABEL_PREFIX}${kind}`));
 }
 
+/** Only the managers read these labels: a change restarts no task, and no node stores them. */
+export function isPolicyLabel(label: string): boolean {
+  return label === WRITERS_LABEL || policyKindOf(label) !== undefined;
+}
+
+/** Whether they declare a standby copy, backups or snapshot options. */
 export function hasPolicyLabels(labels: Labels | undefined): boolean {
   return labels !== undefined && Object.keys(labels).some(policyKindOf);
 }
 
 export function onlyPolicyLabels(labels: Labels = {}): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => policyKindOf(key)));
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => isPolicyLabel(key)));
 }
 
 export function withoutPolicyLabels(labels: Labels = {}): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => !policyKindOf(key)));
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !isPolicyLabel(key)));
 }
 
 /** For the labels that a node stores with a volume, which no manager reads. */
@@ -51,6 +58,8 @@ export function refusePolicyLabels(labels: Labels | undefined): void {
   if (!key) return;
   throw invalid(
     `the label ${key} has an effect only on the mount of a service`,
-    'Omit it, and set the policy with "swarmctl volume update".',
+    key === WRITERS_LABEL
+      ? 'Set it with volume-label= in the --mount of each service, or with x-writers in a Compose file.'
+      : 'Omit it, and set the policy with "swarmctl volume update".',
   );
 }

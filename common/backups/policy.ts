@@ -15,7 +15,6 @@ import {
   HOOK_LABELS,
   POLICY_LABELS as LABELS,
   type Labels,
-  onlyPolicyLabels,
   type PolicyKind,
   policyKindOf,
 } from './policy-labels.ts';
@@ -25,7 +24,7 @@ const KNOWN: readonly string[] = Object.values(LABELS);
 
 /** Ignores other labels. Throws SWM_INVALID_ARGUMENT, and never quotes a hook. */
 export function parsePolicyLabels(labels: Labels = {}): ProtectionSpec {
-  const settings = Object.entries(onlyPolicyLabels(labels));
+  const settings = Object.entries(labels).filter(([key]) => policyKindOf(key));
   for (const [key, value] of settings) checkSetting(key, value);
   const has = (kind: PolicyKind) => settings.some(([key]) => policyKindOf(key) === kind);
   const everyMs = durationOf(

@@ -30,6 +30,8 @@ export interface VolumeStatus {
   readonly Owner?: ObjectOwner | undefined;
   /** The slots that have started with this data. */
   readonly Users: readonly string[];
+  /** Absent for the default, one. Only a manager knows. */
+  readonly Writers?: 'many';
   /** Set for a stale copy that may have writes which the current copy lacks. */
   readonly MayHaveUniqueWrites?: boolean;
   /** Its standby copy and backups. Only a manager knows. */

@@ -1,5 +1,5 @@
 // The labels that `swarmctl stack deploy` derives from Compose keys that `docker stack deploy` ignores.
-import { policyKindOf } from '../backups/policy-labels.ts';
+import { isPolicyLabel } from '../backups/policy-labels.ts';
 import { CRON_LABELS } from '../cron/labels.ts';
 import { ROUTES_LABEL } from '../routes/route.ts';
 import { SERVICE_POLICY_LABELS } from '../service-policies/labels.ts';
@@ -38,7 +38,7 @@ export const ON_CONTAINER: LabelPlace = {
 
 export function onMount(target: string): LabelPlace {
   return {
-    isExtension: (key) => key === VOLUME_POLICY_LABEL || policyKindOf(key) !== undefined,
+    isExtension: (key) => key === VOLUME_POLICY_LABEL || isPolicyLabel(key),
     idOf: (key) => `${key} of ${target.replace(/(?<=.)\/+$/, '')}`,
   };
 }

@@ -15,7 +15,7 @@ import { REBALANCE_LABEL } from './rebalance-label.ts';
 import { optionLabel } from './service-option-labels.ts';
 import { SERVICE_OPTION_NAMES, SERVICE_OPTIONS } from './service-options.ts';
 import { INCLUDE_UNREADY_LABEL } from './unready-tasks.ts';
-import { SEED_LABEL, VOLUME_POLICY_LABEL } from './volume-policy.ts';
+import { SEED_LABEL, VOLUME_POLICY_LABEL, WRITERS_LABEL } from './volume-policy.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -62,6 +62,7 @@ const ROWS: readonly Row[] = [
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
   [RESPONSE_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update tolerates bad responses'],
   [VOLUME_POLICY_LABEL, 'deployer', ['volume', 'service'], 'Whether tasks follow their data'],
+  [WRITERS_LABEL, 'deployer', ['volume'], 'Whether several tasks may write the one copy'],
   [SEED_LABEL, 'deployer', ['volume'], 'The project directory that seeds the volume'],
   [POLICY_LABELS.standby, 'deployer', ['volume'], 'The interval of the standby copy'],
   [POLICY_LABELS.backup, 'deployer', ['volume'], 'The backup target'],

@@ -2,6 +2,7 @@ import { abbreviate } from '../abbreviate.ts';
 import { formatDuration } from './duration.ts';
 import type { HookPhase } from './hooks.ts';
 import { binarySize } from './units.ts';
+import { MANY_WRITERS } from './volume-policy.ts';
 
 /** The texts of task statuses. They are for people: programs read `TaskStatus.reason`. */
 
@@ -27,7 +28,7 @@ export function oomKillText(memoryLimit: number): string {
 }
 
 export function canaryVolumeText(target: string): string {
-  return `${CANARY_VOLUME} ${target}, which its image declares: set the volume policy "any" if the data is disposable, or remove the canary policy`;
+  return `${CANARY_VOLUME} ${target}, which its image declares: mount a named volume there with ${MANY_WRITERS}, mount a tmpfs if the data is disposable, or remove the canary policy`;
 }
 
 /** One line, because clients print it in a table cell. Exit code -1 is a check that did not exit. */

@@ -11,7 +11,7 @@ import {
 import { SIDECARS_FEATURE_LEVEL } from '../../common/docker/sidecars.ts';
 import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
 import { uploadOwner } from '../../common/docker/uploaded-images.ts';
-import { SEED_LABEL } from '../../common/docker/volume-policy.ts';
+import { SEED_LABEL, WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
 import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL, hasAllowList } from '../../common/net/allow-lists.ts';
@@ -33,7 +33,7 @@ import { OWNED_KINDS } from '../model/owners.ts';
 import { RESPONSES_FEATURE_LEVEL } from '../model/routes/response-check.ts';
 import { containerOf, networksOf } from '../model/specs.ts';
 import { declaresPerNodePolicies, declaresPolicies } from '../model/volumes/declared-policies.ts';
-import { volumeMounts } from '../model/volumes/local-volumes.ts';
+import { manyWriterMounts, volumeMounts } from '../model/volumes/local-volumes.ts';
 import { PER_NODE_FEATURE_LEVEL } from '../model/volumes/per-node.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasUnsafeInteger } from './field-limits.ts';
@@ -190,6 +190,13 @@ export const FEATURES: readonly Feature[] = [
     ({ owners }) => owners.length > 0,
   ),
   feature(3, 'nodes', 'service', 'a mount with a standby or backup policy', declaresPolicies),
+  feature(
+    WRITERS_FEATURE_LEVEL,
+    'nodes',
+    'service',
+    'a volume with many writers',
+    ({ spec }) => manyWriterMounts(spec?.task).length > 0,
+  ),
   feature(3, 'managers', 'protection', 'a standby or backup policy', () => true),
   feature(
     LINEAGE_FEATURE_LEVEL,

@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
-import { isBindName } from '../../common/volume-stamp.ts';
 import type { AutoscalePolicy } from '../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -10,7 +9,8 @@ import type { ReadTx } from '../store/types.ts';
 import { hasStableVersion } from './canary.ts';
 import { replicasOf } from './modes.ts';
 import { isRunnable } from './tasks.ts';
-import { pinsVolumes, servicePolicy, serviceVolumes } from './volumes/local-volumes.ts';
+import { oneWriterVolumes, servicePolicy } from './volumes/local-volumes.ts';
+import { manyWritersRemedy } from './volumes/many-writers.ts';
 import { describeData } from './volumes/obstacles.ts';
 
 export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
@@ -60,7 +60,8 @@ export function awake(spec: ServiceSpec): ServiceSpec {
 export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSpec {
   if (hasStableVersion(service)) return awake(withKeptCount(previous, service.previousSpec));
   if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
-  if (!service.spec?.autoscale || pinsVolumes({ ...service, spec: previous })) return previous;
+  if (!service.spec?.autoscale || pinnedDataProblem({ ...service, spec: previous }))
+    return previous;
   return withReplicas(previous, Math.max(replicasOf(previous) ?? 0, replicasOf(service.spec) || 1));
 }
 
@@ -91,16 +92,15 @@ export function ephemeralDataProblem(tx: ReadTx, service: Service): DataProblem 
   };
 }
 
-/** Why the service cannot have a second replica, if it has pinned data. */
+/** Why the service cannot have a second replica, if it has pinned data for one writer. */
 export function pinnedDataProblem(service: Service): DataProblem | undefined {
-  const pinned = serviceVolumes(service).find(({ policy }) => policy === 'pin');
+  const pinned = oneWriterVolumes(service).find(({ policy }) => policy === 'pin');
   if (!pinned) return undefined;
   const { name, target } = pinned;
   const data = target ? `the volume at ${target}` : describeData(name);
-  const how = target || isBindName(name) ? 'label the service ' : 'mount it with volume-label=';
   return {
     message: `${data} is pinned to one node, so the service autoscales between 0 and 1 only`,
-    hint: `Set max=1. If the data is disposable or on shared storage, ${how}${VOLUME_POLICY_LABEL}=any.`,
+    hint: `${manyWritersRemedy(service, pinned)}. Otherwise set max=1.`,
   };
 }
 

@@ -2,7 +2,8 @@ import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { hasHostPorts, isGlobal, isJob } from './modes.ts';
 import { networksOf } from './specs.ts';
-import { type LocalVolume, serviceVolumes } from './volumes/local-volumes.ts';
+import { type LocalVolume, oneWriterVolumes } from './volumes/local-volumes.ts';
+import { manyWritersRemedy } from './volumes/many-writers.ts';
 
 export interface CanaryObstacle {
   readonly reason: string;
@@ -25,11 +26,11 @@ export function canaryObstacle(service: Service): CanaryObstacle | undefined {
   }
   if (networksOf(service.spec).some(({ addresses }) => addresses.length > 0))
     return { reason: 'two versions cannot share a fixed IP address', remedy: 'Use a VIP' };
-  const volume = serviceVolumes(service).find(({ isWritable }) => isWritable);
+  const volume = oneWriterVolumes(service).find(({ isWritable }) => isWritable);
   return (
     volume && {
       reason: `two versions would write to ${describe(volume)}`,
-      remedy: 'If that is safe, set the volume policy "any". Otherwise mount it read-only',
+      remedy: `${manyWritersRemedy(service, volume)}. Otherwise mount it read-only`,
     }
   );
 }

@@ -7,6 +7,7 @@ import type { ReadTx } from '../store/types.ts';
 import { hasEnded, isRunnable } from './tasks.ts';
 import { taskVolumes } from './volumes/claims.ts';
 import {
+  allowsManyWriters,
   dataMounts,
   dataName,
   isOnNodeDisk,
@@ -58,12 +59,13 @@ export function writersAmong(tx: ReadTx, task: Task, others: Iterable<Task>): Wr
   });
 }
 
-/** The node of each local volume and bind source that a task writes to, whatever its policy. Empty if unknown. */
+/** The node of each local volume and bind source that a task writes to, unless it allows many writers. Empty if unknown. */
 export function writtenCopies(tx: ReadTx, task: Task): Map<string, string> {
   const service = tx.get('service', task.serviceId);
   if (!service) return new Map();
   const named = dataMounts(task.spec)
     .filter((mount) => !mount.readonly && isOnNodeDisk(mount))
+    .filter((mount) => !allowsManyWriters(service.spec?.task, mount))
     .flatMap((mount) => {
       const { type, source } = mount;
       // A name that depends on the node is the same for two tasks of one node.

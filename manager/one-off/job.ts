@@ -18,7 +18,7 @@ import {
 import { isGlobal } from '../model/modes.ts';
 import { containerNamed } from '../model/sidecars.ts';
 import { nameOf, networksOf } from '../model/specs.ts';
-import { withoutPolicies } from '../model/volumes/declared-policies.ts';
+import { withoutProtection } from '../model/volumes/declared-policies.ts';
 import { hasOneSlot, servicePolicy } from '../model/volumes/local-volumes.ts';
 import { withServiceName } from '../model/volumes/named-mounts.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -57,7 +57,7 @@ export function oneOffJob(
 
 /** The service's container with the request's overrides. */
 export function oneOffContainer({ spec }: Service, request: CreateOneOffRequest): ContainerSpec {
-  const main = containerNamed(spec && withoutPolicies(spec), request.sidecar);
+  const main = containerNamed(spec && withoutProtection(spec), request.sidecar);
   if (!main) throw failedPrecondition(`service ${nameOf(spec)} has no such container`);
   const { entrypoint, args, env, tty, openStdin } = request;
   const variables = [

@@ -1,8 +1,10 @@
 // Decides, in the transaction that stores a one-off job, how it relates to the other writers of its data.
 
+import { MANY_WRITERS } from '../../common/docker/volume-policy.ts';
 import { conflict, type SwarmError } from '../../common/errors.ts';
-import { type Command, isSameCommand } from '../../common/same-command.ts';
+import { type Command, isDataServer, isSameCommand } from '../../common/same-command.ts';
 import { containersIn } from '../../common/task-containers.ts';
+import { isBindName } from '../../common/volume-stamp.ts';
 import type { Service, Task, WriterExclusion } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
@@ -19,6 +21,7 @@ import { containerNamed } from '../model/sidecars.ts';
 import { containerIn, nameOf } from '../model/specs.ts';
 import { isUnplaced, stateOf } from '../model/tasks.ts';
 import { ownerOf } from '../model/volumes/local-volumes.ts';
+import { isDatabaseMount } from '../model/volumes/many-writers.ts';
 import { describeData } from '../model/volumes/obstacles.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
@@ -47,7 +50,12 @@ export function admitWriter(tx: WriteTx, service: Service, job: Task): WriterExc
     return isOwnCommand && (isSame || isExcluded);
   };
   const rival = writers.find(isRival);
-  if (rival) throw secondWriter(tx, rival);
+  if (rival) {
+    const mounts = container.mounts.filter(({ source }) => source === rival.data);
+    const isDatabase = isDataServer(commandOf(container)) || mounts.some(isDatabaseMount);
+    const mayShare = mounts.length > 0 && !isBindName(rival.data) && !isDatabase;
+    throw secondWriter(tx, rival, mayShare ? ` Or give the volume ${MANY_WRITERS}.` : '');
+  }
   if (!supportsLevel(tx, JOB_EXCLUSION_FEATURE_LEVEL)) return undefined;
   raiseRequiredLevel(tx, JOB_EXCLUSION_FEATURE_LEVEL);
   const running = writers.filter(({ task }) => !task.oneOff);
@@ -90,11 +98,11 @@ function serviceNameOf(tx: ReadTx, task: Task): string {
   return service ? ownerOf(service, task).service : '';
 }
 
-function secondWriter(tx: ReadTx, { task, data }: Writer): SwarmError {
+function secondWriter(tx: ReadTx, { task, data }: Writer, remedy: string): SwarmError {
   const name = task.serviceAnnotations?.name ?? '';
   const problem = `the command would start a second writer of ${describeData(data)}, beside`;
   if (task.oneOff) {
-    const hint = `Wait for that job to end, or run "swarmctl service rm ${name}".`;
+    const hint = `Wait for that job to end, or run "swarmctl service rm ${name}".${remedy}`;
     return conflict(`${problem} the one-off job ${name}`, hint);
   }
   const [service, stack] = [serviceNameOf(tx, task), stackOf('task', task)];
@@ -102,7 +110,7 @@ function secondWriter(tx: ReadTx, { task, data }: Writer): SwarmError {
   return conflict(
     `${problem} service ${service}`,
     stack
-      ? `Name another command, use "swarmctl stack -p ${stack} exec ${key} COMMAND", or first run "swarmctl stack -p ${stack} stop ${key}".`
-      : `Name another command, or first run "swarmctl service scale ${service}=0".`,
+      ? `Name another command, use "swarmctl stack -p ${stack} exec ${key} COMMAND", or first run "swarmctl stack -p ${stack} stop ${key}".${remedy}`
+      : `Name another command, or first run "swarmctl service scale ${service}=0".${remedy}`,
   );
 }

@@ -13,7 +13,7 @@ import { mayRestart, restartOf } from '../model/restart-policy.ts';
 import { hasEnded, isRunning, stateOf } from '../model/tasks.ts';
 import { isUpdatePaused } from '../model/update-config.ts';
 import { defaultOrderOf } from '../model/update-order.ts';
-import { mustStopFirst } from '../model/volumes/local-volumes.ts';
+import { mustStopFirst, serviceVolumes } from '../model/volumes/local-volumes.ts';
 import { hasDependencies } from './dependency-wait.ts';
 import { withKeptSpec } from './kept-spec.ts';
 import type { Placement, Plan } from './plan.ts';
@@ -82,6 +82,8 @@ function startsFirst(plan: Plan, task: Task): boolean {
   const { spec } = plan.service;
   if ((spec?.update?.order ?? defaultOrderOf(spec)) !== Order.START_FIRST) return false;
   if (mustStopFirst(plan.service)) return false;
+  // The replacement could not run before the volume has moved, so the node would never be empty.
+  if (serviceVolumes(plan.service).some(({ hasManyWriters }) => hasManyWriters)) return false;
   return stateOf(task) === TaskState.RUNNING && !isDown(plan.nodeOf(task));
 }
 

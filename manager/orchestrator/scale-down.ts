@@ -5,7 +5,7 @@ import { promotedCanary } from '../model/canary.ts';
 import { attributeOf } from '../model/constraint.ts';
 import { isDirty } from '../model/dirty.ts';
 import { stateOf } from '../model/tasks.ts';
-import { pinsVolumes, serviceVolumes } from '../model/volumes/local-volumes.ts';
+import { oneWriterVolumes } from '../model/volumes/local-volumes.ts';
 import { Heap } from '../scheduler/heap.ts';
 import { spreadLabels } from '../scheduler/spread-tree.ts';
 import type { Plan } from './plan.ts';
@@ -37,12 +37,13 @@ export function* slotsToKeep(
 ): Steps<Set<string>> {
   const kept = new Set<string>();
   if (keep === 0) return kept;
-  if (pinsVolumes(plan.service)) {
+  const volumes = oneWriterVolumes(plan.service);
+  if (volumes.some(({ policy }) => policy === 'pin')) {
     return new Set([...taken.keys()].sort((a, b) => Number(a) - Number(b)).slice(0, keep));
   }
   const { pinsByDefault, volumeDefaults } = plan.service;
   const hasDefaults = pinsByDefault || Boolean(volumeDefaults?.mounts.length);
-  const keepsFirst = hasDefaults && serviceVolumes(plan.service).length > 0;
+  const keepsFirst = hasDefaults && volumes.length > 0;
   const candidates: Candidate[] = [];
   for (const [key, tasks] of taken) {
     candidates.push(candidate(plan, key, tasks));

@@ -1,5 +1,6 @@
 // What an assigned task tells its node, and its user, about its data.
 
+import { WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import { type Service, type Task, VolumePlacement } from '../../proto/gen/swarm/objects.ts';
@@ -66,7 +67,7 @@ function mustExist({ volume, location }: LocatedVolume, nodeId: string): boolean
 }
 
 function volumeUse(tx: ReadTx, { volume, location }: LocatedVolume, nodeId: string): VolumeUse {
-  const { name, target, policy } = volume;
+  const { name, target, policy, hasManyWriters } = volume;
   const isPinned = policy === 'pin';
   const claim = location.copies.find((copy) => copy.nodeId === nodeId);
   const stamp = isPinned && claim ? stampOf(claim) : undefined;
@@ -77,6 +78,7 @@ function volumeUse(tx: ReadTx, { volume, location }: LocatedVolume, nodeId: stri
     id: stamp?.id,
     generation: stamp?.generation,
     lineage: supportsLevel(tx, LINEAGE_FEATURE_LEVEL) ? stamp?.lineage : undefined,
+    ...(hasManyWriters && supportsLevel(tx, WRITERS_FEATURE_LEVEL) && { hasManyWriters }),
   });
 }
 

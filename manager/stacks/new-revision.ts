@@ -22,6 +22,7 @@ import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
 import { conflictViolations } from '../admission/protection/groups.ts';
 import { overrideWarnings } from '../admission/routes/entry-ports.ts';
+import { disagreements } from '../admission/service/volume-writers.ts';
 import { specWarnings } from '../admission/stored-problems.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
@@ -30,6 +31,7 @@ import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import { handoverDetails } from '../model/routes/handovers.ts';
 import { nameOf } from '../model/specs.ts';
 import { declaresPolicies } from '../model/volumes/declared-policies.ts';
+import { manyWriterMounts } from '../model/volumes/local-volumes.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data/data-plan.ts';
@@ -223,6 +225,11 @@ function* rehearsal(
 }
 
 function* checkPolicies(before: ReadTx, after: ReadTx, stack: string): Steps<void> {
+  for (const service of after.find('service', { stack })) {
+    if (manyWriterMounts(service.spec?.task).length === 0) continue;
+    const stored = before.get('service', service.id);
+    yield refuseNew(disagreements(after, service), stored && disagreements(before, stored));
+  }
   for (const service of after.find('service', { stack }).filter(declaresPolicies)) {
     const stored = before.get('service', service.id);
     yield refuseNew(

@@ -16,7 +16,7 @@ import type { StackEntry, StackService } from '../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../model/jobs.ts';
 import { withoutCredentials } from '../model/sidecars.ts';
 import { containerOf, nameOf, registryOf, withContainer } from '../model/specs.ts';
-import { withoutPolicies } from '../model/volumes/declared-policies.ts';
+import { withoutPolicies, withoutProtection } from '../model/volumes/declared-policies.ts';
 import { servicePolicy } from '../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { findByName } from './specs.ts';
@@ -50,7 +50,7 @@ export function preStartSpec(
   container: ContainerSpec,
   step: number,
 ): ServiceSpec {
-  const main = containerOf(withoutPolicies(spec)) ?? container;
+  const main = containerOf(withoutProtection(spec)) ?? container;
   const task = spec.task as TaskSpec;
   const service = nameOf(spec);
   const image = container.image || main.image;

@@ -19,7 +19,13 @@ import { claimOf, routesOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
-import { describeWritten, type OutgoingWriters, wantedData, writtenData } from './data/writers.ts';
+import {
+  describeWritten,
+  type OutgoingWriters,
+  sharesData,
+  wantedData,
+  writtenData,
+} from './data/writers.ts';
 import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
 import { findByName } from './specs.ts';
@@ -191,7 +197,9 @@ function previousWriter({ tx, outgoing }: ProgressContext, entry: StackEntry): N
   const current = new Set(writtenData(service?.spec));
   for (const data of wantedData(serviceOf(entry))) {
     if (current.has(data)) continue;
-    const writer = outgoing(data).find(({ serviceId }) => serviceId !== service?.id);
+    const shares = ({ spec: task, serviceAnnotations: annotations }: Task) =>
+      sharesData(data, entry.service?.spec, { task, annotations, networks: [] });
+    const writer = outgoing(data).find((task) => task.serviceId !== service?.id && !shares(task));
     if (!writer) continue;
     const message = `waiting for ${writer.serviceAnnotations?.name} to stop writing to ${describeWritten(serviceOf(entry), data)}`;
     return { state: 'removing', message };

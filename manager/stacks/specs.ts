@@ -13,11 +13,13 @@ import {
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { withSparePorts } from '../admission/routes/old-tasks.ts';
 import { awake, withKeptCount } from '../model/autoscale.ts';
+import { replicasOf } from '../model/modes.ts';
 import { findNetwork, networkName } from '../model/networks.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
 import { mapContainers, withCredentialsOf, withKeptCredentials } from '../model/sidecars.ts';
 import { containerOf, withContainer } from '../model/specs.ts';
+import { endsManyWriters } from '../model/volumes/many-writers.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../store/types.ts';
 
 type NamedKind = FileKind | 'service' | 'network';
@@ -78,7 +80,9 @@ export function mergedSpec(
   current: ServiceSpec | undefined,
 ): ServiceSpec {
   if (!spec?.task || !current?.task) return withKeptCount(spec as ServiceSpec, undefined);
-  const keepsMode = keepsReplicas && current.mode?.$case === spec.mode?.$case;
+  // The count may rely on many writers, so it ends with them, also in a rollback.
+  const keepsCount = !replicasOf(current) || !endsManyWriters(current.task, spec.task);
+  const keepsMode = keepsReplicas && keepsCount && current.mode?.$case === spec.mode?.$case;
   const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
   const merged = withKeptCount(
     { ...spec, task, mode: keepsMode ? awake(current).mode : spec.mode },

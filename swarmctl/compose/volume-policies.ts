@@ -1,7 +1,8 @@
-/** The model of `x-standby`, `x-backup` and `x-snapshot`. */
+/** The model of `x-standby`, `x-backup`, `x-snapshot` and `x-writers`. */
+import type { Writers } from '../../common/docker/volume-policy.ts';
 import type { Nanoseconds } from './values.ts';
 
-export const POLICY_KEYS = ['x-standby', 'x-backup', 'x-snapshot'] as const;
+export const POLICY_KEYS = ['x-standby', 'x-backup', 'x-snapshot', 'x-writers'] as const;
 
 /** On a top-level volume, or on a mount whose volume has no name in the file. */
 export interface VolumePolicies {
@@ -20,4 +21,5 @@ export interface VolumePolicies {
     timeout?: Nanoseconds;
     may_shrink?: boolean;
   };
+  'x-writers'?: Writers;
 }

@@ -3,7 +3,7 @@ import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.t
 import type { Context } from '../context.ts';
 import { retryStale } from '../retry-stale.ts';
 import { printServicePlan } from './dry-run.ts';
-import { requireAllowListSupport } from './support.ts';
+import { requireSpecSupport } from './support.ts';
 import { printWarnings, type Warned } from './warnings.ts';
 
 interface UpdateRequest {
@@ -22,7 +22,7 @@ export async function submitUpdate(
   request: UpdateRequest,
   { dryRun, replicas }: { readonly dryRun?: boolean; readonly replicas?: number },
 ): Promise<void> {
-  await requireAllowListSupport(context, [request.body]);
+  await requireSpecSupport(context, [request.body]);
   const path = `/services/${read.ID}`;
   let current = read;
   const send = async () => {

@@ -1,8 +1,10 @@
 import { ALLOW_LABEL } from '../../common/docker/allow-label.ts';
 import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
+import { WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL } from '../../common/net/allow-lists.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
+import { hasManyWriters } from './update-order.ts';
 
 /** For a feature that a label carries: an older daemon would store the label and ignore it. */
 export async function requireSupport(
@@ -17,10 +19,31 @@ export async function requireSupport(
   );
 }
 
-/** An older daemon would drop the lists, and publish the ports to everyone. */
-export async function requireAllowListSupport(
+export async function requireSpecSupport(
   context: Context,
-  specs: readonly Pick<ServiceSpec, 'Labels' | 'EndpointSpec'>[],
+  specs: readonly ServiceSpec[],
+): Promise<void> {
+  await requireAllowListSupport(context, specs);
+  await requireWritersSupport(context, specs);
+}
+
+/** An older leader would ignore the label, and give the replicas separate copies. */
+async function requireWritersSupport(
+  { api }: Context,
+  specs: readonly ServiceSpec[],
+): Promise<void> {
+  if (!specs.some(hasManyWriters)) return;
+  const { Swarm } = await api.get<Info>('/info');
+  if ((Swarm?.FeatureLevel ?? Swarm?.NodeFeatureLevel ?? 0) >= WRITERS_FEATURE_LEVEL) return;
+  throw new CliError(
+    `a volume with many writers requires feature level ${WRITERS_FEATURE_LEVEL} on all nodes: upgrade the swarm to swarm-ts 0.4.0 or later`,
+  );
+}
+
+/** An older daemon would drop the lists, and publish the ports to everyone. */
+async function requireAllowListSupport(
+  context: Context,
+  specs: readonly ServiceSpec[],
 ): Promise<void> {
   const isNeeded = specs.some(
     ({ Labels, EndpointSpec }) =>

@@ -6,13 +6,15 @@ import type {
   TaskTemplate,
 } from '../../common/docker/api-service-spec.ts';
 import { optionsIn } from '../../common/docker/service-option-labels.ts';
+import { declaresManyWriters } from '../../common/docker/volume-policy.ts';
 import { hasRoutes } from './routes.ts';
 
 type Order = string | undefined;
 
 /**
  * The managers update a routed service start-first while it has no update settings. This keeps that
- * default when a flag such as `--update-delay` creates them, and ends it when tasks may no longer overlap.
+ * default when a flag such as `--update-delay` creates them, or a volume gets many writers, and ends it when
+ * tasks may no longer overlap.
  */
 export function withRoutedOrder(
   before: ServiceSpec,
@@ -31,14 +33,21 @@ export function withRoutedOrder(
     const config = spec[key];
     if (!config || given) return config;
     if (overlapped && !overlaps) return { ...config, Order: 'stop-first' };
-    return overlaps && !before[key] ? { ...config, Order: wanted } : config;
+    const isNew = !before[key] || (!overlapped && hasManyWriters(spec));
+    return overlaps && isNew ? { ...config, Order: wanted } : config;
   };
   const UpdateConfig = ordered('UpdateConfig', flags.updateOrder);
   const RollbackConfig = ordered('RollbackConfig', flags.rollbackOrder, UpdateConfig?.Order);
   return { ...spec, ...compact({ UpdateConfig, RollbackConfig }) };
 }
 
-/** Whether an old and a new task can run side by side: they share no files, node ports or devices. */
+export function hasManyWriters({ TaskTemplate }: ServiceSpec): boolean {
+  return [TaskTemplate, ...(TaskTemplate?.Sidecars ?? [])]
+    .flatMap((task) => task?.ContainerSpec?.Mounts ?? [])
+    .some(({ VolumeOptions }) => declaresManyWriters(VolumeOptions?.Labels));
+}
+
+/** Whether an old and a new task can run side by side: they share no one-writer files, node ports or devices. */
 export function mayOverlap(
   { ContainerSpec, Networks, Resources, Sidecars = [] }: TaskTemplate,
   endpoint: EndpointSpec = {},
@@ -54,6 +63,6 @@ export function mayOverlap(
 }
 
 /** Anonymous and image volumes are left to the managers, which stop the old task first if a slot keeps any. */
-function isSharedAndWritable({ Source, ReadOnly }: Mount): boolean {
-  return Boolean(Source) && !ReadOnly;
+function isSharedAndWritable({ Source, ReadOnly, VolumeOptions }: Mount): boolean {
+  return Boolean(Source) && !ReadOnly && !declaresManyWriters(VolumeOptions?.Labels);
 }

@@ -8,6 +8,7 @@ import {
   POLICY_LABELS,
 } from '../../../common/backups/policy-labels.ts';
 import { isReservedLabel } from '../../../common/docker/labels.ts';
+import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import { invalid } from '../../../common/errors.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { closestWord } from '../../../common/spelling.ts';
@@ -86,7 +87,7 @@ export function* protectionViolations(
 export function* protectionWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   for (const { volumeOptions } of volumeMounts(spec.task)) {
     for (const key of Object.keys(volumeOptions?.labels ?? {}).filter(isReservedLabel)) {
-      const closest = closestWord(key, Object.values(POLICY_LABELS));
+      const closest = closestWord(key, [...Object.values(POLICY_LABELS), WRITERS_LABEL]);
       if (closest && closest !== key) yield `The label ${key} is ignored: did you mean ${closest}?`;
     }
   }

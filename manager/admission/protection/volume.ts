@@ -1,5 +1,5 @@
 // What a volume needs for a standby or backup policy.
-import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { failedPrecondition, type SwarmError } from '../../../common/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
@@ -50,7 +50,7 @@ export function requirePinned(
     throw unprotectable(
       name,
       separate,
-      'Run one replica, or give each replica a volume with {{.Task.Slot}} in its name.',
+      `Run one replica, give each replica a volume with {{.Task.Slot}} in its name, or keep one copy with ${MANY_WRITERS}.`,
     );
   }
   if (volume?.policy === 'pin') return;

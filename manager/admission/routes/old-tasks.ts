@@ -21,7 +21,8 @@ import {
 import { servingOf } from '../../model/serving.ts';
 import { nameOf } from '../../model/specs.ts';
 import { configOf } from '../../model/update-config.ts';
-import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
+import { stopFirstVolume } from '../../model/volumes/local-volumes.ts';
+import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { withRouting } from './derive.ts';
 
@@ -57,7 +58,8 @@ export function refuseRestartForPort(
   };
   if (changesTasks(stored.spec, { ...service.spec, endpoint })) return;
   const { order, parallelism } = configOf(service);
-  if (order === UpdateOrder.START_FIRST && !mustStopFirst(service)) return;
+  const volume = stopFirstVolume(service);
+  if (order === UpdateOrder.START_FIRST && !volume) return;
   const serving = servingOf(tx, stored);
   if (parallelism > 0 && serving.tasks.size > parallelism) return;
   const live = routesOf(stored.spec).find(
@@ -68,7 +70,7 @@ export function refuseRestartForPort(
   if (!live) return;
   throw failedPrecondition(
     `routing port ${port} replaces the tasks of ${nameOf(service.spec)}, and they stop first: ${routeName(live)} would answer 503 meanwhile`,
-    'To accept that, add --force.',
+    `To accept that, add --force.${volume ? ` A volume has one writer. ${manyWritersRemedy(service, volume)}.` : ''}`,
   );
 }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../common/access.ts';
+import { PRE_START_LABEL } from '../../../common/docker/api-stack.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -34,6 +35,7 @@ import {
 import { sidecarNameConflicts } from './sidecars.ts';
 import { serviceViolations } from './spec.ts';
 import { withVolumeDefaults } from './volume-defaults.ts';
+import { admitWritersChange, writersViolations } from './volume-writers.ts';
 
 export interface ServiceWrite {
   /** A client sends back what it read, a stack states the whole spec, a rollback has the previous spec. */
@@ -128,6 +130,11 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   const service = { ...base, spec, previousSpec: base.spec };
   const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
   if (!isRollback && !write.isStackRollback) {
+    // A pre-start step is judged with its service.
+    if (!spec.annotations?.labels[PRE_START_LABEL]) {
+      admitWritersChange(tx, stored, admitted);
+      refuseNew(writersViolations(tx, admitted), stored && writersViolations(tx, stored));
+    }
     admitCanary(stored, admitted);
     refuseNew(autoscaleViolations(tx, admitted), stored && autoscaleViolations(tx, stored));
   }

@@ -28,6 +28,7 @@ import { sidecarViolations } from './sidecars.ts';
 import { taskViolations } from './task.ts';
 import { templateViolations } from './templates.ts';
 import { volumePolicyViolations } from './volume-policy.ts';
+import { writersLabelViolations } from './volume-writers.ts';
 
 const MAX_PORT = 65_535;
 
@@ -48,6 +49,7 @@ export function* serviceViolations(spec: ServiceSpec): Violations {
     yield violation(invalid('Jobs may not have an update config'));
   }
   yield* volumePolicyViolations(spec);
+  yield* writersLabelViolations(spec);
   yield* policyLabelViolations(spec);
   yield* attempt(() => validateCron(spec));
   const rebalance = spec.annotations?.labels[REBALANCE_LABEL];

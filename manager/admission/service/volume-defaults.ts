@@ -15,6 +15,7 @@ import {
   firstTask,
   hasOneSlot,
   labelledPolicy,
+  manyWriterMounts,
   ruleOf,
   serviceVolumes,
   upgradedPolicy,
@@ -80,7 +81,9 @@ function volumeRule(tx: ReadTx, write: Write, mount: Mount): Rule | undefined {
   const shares =
     rule === Rule.PIN_ALL ||
     ((isNew || wasSingle) &&
-      (isJob(service) || (!hasOneSlot(service) && isShared(tx, write, mount))));
+      (isJob(service) ||
+        (!hasOneSlot(service) &&
+          (isShared(tx, write, mount) || hasManyWritersElsewhere(tx, write, mount)))));
   if (shares) return needsSeveralNodes(service) ? Rule.PIN_FIRST : Rule.PIN_ALL;
   const pinsFirst =
     wasSingle || (isNew && (hasOneSlot(service) || hasPinnedData(tx, service, mount)));
@@ -122,6 +125,15 @@ function isShared(tx: ReadTx, { service, group }: Write, { source }: Mount): boo
     .filter(({ id, stackStamp }) => id !== service.id && !stackStamp?.preStartOf)
     .flatMap(serviceVolumes)
     .some(({ name, policy }) => name === source && policy === 'pin');
+}
+
+function hasManyWritersElsewhere(tx: ReadTx, { service }: Write, { source }: Mount): boolean {
+  return [...tx.all('service')].some(
+    ({ id, spec, stackStamp }) =>
+      id !== service.id &&
+      !stackStamp?.preStartOf &&
+      manyWriterMounts(spec?.task).some((mount) => mount.source === source),
+  );
 }
 
 /** A scaled service that is renamed, or removed and created again, still needs its first slot's data. */

@@ -1,23 +1,26 @@
 import { abbreviate } from '../../../common/abbreviate.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
+import { replicasOf } from '../../model/modes.ts';
 import { containerOf, nameOf } from '../../model/specs.ts';
+import { configOf } from '../../model/update-config.ts';
 import {
   dataMounts,
   firstTask,
   labelledPolicy,
-  mustStopFirst,
   servicePolicy,
   serviceVolumes,
   stableName,
+  stopFirstVolume,
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
 import { locateVolumes, otherWriters } from '../../model/volumes/locate-volume.ts';
+import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -45,19 +48,27 @@ export function* volumePolicyWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<s
   if (!stored) return;
   const service = { ...stored, spec };
   const startsFirst = [spec.update, spec.rollback].some((one) => one?.order === Order.START_FIRST);
-  if (startsFirst && mustStopFirst(service)) {
-    const isNamed = serviceVolumes(service).some(
-      ({ name, policy, target }) => policy === 'pin' && !target && !isBindName(name),
-    );
-    yield isNamed
-      ? `The order start-first is ignored: two tasks would write to the same pinned volume. To allow that, mount it with volume-label=${VOLUME_POLICY_LABEL}=prefer`
-      : `Updates stop the old task first while a bind, anonymous or image volume keeps data on a node's disk. If that data is disposable, label the service ${VOLUME_POLICY_LABEL}=any`;
+  const exclusive = startsFirst && stopFirstVolume(service);
+  if (exclusive) {
+    const { name, target } = exclusive;
+    const data = target ? `the volume at ${target}` : describeData(name);
+    yield `The order start-first is ignored: two tasks would write to ${data}. ${manyWritersRemedy(service, exclusive)}`;
   }
-  for (const { name, policy, isPerNode } of serviceVolumes(service)) {
-    if (policy !== 'pin' || !isPerNode) continue;
-    yield `Only slot 1 is sure to have the data of ${describeData(name)}: slots on other nodes get copies of their own, which start empty`;
+  for (const volume of serviceVolumes(service)) {
+    if (volume.policy !== 'pin' || !volume.isPerNode) continue;
+    yield `Only slot 1 is sure to have the data of ${describeData(volume.name)}: slots on other nodes get copies of their own, which start empty. ${manyWritersRemedy(service, volume)}`;
   }
+  yield* surgeWarnings(service);
   yield* secondWriterWarnings(tx, service);
+}
+
+function* surgeWarnings(service: Service): Iterable<string> {
+  const { spec } = service;
+  const limit = spec?.task?.placement?.maxReplicas ?? 0;
+  const volume = serviceVolumes(service).find(({ hasManyWriters }) => hasManyWriters);
+  const isFull = limit > 0 && (spec?.autoscale?.max ?? replicasOf(spec) ?? 0) >= limit;
+  if (volume && isFull && configOf(service).order === Order.START_FIRST)
+    yield `Updates stop the old task first: max_replicas_per_node leaves no place for a new one on the node of volume ${volume.name}. Remove or raise that limit`;
 }
 
 /** Only a stack's file shows that two writers are intended: otherwise one may be the other's old name. */
@@ -65,9 +76,15 @@ function* secondWriterWarnings(tx: ReadTx, service: Service): Iterable<string> {
   const isPlannedWith = (other: Service) =>
     service.stackStamp && stackOf('service', other) === stackOf('service', service);
   for (const located of locateVolumes(tx, firstTask(service))) {
-    const other = otherWriters(tx, service, located).find((one) => !isPlannedWith(one));
+    const { name, hasManyWriters } = located.volume;
+    const agrees = (other: Service) =>
+      hasManyWriters &&
+      serviceVolumes(other).some((one) => one.name === name && one.hasManyWriters);
+    const other = otherWriters(tx, service, located).find(
+      (one) => !isPlannedWith(one) && !agrees(one),
+    );
     if (!other) continue;
-    yield `Service ${other.spec?.annotations?.name} also writes to ${describeData(located.volume.name)}. Two writers can corrupt a database: if this service replaces it, remove it`;
+    yield `Service ${other.spec?.annotations?.name} also writes to ${describeData(name)}. Two writers can corrupt a database: if this service replaces it, remove it. To share it, mount a named volume in both with ${MANY_WRITERS}`;
   }
 }
 

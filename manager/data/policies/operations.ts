@@ -11,6 +11,7 @@ import {
   policyKindOf,
 } from '../../../common/backups/policy-labels.ts';
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
+import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import { failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -109,6 +110,11 @@ function kindsOf({
       'Give its name without a node. A bind source can have no policy.',
     );
   const keys = Object.keys(labels);
+  if (keys.includes(WRITERS_LABEL))
+    throw invalid(
+      `the label ${WRITERS_LABEL} belongs on the mounts of services`,
+      'Update the services, or run "swarmctl volume update --writers many".',
+    );
   for (const key of keys) requireKnownLabel(key);
   const changed = POLICY_KINDS.filter((kind) => keys.some((key) => policyKindOf(key) === kind));
   const removed = POLICY_KINDS.filter((kind) => remove.includes(kind));

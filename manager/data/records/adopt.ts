@@ -31,6 +31,7 @@ import {
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
+import { hasManyWriters } from '../../model/volumes/many-writers.ts';
 import { dataIdsOf, recordProvenance } from '../../model/volumes/provenance.ts';
 import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
@@ -61,8 +62,9 @@ function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
   for (const claim of replaced ? [chosen, replaced] : [chosen]) requireIdle(tx, claim);
   const superseded = makeCurrent(tx, chosen, replaced);
   for (const other of others()) {
-    // Readers and removed services follow the choice. Other writers keep their separate copies.
-    if (!hasWriter(tx, other) && mayFollow(tx, other, chosen)) {
+    // Readers and removed services follow the choice. Single writers keep their separate copies.
+    if (hasManyWriters(tx, other)) claimVolume(tx, chosen, other.owners);
+    else if (!hasWriter(tx, other) && mayFollow(tx, other, chosen)) {
       claimVolume(
         tx,
         chosen,

@@ -18,6 +18,7 @@ import {
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
 import { fullBackupOf, isEmptiedSince } from './lineage.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
+import { manyWriterCopies } from './many-writers.ts';
 import { endPolicies } from './protection.ts';
 import { releaseStandby, standbyOf } from './standby.ts';
 
@@ -101,11 +102,12 @@ export function adoptFromPredecessor(tx: WriteTx, task: Task): void {
   const written = dataMounts(last.spec)
     .filter(isOnNodeDisk)
     .map((mount) => dataName(mount, last));
-  for (const { name: volume, owner, claim } of claimableVolumes(tx, {
+  for (const { name: volume, owner, claim, hasManyWriters } of claimableVolumes(tx, {
     ...task,
     nodeId: last.nodeId,
   })) {
     if (claim || !written.includes(volume)) continue;
+    if (hasManyWriters && manyWriterCopies(tx, volume).length > 0) continue;
     const copy = tx.get('claim', claimId(last.nodeId, volume));
     const isUsable = copy
       ? !copy.isReleased && !includesOwner(copy.formerOwners, owner)

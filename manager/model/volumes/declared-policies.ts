@@ -1,7 +1,13 @@
 // The standby and backup policies in the mount labels of services.
 
 import { hasHooks, parsePolicyLabels } from '../../../common/backups/policy.ts';
-import { hasPolicyLabels, withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
+import {
+  hasPolicyLabels,
+  isPolicyLabel,
+  policyKindOf,
+  withoutPolicyLabels,
+} from '../../../common/backups/policy-labels.ts';
+import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import { isSwarmError } from '../../../common/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ProtectionSpec } from '../../../proto/gen/swarm/protection.ts';
@@ -89,12 +95,29 @@ export function withoutMountPolicies(mount: Mount): Mount {
 
 /** Keeps empty options, which Compose gives every named volume: stored hashes cover them. */
 export function withoutPolicies(spec: ServiceSpec): ServiceSpec {
-  if (!declaresPolicies({ spec })) return spec;
+  const hasAny = declaresPolicies({ spec }) || writersMounts(spec).length > 0;
+  return hasAny ? withoutLabels(spec, isPolicyLabel) : spec;
+}
+
+/** For a job that is derived from the service: it writes on the same terms, and declares no copies. */
+export function withoutProtection(spec: ServiceSpec): ServiceSpec {
+  return declaresPolicies({ spec }) ? withoutLabels(spec, policyKindOf) : spec;
+}
+
+/** The mounts that have the label of `x-writers`, whatever its value. */
+export function writersMounts(spec: ServiceSpec | undefined): Mount[] {
+  return volumeMounts(spec?.task).filter(
+    ({ volumeOptions }) => volumeOptions?.labels[WRITERS_LABEL] !== undefined,
+  );
+}
+
+function withoutLabels(spec: ServiceSpec, isDropped: (label: string) => unknown): ServiceSpec {
   const stripped = (mount: Mount) => {
     const { source, volumeOptions: options } = mount;
-    if (!options || !hasPolicyLabels(options.labels)) return mount;
+    if (!options || !Object.keys(options.labels).some(isDropped)) return mount;
     if (!source) return withoutMountPolicies(mount);
-    return { ...mount, volumeOptions: { ...options, labels: withoutPolicyLabels(options.labels) } };
+    const kept = Object.entries(options.labels).filter(([key]) => !isDropped(key));
+    return { ...mount, volumeOptions: { ...options, labels: Object.fromEntries(kept) } };
   };
   return mapContainers(spec, ({ mounts }) => ({ mounts: mounts.map(stripped) }));
 }

@@ -8,6 +8,7 @@ import {
   taskScope,
 } from '../../../common/docker/task-template.ts';
 import {
+  declaresManyWriters,
   hasRemoteOptions,
   VOLUME_POLICIES,
   VOLUME_POLICY_LABEL,
@@ -37,6 +38,8 @@ export interface LocalVolume {
   readonly isWritable: boolean;
   /** The service's slots mount the same name, but each gets the copy on its own node. */
   readonly isPerNode: boolean;
+  /** Any number of tasks may use the one pinned copy at a time. */
+  readonly hasManyWriters?: boolean;
   /** Set for a slot volume: the path of the anonymous or image volume that it keeps. */
   readonly target?: string;
   /** The anonymous mount of a slot volume. Several containers of a task may have the same target. */
@@ -55,10 +58,12 @@ export function localVolumesOf(service: Service, task: SlotTask): LocalVolume[] 
     const name = dataName(mount, task);
     if (name === undefined) continue;
     const isPerSlot = name !== dataName(mount, { ...task, slot: task.slot + 1 });
-    const rule = ruleOf(service, mount.source);
+    const hasManyWriters = allowsManyWriters(service.spec?.task, mount) && isOnNodeDisk(mount);
+    const rule = hasManyWriters ? Rule.PIN_ALL : ruleOf(service, mount.source);
     const policy = isBindName(name)
       ? bindPolicy(service, rule, task.slot)
-      : (labelledPolicy(mount) ?? volumePolicy(service, mount, task.slot, isPerSlot));
+      : (labelledPolicy(mount) ??
+        volumePolicy(service, mount, { rule, slot: task.slot, isPerSlot }));
     if (policy === 'any') continue;
     const earlier = volumes.get(name);
     volumes.set(name, {
@@ -66,6 +71,7 @@ export function localVolumesOf(service: Service, task: SlotTask): LocalVolume[] 
       policy: earlier?.policy === 'pin' ? 'pin' : policy,
       isWritable: !mount.readonly || earlier?.isWritable === true,
       isPerNode: !isPerSlot && mayHaveSeveralSlots(service) && rule !== Rule.PIN_ALL,
+      ...(hasManyWriters && { hasManyWriters }),
     });
   }
   return [...volumes.values(), ...slotVolumesOf(service, task)];
@@ -134,12 +140,45 @@ export function pinsVolumes(service: Service): boolean {
   return serviceVolumes(service).some(({ policy }) => policy === 'pin');
 }
 
-/** True if start-first would run a slot's old and new task on files that are meant for one. */
-export function mustStopFirst(service: Service): boolean {
-  if (slotVolumesOf(service, firstTask(service)).length > 0) return true;
-  return serviceVolumes(service).some(
-    ({ name, policy, isWritable }) => isWritable && (policy === 'pin' || isBindName(name)),
+/** The volumes that are meant for one task at a time. */
+export function oneWriterVolumes(service: Service): LocalVolume[] {
+  return serviceVolumes(service).filter(({ hasManyWriters }) => !hasManyWriters);
+}
+
+/** The data that start-first would give to a slot's old and new task, although it is meant for one. */
+export function stopFirstVolume(service: Service): LocalVolume | undefined {
+  return oneWriterVolumes(service).find(
+    ({ name, policy, isWritable, target }) =>
+      target || (isWritable && (policy === 'pin' || isBindName(name))),
   );
+}
+
+export function mustStopFirst(service: Service): boolean {
+  return stopFirstVolume(service) !== undefined;
+}
+
+const writersBySpec = new WeakMap<TaskSpec, ReadonlyMap<string, boolean>>();
+
+/** `current` decides while it mounts the volume: a change of the label replaces no task, so a task's own is stale. */
+export function allowsManyWriters(current: TaskSpec | undefined, mount: Mount): boolean {
+  if (mount.type !== Mount_MountType.VOLUME || !mount.source) return false;
+  const declared = current && writersIn(current).get(mount.source);
+  return declared ?? declaresManyWriters(mount.volumeOptions?.labels);
+}
+
+export function manyWriterMounts(spec: TaskSpec | undefined): Mount[] {
+  return volumeMounts(spec).filter((mount) => allowsManyWriters(spec, mount));
+}
+
+/** By source. One labelled mount speaks for all containers of the task. */
+function writersIn(spec: TaskSpec): ReadonlyMap<string, boolean> {
+  const known = writersBySpec.get(spec);
+  if (known) return known;
+  const bySource = new Map<string, boolean>();
+  for (const { source, volumeOptions } of volumeMounts(spec))
+    bySource.set(source, bySource.get(source) || declaresManyWriters(volumeOptions?.labels));
+  writersBySpec.set(spec, bySource);
+  return bySource;
 }
 
 /** A pre-start job acts as the first slot of its service, so that both see the same data. A one-off job has its slot's number. */
@@ -214,11 +253,9 @@ export function upgradedPolicy({ spec }: Service): VolumePolicy {
 function volumePolicy(
   service: Service,
   mount: Mount,
-  slot: number,
-  isPerSlot: boolean,
+  { rule, slot, isPerSlot }: { rule: Rule | undefined; slot: number; isPerSlot: boolean },
 ): VolumePolicy {
   if (!isOnNodeDisk(mount)) return 'any';
-  const rule = ruleOf(service, mount.source);
   if (rule === Rule.PIN_ALL || (rule === Rule.PIN_FIRST && slot <= 1)) return 'pin';
   if (rule === undefined && !service.pinsByDefault) return 'prefer';
   return isPerSlot || hasOneSlot(service) ? 'pin' : 'prefer';

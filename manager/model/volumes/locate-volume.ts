@@ -21,6 +21,7 @@ import {
 import { unheardNodes } from './lineage.ts';
 import type { SlotTask } from './local-volumes.ts';
 import { isLostData, lostDataObstacle } from './lost-data.ts';
+import { manyWriterCopies } from './many-writers.ts';
 import { severalCopies, unheardNode, unreportedNode, unusableCopy } from './obstacles.ts';
 import { claimName } from './resolve-claim.ts';
 
@@ -42,8 +43,7 @@ export interface LocatedVolume {
 
 export function locateVolumes(tx: ReadTx, task: SlotTask): LocatedVolume[] {
   return taskVolumes(tx, task).map((volume) => {
-    const { claim } = volume;
-    const location = claim ? atCopy(tx, volume, claim) : search(tx, task, volume);
+    const location = locate(tx, task, volume);
     // Elsewhere, a one-off job would get an empty copy and make it the slot's.
     const isBound = location.kind === 'near' && tx.get('service', task.serviceId)?.oneOff;
     return { volume, location: isBound ? { kind: 'at', copies: location.copies } : location };
@@ -82,6 +82,13 @@ export function otherWriters(
     .filter((use) => use.volume.isWritable && use.volume.policy === 'pin')
     .map((use) => use.service)
     .filter((other) => other.id !== service.id && keepsRunning(other));
+}
+
+function locate(tx: ReadTx, task: SlotTask, volume: TaskVolume): VolumeLocation {
+  const shared = volume.hasManyWriters ? manyWriterCopies(tx, volume.name) : [];
+  if (shared.length > 1) return blocked(shared, severalCopies(tx, volume.name, shared));
+  const claim = volume.claim ?? shared[0];
+  return claim ? atCopy(tx, volume, claim) : search(tx, task, volume);
 }
 
 function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): VolumeLocation {
@@ -166,7 +173,10 @@ function searchSharedCopy(
 ): VolumeLocation {
   const isEligible = (claim: VolumeClaim) => mayRunAt(tx, task, claim);
   const isSeparate = (claim: VolumeClaim) =>
-    volume.isWritable && !isEligible(claim) && (hasWriter(tx, claim) || isNodeCopy(tx, claim));
+    volume.isWritable &&
+    !volume.hasManyWriters &&
+    !isEligible(claim) &&
+    (hasWriter(tx, claim) || isNodeCopy(tx, claim));
   const isOwned = ({ owners }: VolumeClaim) => owners.length > 0;
   const isAbandoned = (claim: VolumeClaim) =>
     !isOwned(claim) && !isChosen(claim) && claim.formerOwners.length > 0;

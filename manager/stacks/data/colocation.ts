@@ -15,7 +15,11 @@ export interface Member {
   readonly eligible: NodeSet;
   /** By its constraints and the data that it has already. */
   readonly nodes: NodeSet;
-  readonly volumes: readonly { readonly name: string; readonly isWritable: boolean }[];
+  readonly volumes: readonly {
+    readonly name: string;
+    readonly isWritable: boolean;
+    readonly hasManyWriters?: boolean;
+  }[];
 }
 
 export interface Group<M> {
@@ -47,15 +51,16 @@ export function* colocate<M extends Member>(
   for (const [volume, users] of groupBy(mounts, ({ name }) => name)) {
     const placed = new Set<M>();
     const writer = users.find(({ isWritable }) => isWritable)?.member;
-    for (const { member, isWritable } of users) {
+    for (const { member, isWritable, hasManyWriters } of users) {
       if (placed.has(member)) continue;
       const own = groupOf(member);
       const peer = [...placed].find((other) => overlaps(groupOf(other).nodes, own.nodes));
       if (peer) merge(groups, own, groupOf(peer)).shared.add(volume);
       else if (writer && writer !== member) {
-        const apart = isWritable
-          ? [...placed].find((other) => !overlaps(other.eligible, member.eligible))
-          : undefined;
+        const apart =
+          isWritable && !hasManyWriters
+            ? [...placed].find((other) => !overlaps(other.eligible, member.eligible))
+            : undefined;
         splits.push({
           service: member.name,
           writer: (apart ?? writer).name,

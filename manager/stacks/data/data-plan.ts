@@ -5,13 +5,18 @@ import type { DataOutcome } from '../../../common/docker/api-stack.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { bindName, isBindName } from '../../../common/volume-stamp.ts';
-import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
 import { isActive, isInvalid } from '../../model/nodes.ts';
 import { mountsIn } from '../../model/specs.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
-import { dataName, isOnNodeDisk, type SlotTask } from '../../model/volumes/local-volumes.ts';
+import {
+  dataName,
+  isOnNodeDisk,
+  type SlotTask,
+  serviceVolumes,
+} from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { PlanContext } from '../plan/plan-service.ts';
@@ -26,6 +31,7 @@ import {
   surveyData,
 } from './data-survey.ts';
 import { formerStackWarnings } from './former-stack.ts';
+import { writerNote } from './writer-notes.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];
@@ -53,21 +59,29 @@ export function* planData(
   const warnings = (yield* checkPlacement(before, after)).slice(0, max);
   if (before.services.length === 0) warnings.push(...(yield* formerStackWarnings(stack, after)));
   const data = yield* unmountedRows(before, after);
-  for (const service of after.services) data.push(...(yield* serviceRows(draft, service)));
+  for (const service of after.services)
+    data.push(...(yield* serviceRows(draft, service, tx.get('service', service.service.id))));
   if (data.length > max) warnings.push(`the plan lists only ${max} of ${data.length} mounts`);
   return { data: data.slice(0, max), warnings };
 }
 
 /** One row for the slots of a mount that have the same outcome. */
-function* serviceRows(tx: ReadTx, { name, slots }: SurveyedService): Steps<StackData[]> {
+function* serviceRows(
+  tx: ReadTx,
+  { name, service, slots }: SurveyedService,
+  stored: Service | undefined,
+): Steps<StackData[]> {
   const rows = new Map<
     string,
     { first: MountForecast; numbers: number[]; byNode: Map<string, VolumeClaim> }
   >();
+  const notes = new Map(
+    serviceVolumes(service).map((volume) => [volume.name, writerNote(service, stored, volume)]),
+  );
   for (const slot of slots) {
     // Several containers of a task may have the same target.
     const seen = new Map<string, number>();
-    for (const forecast of slotForecasts(tx, slot)) {
+    for (const forecast of slotForecasts(tx, slot, notes)) {
       const nth = (seen.get(forecast.target) ?? 0) + 1;
       seen.set(forecast.target, nth);
       const key = `${nth} ${forecast.outcome} ${forecast.target} ${forecast.note}`;
@@ -92,7 +106,17 @@ function* serviceRows(tx: ReadTx, { name, slots }: SurveyedService): Steps<Stack
   );
 }
 
-function* slotForecasts(tx: ReadTx, { task, volumes }: SurveyedSlot): Iterable<MountForecast> {
+function* slotForecasts(
+  tx: ReadTx,
+  { task, volumes }: SurveyedSlot,
+  notes: ReadonlyMap<string, string | undefined>,
+): Iterable<MountForecast> {
+  const noted = (forecast: Forecast, name = ''): Forecast => {
+    const note = forecast.outcome === 'remote' ? undefined : notes.get(name);
+    return note
+      ? { ...forecast, note: [forecast.note, note].filter(Boolean).join('; ') }
+      : forecast;
+  };
   for (const mount of mountsIn(task.spec)) {
     const { source, target, type, readonly } = mount;
     if (readonly || (type === Type.BIND && isBindName(source) && !bindName(source))) continue;
@@ -103,11 +127,11 @@ function* slotForecasts(tx: ReadTx, { task, volumes }: SurveyedSlot): Iterable<M
       ? locatedForecast(tx, task, located)
       : untrackedForecast(tx, mount, name);
     const isSeeded = mount.volumeOptions?.labels[SEED_LABEL] !== undefined;
-    yield { source, target, ...(isSeeded ? seeded(forecast) : forecast) };
+    yield { source, target, ...noted(isSeeded ? seeded(forecast) : forecast, name) };
   }
   for (const located of volumes) {
-    const { target } = located.volume;
-    if (target) yield { source: '', target, ...locatedForecast(tx, task, located) };
+    const { name, target } = located.volume;
+    if (target) yield { source: '', target, ...noted(locatedForecast(tx, task, located), name) };
   }
 }
 

@@ -13,7 +13,7 @@ import { qualifiedNames } from '../../model/sidecars.ts';
 import { mountsIn, nameOf } from '../../model/specs.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
 import { isUpdating } from '../../model/update-config.ts';
-import { expandSource, firstTask } from '../../model/volumes/local-volumes.ts';
+import { expandSource, firstTask, manyWriterMounts } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import type { ReadTx } from '../../store/types.ts';
 
@@ -33,6 +33,11 @@ export function writtenData(
   mounts = mountsIn(spec?.task),
 ): string[] {
   return mounts.filter(({ readonly }) => !readonly).flatMap((mount) => dataNames(spec, mount));
+}
+
+/** Whether both services allow many writers of `data`, so that neither has to wait for the other. */
+export function sharesData(data: string, ...specs: (ServiceSpec | undefined)[]): boolean {
+  return specs.every((spec) => writtenData(spec, manyWriterMounts(spec?.task)).includes(data));
 }
 
 /** Stands for the slot volumes of each container, which follow its name between service and sidecar. */

@@ -1,6 +1,7 @@
 // Orders a rollout so that a service gets a port or writable data only after its holder released it.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -9,7 +10,14 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
-import { describeWritten, heldData, slotData, wantedData, writtenData } from '../data/writers.ts';
+import {
+  describeWritten,
+  heldData,
+  sharesData,
+  slotData,
+  wantedData,
+  writtenData,
+} from '../data/writers.ts';
 import { preStartOf } from '../pre-start.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
 import { entryPortHolders } from '../routes.ts';
@@ -162,7 +170,7 @@ function dataHoldersOf(
   const holders = new Set<Service>();
   for (const { data, holder } of wanted.flatMap((one) => releases.get(one) ?? [])) {
     const other = nameOf(holder.spec);
-    if (other === name) continue;
+    if (other === name || sharesData(data, service.spec, holder.spec)) continue;
     const fate = deployed.has(other) ? undefined : fateOf(other);
     const isRemoved = fate?.kind === 'pruned' || preStartOf(holder) !== undefined;
     // Services that share the data already hand nothing over.
@@ -170,7 +178,7 @@ function dataHoldersOf(
     if (!isRemoved && fate) {
       const problem = `service ${name} would write to ${describeWritten(service, data)} while service ${other} still does`;
       throw new SwarmError('SWM_FAILED_PRECONDITION', `${problem}: ${remedy(other, fate)}`, {
-        hint: 'Two writers can corrupt the data. To share it, mount it in both services in the file.',
+        hint: `Two writers can corrupt the data. To share it, mount it in both services in the file, or first deploy with ${MANY_WRITERS}.`,
       });
     }
     holders.add(holder);

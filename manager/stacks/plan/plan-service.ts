@@ -18,7 +18,11 @@ import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
 import { nameOf } from '../../model/specs.ts';
 import { isRunnable } from '../../model/tasks.ts';
 import { isUpdatePaused } from '../../model/update-config.ts';
-import { policyMounts, withoutPolicies } from '../../model/volumes/declared-policies.ts';
+import {
+  policyMounts,
+  withoutPolicies,
+  writersMounts,
+} from '../../model/volumes/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { findOwned } from '../ownership.ts';
 import { preStartName, preStartRun } from '../pre-start.ts';
@@ -114,7 +118,9 @@ export function changeOf(kind: string, name: string, action: string): StackChang
 /** A stored plan omits the spec of a new service, for its size, except for routes and policies. */
 function creationOf(spec: ServiceSpec | undefined): StackChange {
   const change = changeOf('service', nameOf(spec), 'create');
-  const mounts = policyMounts(spec).map(({ mount }) => mount);
+  const mounts = [
+    ...new Set([...policyMounts(spec).map(({ mount }) => mount), ...writersMounts(spec)]),
+  ];
   const labels = Object.entries(spec?.annotations?.labels ?? {}).filter(([key]) =>
     [ROUTES_LABEL, CANARY_LABEL, AUTOSCALE_LABEL].includes(key),
   );

@@ -33,7 +33,7 @@ import { applyPolicyFlags } from '../../service/policy-flags.ts';
 import { waitUntilConverged } from '../../service/progress.ts';
 import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
 import { applyCommonFlags } from '../../service/spec.ts';
-import { requireAllowListSupport } from '../../service/support.ts';
+import { requireSpecSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
@@ -172,7 +172,7 @@ async function create(
   const routed = await applyRouteFlags(context, bare, flags.route);
   const flagged = applyOptionFlags(applyCommonFlags(routed, flags), flags);
   const wanted = await applyPolicyFlags(context, withRoutedOrder(bare, flagged, flags), flags);
-  await requireAllowListSupport(context, [wanted]);
+  await requireSpecSupport(context, [wanted]);
   const spec = await pinImage(context, wanted, flags.resolveImage !== false);
   const request = {
     query: takeRoutesQuery(flags),

@@ -7,7 +7,7 @@ import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
 import { requirePolicySupport } from '../../service/policy-flags.ts';
 import { hasRoutes, requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
-import { requireAllowListSupport } from '../../service/support.ts';
+import { requireSpecSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
 import { checkNewStackName } from '../../stack/name-hints.ts';
@@ -103,7 +103,7 @@ async function deploy(
       context,
       prepared.Spec.Services.map(({ Spec }) => Spec),
     );
-    await requireAllowListSupport(
+    await requireSpecSupport(
       context,
       prepared.Spec.Services.map(({ Spec }) => Spec),
     );

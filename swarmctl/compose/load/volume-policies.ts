@@ -1,8 +1,9 @@
-/** The schema and the checks of `x-standby`, `x-backup` and `x-snapshot`. */
+/** The schema and the checks of `x-standby`, `x-backup`, `x-snapshot` and `x-writers`. */
 import { RETENTION_RULES } from '../../../common/backups/retention.ts';
+import { WRITERS } from '../../../common/docker/volume-policy.ts';
 import type { ModelPath, Project } from '../project.ts';
 import { POLICY_KEYS } from '../volume-policies.ts';
-import { boolean, count, duration, matching, text } from './scalars.ts';
+import { boolean, count, duration, matching, oneOf, text } from './scalars.ts';
 import { list, type ObjectSchema, object, type Schema } from './schema.ts';
 import { fromString } from './short-forms.ts';
 import { entriesOf, errorAt, pathText } from './tree.ts';
@@ -58,6 +59,7 @@ export const volumePolicies: Record<(typeof POLICY_KEYS)[number], Schema> = {
     timeout: duration,
     may_shrink: boolean,
   }),
+  'x-writers': oneOf(...WRITERS),
 };
 
 /** The policies of volumes that no service mounts. The converter never sees those volumes. */

@@ -10,6 +10,7 @@ import {
   type VolumePoliciesUpdate,
   type VolumeProtectionObject,
 } from '../../../common/docker/api-volume-policies.ts';
+import { WRITERS } from '../../../common/docker/volume-policy.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
@@ -56,10 +57,16 @@ const HOOK_OPTIONS: readonly Row[] = [
 export function register(volume: Command, context: Context): void {
   const command = volume
     .command('update')
-    .description('Change the standby and backup policies of volumes')
+    .description('Change the standby copies, backups and writers of volumes')
     .argument('<volume...>', 'name of a volume on any node');
   refuseFlag(command, '--availability <value>', 'it is for CSI plugins');
   addPolicyOptions(command, [...OPTIONS, ...HOOK_OPTIONS])
+    .addOption(
+      new Option(
+        '--writers <count>',
+        "how many tasks may write it at a time; many is for files such as uploads, not for a database's directory",
+      ).choices(WRITERS),
+    )
     .option('--no-standby', 'end the standby policy, and remove the standby copy')
     .option('--no-backup', 'end the backup policy; existing backups stay')
     .option(
@@ -70,10 +77,13 @@ export function register(volume: Command, context: Context): void {
     .action((names: string[], flags: PolicyFlags) => {
       const Labels = policyLabels(flags);
       const Remove = POLICY_KINDS.filter((kind) => flags[kind] === false);
-      if (Object.keys(Labels).length + Remove.length === 0)
+      const writers = WRITERS.find((one) => one === flags['writers']);
+      const changesPolicies = Object.keys(Labels).length + Remove.length > 0;
+      if (!changesPolicies && !writers)
         throw new CliError('nothing to update: give an option such as --standby or --backup');
       return forEachName(context, names, async (Volume) => {
-        await updatePolicies(context, { Volume, Labels, Remove });
+        if (writers) await (await import('./writers.ts')).updateWriters(context, Volume, writers);
+        if (changesPolicies) await updatePolicies(context, { Volume, Labels, Remove });
         print(context, Volume);
       });
     });

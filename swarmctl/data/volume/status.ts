@@ -21,7 +21,7 @@ export function statusColumns<T>(statusOf: (row: T) => ShownStatus): Column<T>[]
       key: 'Users',
       header: 'USERS',
       value: (row) => users(row).join(','),
-      cell: (row) => slotsText(users(row)),
+      cell: (row) => `${slotsText(users(row))}${statusOf(row).Writers ? ' (many writers)' : ''}`,
     },
   ];
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
+import { withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
 import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
 import { humanSize } from '../../../common/docker/units.ts';
 import { errorMessage } from '../../../common/errors.ts';
@@ -28,13 +29,17 @@ export async function prepareData(session: Session, plan: DataPlan): Promise<() 
     await cluster.delete(pathOf(at));
   }
   for (const { to, volume } of plan.definitions)
-    await create(to, { Labels: volume.Labels, DriverOpts: volume.Options });
+    await create(to, {
+      Labels: withoutPolicyLabels(volume.Labels ?? {}),
+      DriverOpts: volume.Options,
+    });
   const steps: (() => Promise<void>)[] = [];
   for (const copy of plan.copies.filter(({ action }) => action !== 'keep')) {
     const open = await new NodeFiles(engineOf(session, copy.from.nodeId).api).openVolume(
       copy.from.name,
     );
-    await create(copy.to, { Labels: copy.labels });
+    // Docker stores a mount's labels with the volume. Here, policies stay with the service.
+    await create(copy.to, { Labels: withoutPolicyLabels(copy.labels) });
     steps.push(() => copyVolume(session, copy, open));
   }
   return async () => {

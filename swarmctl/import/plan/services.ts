@@ -1,5 +1,11 @@
 // The spec that a source service gets at the target.
 import type { NodeObject, ServiceSpec } from '../../../common/docker/api-types.ts';
+import {
+  declaresManyWriters,
+  MANY_WRITERS,
+  WRITERS_LABEL,
+} from '../../../common/docker/volume-policy.ts';
+import { groupBy } from '../../../common/group-by.ts';
 import { hostnameOf, LABELS, nodeName, type SourceImage } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
 import { confineTo, isSchedulable, mapConstraint, satisfies } from './nodes.ts';
@@ -126,9 +132,20 @@ function planConstraints(scope: Scope, plan: ServicePlan, uses: readonly DataUse
         `the data of ${name} would go to ${hostnameOf(wrong)}, which does not match ${rules}: choose another node with --node OLD=NEW.`,
       );
   }
-  // The scheduler follows the volume of a slot, but neither a host path nor a volume that replicas share.
+  const hasManyWriters = ({ mount }: DataUse) => declaresManyWriters(mount.VolumeOptions?.Labels);
+  for (const [volume, copies] of groupBy(uses.filter(hasManyWriters), (use) => use.name)) {
+    const nodes = unique(copies.map(({ nodeId }) => nodeName(scope.source, nodeId)));
+    if (nodes.length > 1)
+      blockers.add(
+        `volume ${volume} has the label ${WRITERS_LABEL}=many, but ${name} has separate copies of it on ${listed(nodes)}: merge them, and constrain the service to that node at the source.`,
+      );
+  }
+  // The scheduler follows the volume of a slot or of many writers, but neither a host path nor another that replicas share.
   const isShared = (use: DataUse) =>
-    (count ?? 0) > 1 && !use.isAnonymous && !use.mount.Source?.includes('.Task.Slot');
+    (count ?? 0) > 1 &&
+    !hasManyWriters(use) &&
+    !use.isAnonymous &&
+    !use.mount.Source?.includes('.Task.Slot');
   const followsNode = (use: DataUse) => count !== undefined && use.mount.Source?.includes('.Node.');
   const pins = uses.some((use) => use.kind === 'host' || isShared(use) || followsNode(use))
     ? confineTo(allowed, homes)
@@ -136,6 +153,11 @@ function planConstraints(scope: Scope, plan: ServicePlan, uses: readonly DataUse
   if (pins.length > 0)
     notes.add(
       `${name} is constrained to ${listed(homes.map((id) => nodeName(target, id)))}, where its data is: ${listed(pins)}`,
+    );
+  const shared = homes.length === 1 && uses.find((use) => use.kind === 'local' && isShared(use));
+  if (shared)
+    notes.add(
+      `the replicas of ${name} share volume ${shared.name}. To keep them with that one copy, also when it moves, give it ${MANY_WRITERS}.`,
     );
   return [...constraints, ...pins];
 }

@@ -1,9 +1,10 @@
-/** Converts `x-standby`, `x-backup` and `x-snapshot` to mount labels. */
+/** Converts `x-standby`, `x-backup`, `x-snapshot` and `x-writers` to mount labels. */
 import { parsePolicyLabels } from '../../../common/backups/policy.ts';
 import { POLICY_LABELS as LABELS, policyKindOf } from '../../../common/backups/policy-labels.ts';
 import { formatRetention } from '../../../common/backups/retention.ts';
 import type { Mount } from '../../../common/docker/api-service-spec.ts';
 import { formatDuration } from '../../../common/docker/duration.ts';
+import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import type * as Compose from '../../compose/project.ts';
 import { POLICY_KEYS, type VolumePolicies } from '../../compose/volume-policies.ts';
 import type { Report } from './report.ts';
@@ -40,7 +41,7 @@ export function withPolicies(
   const given = mount.VolumeOptions?.Labels ?? {};
   const repeated = Object.keys(labels).find((label) => label in given);
   if (repeated)
-    at.at(`x-${policyKindOf(repeated)}`).refuse(
+    at.at(`x-${policyKindOf(repeated) ?? 'writers'}`).refuse(
       `the volume also has the label ${repeated}; keep one`,
     );
   const users = source ? usersOf(stack, source) : new Map([[entry.owner, true]]);
@@ -84,6 +85,7 @@ function labelsOf(declared: VolumePolicies, report: Report): Compose.Mapping {
     return labels;
   };
   return {
+    ...(declared['x-writers'] && { [WRITERS_LABEL]: declared['x-writers'] }),
     ...checked('x-standby', { [LABELS.standby]: duration(standby?.every) }),
     ...checked('x-backup', {
       [LABELS.backup]: backup?.target,

@@ -9,6 +9,7 @@ import {
   copyOwnership,
   copyState,
   currentCopyOf,
+  hasManyWriters,
   nodeName,
   ownerName,
   type ReadTx,
@@ -50,6 +51,15 @@ export function volumeOwnerToApi(
   };
 }
 
+export function volumeWritersToApi(
+  tx: ReadTx,
+  nodeId: string,
+  volume: string,
+): Pick<VolumeStatus, 'Writers'> {
+  const claim = tx.get('claim', claimId(nodeId, volume));
+  return claim && hasManyWriters(tx, claim) ? { Writers: 'many' } : {};
+}
+
 /** Remote bind sources are not the node's data, and a released copy on a removed node is gone. */
 export function isListedCopy(tx: ReadTx, claim: VolumeClaim): boolean {
   if (isBindName(claim.volume) && claim.stamp?.isRemote) return false;
@@ -66,6 +76,7 @@ export function volumeCopyToApi(tx: ReadTx, claim: VolumeClaim): VolumeCopyObjec
     Owners: owners.map(ownerName),
     ...(stamp && volumeStatusToApi(stamp, homeOf(tx, nodeId, volume))),
     ...(stamp && volumeOwnerToApi(tx, nodeId, volume)),
+    ...volumeWritersToApi(tx, nodeId, volume),
     State: stateOf(claim),
     ...(Current && { Current }),
   };

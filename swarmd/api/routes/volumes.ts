@@ -6,7 +6,12 @@ import type { VolumeInfo } from '../../../worker/index.ts';
 import type { RouteGroup } from '../components.ts';
 import { nonEmptyList } from '../convert/common.ts';
 import { copyProtection, protectedElsewhere } from '../convert/volume-protection.ts';
-import { homeOf, volumeOwnerToApi, volumeStatusToApi } from '../convert/volume-status.ts';
+import {
+  homeOf,
+  volumeOwnerToApi,
+  volumeStatusToApi,
+  volumeWritersToApi,
+} from '../convert/volume-status.ts';
 import { isOlderThan } from '../http/api-version.ts';
 import { notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
@@ -101,6 +106,7 @@ function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[], now: num
         : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
     const recorded = node.manager?.readLocal((tx) => ({
       ...volumeOwnerToApi(tx, nodeId, volume.name),
+      ...volumeWritersToApi(tx, nodeId, volume.name),
       ...copyProtection(tx, nodeId, volume.name, now),
     }));
     return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...recorded } };

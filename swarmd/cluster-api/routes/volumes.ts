@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { copyProtection } from '../../api/convert/volume-protection.ts';
-import { homeOf, volumeOwnerToApi } from '../../api/convert/volume-status.ts';
+import { homeOf, volumeOwnerToApi, volumeWritersToApi } from '../../api/convert/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
 import type { ByWildcard } from '../../api/http/params.ts';
@@ -112,6 +112,7 @@ function withRecord(call: ClusterCall, node: ClusterNode, volume: Volume, now: n
   const recorded = call.manager.readLocal((tx) => ({
     Home: Status.Home || homeOf(tx, node.id, Name),
     ...volumeOwnerToApi(tx, node.id, Name),
+    ...volumeWritersToApi(tx, node.id, Name),
     ...copyProtection(tx, node.id, Name, now),
   }));
   return { ...volume, Status: { ...Status, ...recorded } };

@@ -51,6 +51,32 @@ test('the keys become labels of every mount, and hooks those of the writer', () 
   assert.throws(() => convert(SHOP.replace(':ro', '')), /no single writer.*db or web/);
 });
 
+test('x-writers labels every mount of the volume, and its services start first', () => {
+  const file = (writers: string) => `
+services:
+  web: { image: web, volumes: ['data:/data'] }
+  nginx: { image: nginx, volumes: ['data:/data:ro'] }
+volumes:
+  data: { x-writers: ${writers} }`;
+  const orders = ({ spec }: ReturnType<typeof convert>) => {
+    const { UpdateConfig, RollbackConfig } =
+      spec.Services.find(({ Key }) => Key === 'web')?.Spec ?? {};
+    return [UpdateConfig?.Order, RollbackConfig?.Order];
+  };
+  const many = convert(file('many'));
+  for (const key of ['web', 'nginx']) assert.deepEqual(settings(many, key), ['writers=many']);
+  assert.deepEqual(orders(many), ['start-first', 'start-first']);
+  assert.deepEqual(orders(convert(file('one'))), ['stop-first', 'stop-first']);
+  const printed = renderProject(loadFiles({ 'compose.yaml': file('many') }).project, 'yaml');
+  assert.deepEqual(convert(printed).spec, many.spec);
+  assert.throws(() => convert(file('2')), /x-writers.*one, many/);
+  assert.throws(() => convert(file('many').replace('x-', '')), /did you mean "x-writers"/);
+  assert.match(
+    convert(file('many').replace('writers', 'writer')).warnings.join(),
+    /mean x-writers/,
+  );
+});
+
 test('an override file replaces a hook, and resets a policy', () => {
   const override =
     'volumes:\n  data:\n    x-backup: !reset\n    x-snapshot: { after: [sync], service: web }';

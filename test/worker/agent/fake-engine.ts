@@ -56,6 +56,8 @@ export class FakeEngine {
   startError: Error | undefined;
   /** The call that waits for a hung mount until it is cancelled. */
   hangsIn: 'create' | 'start' | undefined;
+  /** A stopped container runs until this resolves. */
+  slowStop: Promise<void> | undefined;
   readonly #logs = new Map<string, LogLine[]>();
   readonly #logged = new Set<() => void>();
   readonly #listeners = new Set<(event: EngineEvent) => void>();
@@ -88,7 +90,10 @@ export class FakeEngine {
         return this.hook();
       },
       serves: async () => false,
-      stopContainer: async (id, options) => this.#stop(id, options?.timeout),
+      stopContainer: async (id, options) => {
+        if (this.slowStop) await this.slowStop;
+        return this.#stop(id, options?.timeout);
+      },
       remove: async (id) => this.#remove(id),
       wait: (id, _condition, signal) => this.#wait(id, signal),
       logs: (id, options) => this.#readLogs(id, options),

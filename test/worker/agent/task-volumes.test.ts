@@ -207,3 +207,20 @@ test('a one-off job and a service never run the same command on the same data', 
   await world.run(1_000);
   assert.equal(statusOf('next'), 'running');
 });
+
+test('with many writers, a task waits neither for one that is stopping nor for its own command', async (t) => {
+  const { world, assign, desire } = await setUp(t);
+  const many = { volumePlacement: { volumes: [{ name: 'data', hasManyWriters: true }] } };
+  const statusOf = (id: string) => world.engine.ofTask(id)?.state.status;
+  await assign('old', ['data']);
+  await assign('job', ['data'], { ...many, oneOff: {} });
+  assert.equal(statusOf('job'), 'running');
+  world.engine.exit('job', 0);
+  const exited = Promise.withResolvers<void>();
+  world.engine.slowStop = exited.promise;
+  await desire('old', TaskState.SHUTDOWN);
+  await assign('single', ['data']);
+  await assign('shared', ['data'], many);
+  assert.deepEqual(['old', 'single', 'shared'].map(statusOf), ['running', 'created', 'running']);
+  exited.resolve();
+});

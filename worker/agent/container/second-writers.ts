@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
 import { conflict } from '../../../common/errors.ts';
 import { type Command, isDataServer, isSameCommand } from '../../../common/same-command.ts';
 import { isBindName } from '../../../common/volume-stamp.ts';
@@ -6,7 +7,7 @@ import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
 import type { Report } from '../controller.ts';
-import { writtenBy } from './slot-volumes.ts';
+import { writtenAloneBy, writtenBy } from './slot-volumes.ts';
 
 const RECHECK_MS = 500;
 
@@ -42,10 +43,10 @@ export class SecondWriters {
     start: () => Promise<void>,
   ): Promise<void> {
     if (container.state.status !== 'created') return start();
-    if (task.oneOff) return this.#startJob(container, start);
+    if (task.oneOff) return this.#startJob(task, container, start);
     const isJob = (other: Container, { oneOff }: Task) => Boolean(oneOff) && this.#runs(other);
     for (let shown: string | undefined; ; ) {
-      const rival = this.#rivalOf(container, isJob);
+      const rival = this.#rivalOf(task, container, isJob);
       if (!rival) return start();
       if (rival.name !== shown)
         report(`waiting for the one-off job ${rival.name}, which writes to ${rival.data}`);
@@ -55,16 +56,18 @@ export class SecondWriters {
     }
   }
 
-  async #startJob(container: Container, start: () => Promise<void>): Promise<void> {
-    const rival = this.#rivalOf(container, (other, { oneOff, desiredState }) => {
+  async #startJob(task: Task, container: Container, start: () => Promise<void>): Promise<void> {
+    const rival = this.#rivalOf(task, container, (other, { oneOff, desiredState }) => {
       if (desiredState > TaskState.COMPLETE) return false;
       // Two jobs may well run the same shell or client.
       if (oneOff) return this.#runs(other) && isDataServer(commandOf(other));
       return this.#runs(other) || other.state.status === 'created';
     });
     if (rival) {
+      const mayShare = !isBindName(rival.data) && !isDataServer(commandOf(container));
+      const remedy = mayShare ? `. Or use a named volume with ${MANY_WRITERS}` : '';
       throw conflict(
-        `the command would start a second writer of ${rival.data}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first`,
+        `the command would start a second writer of ${rival.data}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first${remedy}`,
       );
     }
     this.#starting.add(container.id);
@@ -72,11 +75,16 @@ export class SecondWriters {
   }
 
   #rivalOf(
+    own: Task,
     container: Container,
     counts: (other: Container, task: Task) => boolean,
   ): Rival | undefined {
     const { engine, assignedTask } = this.#components;
-    const names = writtenBy(container).filter((name) => !engine.volumes.stamps.get(name)?.isRemote);
+    // No label lets a database server run twice.
+    const written = isDataServer(commandOf(container))
+      ? writtenBy(container)
+      : writtenAloneBy(own, container);
+    const names = written.filter((name) => !engine.volumes.stamps.get(name)?.isRemote);
     for (const other of names.length > 0 ? engine.list() : []) {
       const task = other.id === container.id ? undefined : assignedTask(other.taskId);
       const data = task && counts(other, task) && writtenBy(other).find((n) => names.includes(n));

@@ -101,6 +101,13 @@ export function writtenBy({ mounts }: Container): string[] {
   return mounts.flatMap((mount) => (mount.readWrite ? (dataName(mount) ?? []) : []));
 }
 
+/** The data that a starting container writes to, and that is meant for one writer at a time. */
+export function writtenAloneBy({ volumePlacement }: Task, container: Container): string[] {
+  return writtenBy(container).filter(
+    (name) => !volumePlacement?.volumes.some((use) => use.name === name && use.hasManyWriters),
+  );
+}
+
 function dataName({ anonymous, name, source, type }: MountPoint): string | undefined {
   if (type === 'bind') return bindName(source);
   return type === 'volume' && !anonymous ? name : undefined;

@@ -19,6 +19,7 @@ import {
   slotVolumesFor,
   stackLabels,
   usesOf,
+  writtenAloneBy,
   writtenBy,
 } from './slot-volumes.ts';
 import type { TaskNode } from './task-context.ts';
@@ -127,7 +128,7 @@ export class TaskVolumes {
       for (const use of unlisted) await this.#stamps.use(use);
       await this.#components.reported(signal);
     }
-    if (await this.#awaitWriters(container, signal)) await this.#check(task, signal);
+    if (await this.#awaitWriters(task, container, signal)) await this.#check(task, signal);
     signal.throwIfAborted();
     const started = this.#stamps.whileStarting(uses, start);
     const ended = () => this.#starting.delete(container.id);
@@ -219,9 +220,9 @@ export class TaskVolumes {
    * Waits for unwanted tasks that write to the same data, and returns whether there were any. A
    * wanted one shares it on purpose, or is the predecessor in a start-first update.
    */
-  async #awaitWriters(container: Container, signal: AbortSignal): Promise<boolean> {
+  async #awaitWriters(task: Task, container: Container, signal: AbortSignal): Promise<boolean> {
     const { assignedTask, clock, engine } = this.#components;
-    const names = writtenBy(container).filter(
+    const names = writtenAloneBy(task, container).filter(
       (name) => !(isBindName(name) && this.#stamps.get(name)?.isRemote),
     );
     if (names.length === 0) return false;

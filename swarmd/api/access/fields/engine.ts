@@ -83,7 +83,7 @@ const images = fieldsOf<ReturnType<typeof imageSummary | typeof imageManifests>>
   },
 });
 
-const volumeStatus = 'DataID Generation State Home Users MayHaveUniqueWrites';
+const volumeStatus = 'DataID Generation State Home Users Writers MayHaveUniqueWrites';
 const volumeOwner = 'Stack SharedWith Detached';
 export const volumeProtection = fieldsOf<VolumeProtectionObject>()({
   $: 'Volume Home Group Assigned',

@@ -1,0 +1,66 @@
+// Volumes with `x-writers: many`: one pinned copy, which any number of tasks on its node may write.
+
+import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
+import { cleanPath, isBindName } from '../../../common/volume-stamp.ts';
+import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import type { Mount, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { useOf } from './claims.ts';
+import {
+  dataMounts,
+  dataName,
+  firstTask,
+  type LocalVolume,
+  manyWriterMounts,
+} from './local-volumes.ts';
+
+/** The data directories of the common database images. Their lock files do not work across containers. */
+const DATABASE_PATH =
+  /^\/var\/lib\/(postgresql(\/data(\/.*)?|\/\d+\/\w+)?|mysql|mongodb|redis|clickhouse)$/;
+
+export function isDatabaseMount({ target, readonly }: Pick<Mount, 'target' | 'readonly'>): boolean {
+  return !readonly && DATABASE_PATH.test(cleanPath(target));
+}
+
+/** Whether a service that allows many writers uses this copy. */
+export function hasManyWriters(tx: ReadTx, { owners, volume }: VolumeClaim): boolean {
+  return owners.some((owner) => useOf(tx, owner, volume)?.volume.hasManyWriters);
+}
+
+/** The copies of a name that many writers use. With more than one, a user has to choose. */
+export function manyWriterCopies(tx: ReadTx, volume: string): VolumeClaim[] {
+  return tx.find('claim', { volume }).filter((claim) => hasManyWriters(tx, claim));
+}
+
+/** Whether `to` still mounts a volume of `from`, but no longer with many writers. */
+export function endsManyWriters(from: TaskSpec | undefined, to: TaskSpec | undefined): boolean {
+  return endedManyWriters(from, to).length > 0;
+}
+
+export function endedManyWriters(from: TaskSpec | undefined, to: TaskSpec | undefined): Mount[] {
+  const ended = new Set(manyWriterMounts(from).map(({ source }) => source));
+  if (ended.size === 0) return [];
+  for (const { source } of manyWriterMounts(to)) ended.delete(source);
+  return dataMounts(to).filter(({ source }) => ended.has(source));
+}
+
+/** How several tasks could use one-writer data, as a sentence without its period. */
+export function manyWritersRemedy(service: Service, { name, target }: LocalVolume): string {
+  const task = firstTask(service);
+  const mounts = target
+    ? [{ target, readonly: false }]
+    : dataMounts(task.spec).filter((mount) => dataName(mount, task) === name);
+  if (mounts.some(isDatabaseMount))
+    return 'A database\'s directory must have one writer: "x-writers: many" is for files such as uploads';
+  if (target) {
+    return `Mount a tmpfs there if the data is disposable, or else a named volume with ${MANY_WRITERS}`;
+  }
+  const isPerSlot = dataMounts(task.spec).some(
+    (mount) =>
+      dataName(mount, task) === name && dataName(mount, { ...task, slot: task.slot + 1 }) !== name,
+  );
+  if (isPerSlot) return `Give all replicas one volume with ${MANY_WRITERS}`;
+  return isBindName(name)
+    ? `Move the files to a named volume with ${MANY_WRITERS}`
+    : `Give the volume ${MANY_WRITERS}`;
+}
