@@ -12,7 +12,21 @@ import {
   volumeOf,
   type Workload,
 } from './steps.ts';
-import { DB, OUTSIDE_STACK, PG, REPORT, SOLO, STACK_EXTRAS, TALLY } from './workloads.ts';
+import {
+  DB,
+  MEDIA_USERS,
+  OUTSIDE_STACK,
+  PG,
+  REPORT,
+  SINGLE_WEB,
+  SOLO,
+  STACK_EXTRAS,
+  SWEEP,
+  TALLY,
+  WEB,
+  WEB_WITH_CANARY,
+  WORKER,
+} from './workloads.ts';
 
 type Drawn = Operation<HostChoice>;
 
@@ -20,6 +34,9 @@ const STEPS = 18;
 /** Of the scenarios that have mishaps, and of the episodes in such a scenario. */
 const SHARE_WITH_MISHAPS = 0.6;
 const SHARE_OF_MISHAPS = 0.45;
+/** One seed in so many has a volume with many writers. */
+const MANY_WRITERS_EVERY = 3;
+const MEDIA = 'app_media';
 const ORDERS: readonly Order[] = ['stop-first', 'start-first'];
 /** The longest exceeds the time in which a silent node is marked down. */
 const DELAYS_MS = [0, 50, 300, 1_000, 2_500, 2_500, 4_000, 6_000];
@@ -27,7 +44,7 @@ const PREVIOUS = { isPrevious: true } as const;
 
 /** A short scenario from a subset of the episodes, which makes rare combinations frequent (swarm testing). */
 export function drawScenario(seed: number): Scenario {
-  return new Generator(seed).subset();
+  return new Generator(seed).subset(seed % MANY_WRITERS_EVERY === 0);
 }
 
 /** A scenario with every episode once, for a driver that has time for only one. */
@@ -43,6 +60,7 @@ class Generator {
   readonly #created = new Set<Workload>();
   #file: StackFile = { services: [DB], version: 1, order: 'stop-first' };
   #queue: (() => void)[] = [];
+  #hasMedia = false;
 
   readonly #episodes: readonly (() => void)[] = [
     () => this.#deploy('deploy', this.#toggled(this.#pick(STACK_EXTRAS))),
@@ -71,6 +89,17 @@ class Generator {
     () => this.#restore(),
   ];
 
+  readonly #mediaEpisodes: readonly (() => void)[] = [
+    () => this.#deploy('deploy', this.#withMediaUsers()),
+    () => this.#canary(),
+    () => this.#add({ kind: 'scale', service: WEB.name, replicas: this.#pick([0, 1, 3, 4]) }),
+    () => this.#add({ kind: 'update', service: WEB.name, order: 'start-first' }),
+    () => this.#add({ kind: 'rollback' }),
+    () => this.#move(MEDIA),
+    () => this.#promote(MEDIA),
+    () => this.#restore(MEDIA),
+  ];
+
   readonly #mishaps = new MishapEpisodes({
     add: (operation, delayMs) => this.#add(operation, delayMs),
     meanwhile: () => this.#meanwhile(),
@@ -90,12 +119,19 @@ class Generator {
     this.#float = () => random.float();
   }
 
-  subset(): Scenario {
+  subset(hasMedia: boolean): Scenario {
+    this.#hasMedia = hasMedia;
     const enabled = this.#shuffled(this.#episodes).slice(0, this.#pick([4, 8, 20]));
     const mishaps = this.#shuffled(this.#mishaps).slice(0, this.#pick([1, 2, 9]));
     const share = this.#chance(SHARE_WITH_MISHAPS) ? SHARE_OF_MISHAPS : 0;
     this.#queue = Array.from({ length: STEPS }, () =>
-      this.#pick(this.#chance(share) ? mishaps : enabled),
+      this.#pick(
+        hasMedia && this.#chance(0.45)
+          ? this.#mediaEpisodes
+          : this.#chance(share)
+            ? mishaps
+            : enabled,
+      ),
     );
     return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS, 0.2);
   }
@@ -112,7 +148,8 @@ class Generator {
       this.#add({ kind: 'remove-containers' });
       this.#create(SOLO);
     }
-    this.#deploy('deploy', [DB, ...STACK_EXTRAS.filter(() => this.#chance(shareOfExtras))]);
+    const services = [DB, ...STACK_EXTRAS.filter(() => this.#chance(shareOfExtras))];
+    this.#deploy('deploy', this.#hasMedia ? this.#withMediaUsers(services) : services);
     while (this.#queue.length > 0 && this.#steps.length < steps) this.#queue.pop()?.();
     return { seed: this.#seed, managers, steps: this.#steps };
   }
@@ -126,6 +163,22 @@ class Generator {
   #toggled(extra: Workload): readonly Workload[] {
     const { services } = this.#file;
     return services.includes(extra) ? services.filter((s) => s !== extra) : [...services, extra];
+  }
+
+  /** Turns many writers on or off, or changes the services that share the volume. */
+  #withMediaUsers(
+    services = this.#file.services,
+    web = this.#pick([SINGLE_WEB, WEB, WEB, WEB]),
+  ): Workload[] {
+    const others = services.filter(({ name }) => !MEDIA_USERS.some((one) => one.name === name));
+    const sharers = [WORKER, SWEEP].filter(() => web !== SINGLE_WEB && this.#chance(0.5));
+    return [...others, web, ...sharers];
+  }
+
+  #canary(): void {
+    this.#deploy('deploy', this.#withMediaUsers(this.#file.services, WEB_WITH_CANARY));
+    this.#meanwhile();
+    if (this.#chance(0.7)) this.#add({ kind: 'promote-canary', service: WEB.name });
   }
 
   #rename(): void {
@@ -252,6 +305,7 @@ class Generator {
   }
 
   #volume({ orBind = false } = {}): string {
+    if (this.#hasMedia && this.#chance(0.5)) return MEDIA;
     const mounts = this.#workloads().flatMap((workload) => workload.mounts);
     const mount = this.#pick(mounts.filter((each) => orBind || !isBind(each)));
     return volumeOf(mount, this.#pick([1, 1, 2]));

@@ -115,6 +115,8 @@ export class LabDriver implements Driver {
         return this.#manage('service', 'rm', operation.service);
       case 'cron-run':
         return this.#manage('job', 'run', '-d', operation.service);
+      case 'promote-canary':
+        return this.#service('promote', operation.service);
       case 'scale':
         return this.#service('scale', `${operation.service}=${operation.replicas}`);
       case 'update':

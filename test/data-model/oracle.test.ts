@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Copy, copyOf, type Driver } from './driver.ts';
 import { Oracle } from './oracle.ts';
 import { ScenarioRun } from './scenario-run.ts';
-import { DB, SIDECAR } from './workloads.ts';
+import { DB, SIDECAR, WEB } from './workloads.ts';
 
 const volume = 'app_vol';
 const copy = (host: string, length: number, origin = 'a'): Copy =>
@@ -34,6 +34,28 @@ test('a pinned task must find all writes, and only an added slot may start empty
   assert.equal(verdict('app_pg.1.b', copy('n2', 1, 'b')), 'lost write');
   assert.equal(verdict('app_db.2.b', copy('n2', 1, 'b')), undefined);
   assert.equal(verdict('app_db.2.b', copy('n2', 2)), 'lost write');
+});
+
+test('many writers may overlap, but only on the one copy', () => {
+  const verdict = (id: string, found: Copy) => {
+    const oracle = new Oracle();
+    const file = { services: [WEB], version: 1, order: 'stop-first' as const };
+    oracle.onRequest({ kind: 'deploy', file, prune: false });
+    const writes = [
+      ['app_web.1.a', copy('n1', 1)],
+      [id, found],
+      ['app_web.1.a', copy('n1', 3)],
+    ] as const;
+    for (const [writer, log] of writes) {
+      const by = { id: writer, service: WEB.name, slot: Number(writer.split('.')[1]) };
+      oracle.begin()({ ...log, volume: 'app_media', by, isWrite: true });
+    }
+    return oracle.violation?.check;
+  };
+  assert.equal(verdict('app_web.1.b', copy('n1', 2)), undefined);
+  assert.equal(verdict('app_web.2.b', copy('n1', 2)), undefined);
+  assert.equal(verdict('app_web.2.b', copy('n2', 1, 'b')), 'lost write');
+  assert.equal(verdict('app_web.2.b', copy('n2', 1)), 'lost write');
 });
 
 test('writers may overlap only if one file lists both', () => {

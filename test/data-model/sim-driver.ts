@@ -2,6 +2,7 @@ import { SwarmError } from '../../common/errors.ts';
 import { inspectHomes } from '../../manager/index.ts';
 import { withReplicas } from '../../manager/model/autoscale.ts';
 import { nameOf } from '../../manager/model/specs.ts';
+import { manyWriterMounts } from '../../manager/model/volumes/local-volumes.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
 import { isUnfinished } from '../../manager/model/volumes/restores.ts';
 import type { ControlApi } from '../../manager/server/operations.ts';
@@ -33,6 +34,7 @@ import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
 import { stackDown } from './sim-stack-down.ts';
 import { unprotectedVolumes } from './sim-standby-checks.ts';
 import { type Operation, STACK } from './steps.ts';
+import { WEB } from './workloads.ts';
 
 const TIMEOUT_MS = 120_000;
 const STANDBY_LABELS = { 'swarm.volume.standby': '3s' };
@@ -125,7 +127,10 @@ export class SimDriver implements Driver {
         return control.removeService({ id: this.#service(operation.service).id });
       case 'cron-run':
         return control.runJob({ serviceId: this.#service(operation.service).id });
+      case 'promote-canary':
+        return control.promoteService({ serviceId: this.#service(operation.service).id });
       case 'scale':
+        if (operation.replicas > 1) this.#requireOneCopy(operation.service);
         return this.#update(operation.service, () => ({
           mode: { $case: 'replicated', replicated: { replicas: operation.replicas } },
         }));
@@ -257,6 +262,12 @@ export class SimDriver implements Driver {
       const autoscale = AutoscalePolicy.fromPartial({ min: 0, max: 1, idleMs: 1_000 });
       tx.update('service', { ...service, spec: withReplicas({ ...service.spec, autoscale }, 0) });
     });
+  }
+
+  /** Without the label, further replicas get copies of their own, which the oracle does not expect of `WEB`. */
+  #requireOneCopy(name: string): void {
+    if (name !== WEB.name || manyWriterMounts(this.#service(name).spec?.task).length > 0) return;
+    throw new SwarmError('SWM_FAILED_PRECONDITION', 'the user scales it only with many writers');
   }
 
   #failOver(leader: SimManager): void {

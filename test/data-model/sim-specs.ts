@@ -1,5 +1,7 @@
 import { CRON_LABELS } from '../../common/cron/labels.ts';
 import { STACK_LABEL } from '../../common/docker/api-stack.ts';
+import { WRITERS_LABEL } from '../../common/docker/volume-policy.ts';
+import { CANARY_LABEL } from '../../common/service-policies/labels.ts';
 import { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
 import { Mount_MountType, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { UpdateConfig, UpdateConfig_UpdateOrder } from '../../proto/gen/swarm/types.ts';
@@ -14,8 +16,11 @@ import {
   type Workload,
 } from './steps.ts';
 
+const MANY = { [WRITERS_LABEL]: 'many' };
+const CANARY = { [CANARY_LABEL]: 'steps=50,interval=10s' };
+
 export function serviceSpec(
-  { name, mounts, isCron }: Workload,
+  { name, mounts, isCron, replicas = 1, hasCanary }: Workload,
   { version, order }: Omit<StackFile, 'services'> = { version: 1, order: 'stop-first' },
 ): ServiceSpec {
   const container = {
@@ -27,14 +32,19 @@ export function serviceSpec(
       target: `/data/${index}`,
       readonly: mount.isReadOnly,
       // As Compose does. `stack down --volumes` takes a volume without this label for external.
-      volumeOptions: isDeclared(mount) ? { labels: { [STACK_LABEL]: STACK } } : undefined,
+      volumeOptions: isDeclared(mount)
+        ? { labels: { [STACK_LABEL]: STACK, ...(mount.hasManyWriters && MANY) } }
+        : undefined,
     })),
   };
   return ServiceSpec.fromPartial({
-    annotations: { name, labels: isCron ? { [CRON_LABELS.schedule]: NEVER } : {} },
+    annotations: {
+      name,
+      labels: isCron ? { [CRON_LABELS.schedule]: NEVER } : hasCanary ? CANARY : {},
+    },
     mode: isCron
       ? { $case: 'replicatedJob', replicatedJob: { maxConcurrent: 1, totalCompletions: 1 } }
-      : { $case: 'replicated', replicated: { replicas: 1 } },
+      : { $case: 'replicated', replicated: { replicas } },
     task: {
       runtime: { $case: 'container', container },
       restart: { condition: isCron ? 0 : 2, delay: { seconds: 1 } },
@@ -60,7 +70,7 @@ export function deployRequest(file: StackFile, prune: boolean): DeployStackReque
   const services = file.services.map((workload) => ({
     key: workload.name.slice(STACK.length + 1),
     spec: serviceSpec(workload, file),
-    keepsReplicas: !workload.isCron,
+    keepsReplicas: !workload.isCron && workload.replicas === undefined,
   }));
   return DeployStackRequest.fromPartial({ name: STACK, model: { services }, prune, force: true });
 }

@@ -14,14 +14,19 @@ export interface Mount {
   /** The spec has no source, and `volume` is the name under which a stack keeps it. */
   readonly isAnonymous?: boolean;
   readonly isReadOnly?: boolean;
+  /** `x-writers: many` */
+  readonly hasManyWriters?: boolean;
 }
 
-/** A service that is created with one replica, or a cron job that runs only on request. */
+/** A service that is created with one replica by default, or a cron job that runs only on request. */
 export interface Workload {
   /** Includes the stack's prefix. */
   readonly name: string;
   readonly mounts: readonly Mount[];
   readonly isCron?: boolean;
+  readonly replicas?: number;
+  /** A changed version first runs as a canary. */
+  readonly hasCanary?: boolean;
 }
 
 export interface StackFile {
@@ -61,7 +66,7 @@ export type Operation<Host = string> =
   | { readonly kind: 'standby' | 'no-standby' | 'promote'; readonly volume: string }
   | { readonly kind: 'back-up-volume' | 'restore-volume'; readonly volume: string }
   | { readonly kind: 'create'; readonly workload: Workload }
-  | { readonly kind: 'remove' | 'cron-run'; readonly service: string }
+  | { readonly kind: 'remove' | 'cron-run' | 'promote-canary'; readonly service: string }
   | { readonly kind: 'scale'; readonly service: string; readonly replicas: number }
   | { readonly kind: 'update'; readonly service: string; readonly order: Order }
   | { readonly kind: 'move'; readonly host: Host; readonly volume: string; readonly to: string }

@@ -1,5 +1,5 @@
 import type { Accessor } from './driver.ts';
-import { SLOT_TEMPLATE, type Workload } from './steps.ts';
+import { type Mount, SLOT_TEMPLATE, type Workload } from './steps.ts';
 
 export const DB: Workload = { name: 'app_db', mounts: [{ volume: 'app_vol' }] };
 /** `DB` after a rename. */
@@ -24,6 +24,20 @@ export const DUMP: Workload = {
   mounts: [...DB.mounts, ...FILES.mounts].map((mount) => ({ ...mount, isReadOnly: true })),
 };
 
+const MEDIA: Mount = { volume: 'app_media', hasManyWriters: true };
+export const WEB: Workload = { name: 'app_web', mounts: [MEDIA], replicas: 2 };
+export const WEB_WITH_CANARY: Workload = { ...WEB, hasCanary: true };
+/** `WEB` before its volume gets many writers. */
+export const SINGLE_WEB: Workload = {
+  name: WEB.name,
+  mounts: [{ volume: MEDIA.volume }],
+  replicas: 1,
+};
+export const WORKER: Workload = { name: 'app_worker', mounts: [MEDIA] };
+export const SWEEP: Workload = { name: 'app_sweep', mounts: [MEDIA], isCron: true };
+/** Only the scenarios with many writers have these. */
+export const MEDIA_USERS = [WEB, WORKER, SWEEP];
+
 export const SOLO: Workload = { name: 'solo', mounts: [{ volume: 'ext' }] };
 export const REPORT: Workload = {
   name: 'report',
@@ -36,12 +50,14 @@ export const TALLY: Workload = { name: 'tally', isCron: true, mounts: [{ volume:
 /** A stack file has `DB` or `PG`, and any of these. */
 export const STACK_EXTRAS = [SIDECAR, FILES, SHARD, WIKI, SCRATCH, DUMP];
 export const OUTSIDE_STACK = [SOLO, REPORT, TALLY];
-export const WORKLOADS = [DB, PG, ...STACK_EXTRAS, ...OUTSIDE_STACK];
+export const WORKLOADS = [DB, PG, ...STACK_EXTRAS, ...MEDIA_USERS, ...OUTSIDE_STACK];
 
 /** Standalone containers, and slots that scaling adds to a plain volume name, may have copies of their own. */
 export function isPinned({ service, slot }: Accessor): boolean {
   const mounts = WORKLOADS.find(({ name }) => name === service)?.mounts ?? [];
-  return mounts.some(({ volume }) => slot <= 1 || volume.includes(SLOT_TEMPLATE));
+  return mounts.some(
+    ({ volume, hasManyWriters }) => slot <= 1 || hasManyWriters || volume.includes(SLOT_TEMPLATE),
+  );
 }
 
 /** The volume, and those that some service mounts beside it. */

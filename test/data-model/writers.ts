@@ -28,6 +28,8 @@ export class Writers {
   /** Pairs of services that one stack file has listed together. */
   readonly #pairs = new Set<string>();
   readonly #startsFirst = new Set<string>();
+  /** The volumes to which some request has given many writers. */
+  readonly #shared = new Set<string>();
   readonly #stopped = new Set<string>();
   readonly #jobs = new Map<number | undefined, Job>();
 
@@ -60,6 +62,7 @@ export class Writers {
     this.#writers.set(data, writers);
     const index = writers.findIndex(({ id }) => id === writer.id);
     if (index < 0) return void writers.push(writer);
+    if (this.#shared.has(data.volume)) return;
     const other = writers.slice(index + 1).find((later) => !this.#mayOverlap(writer, later));
     if (!other) return;
     const copy = `${data.host}/${data.volume}`;
@@ -78,7 +81,8 @@ export class Writers {
   }
 
   #noteServices(services: readonly Workload[], order: Order): void {
-    for (const { name } of services) {
+    for (const { name, mounts } of services) {
+      for (const { volume, hasManyWriters } of mounts) if (hasManyWriters) this.#shared.add(volume);
       if (order === 'start-first') this.#startsFirst.add(name);
       for (const other of services) this.#pairs.add(`${name} ${other.name}`);
     }

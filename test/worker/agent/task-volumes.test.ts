@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { deferred } from '../../../common/async/deferred.ts';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
 import { slotVolumeName } from '../../../common/volume-stamp.ts';
@@ -216,7 +217,7 @@ test('with many writers, a task waits neither for one that is stopping nor for i
   await assign('job', ['data'], { ...many, oneOff: {} });
   assert.equal(statusOf('job'), 'running');
   world.engine.exit('job', 0);
-  const exited = Promise.withResolvers<void>();
+  const exited = deferred<void>();
   world.engine.slowStop = exited.promise;
   await desire('old', TaskState.SHUTDOWN);
   await assign('single', ['data']);
