@@ -58,6 +58,12 @@ export const ARCHIVE_LIMITS = {
   sparseMap: { subject: 'map of a sparse file', max: 2 * MIB, unit: 'bytes' },
 } as const satisfies LimitTable;
 
+export const BUILD_OUTPUT_LIMITS = {
+  lines: { subject: 'output of a failed step that `stack deploy` prints, in lines', max: 100 },
+  line: { subject: 'one of those lines', max: 2_000, unit: 'characters' },
+  warnings: { subject: 'warnings of one build that `stack deploy` prints', max: 20 },
+} as const satisfies LimitTable;
+
 export const BUILD_LIMITS = {
   dockerfile: { subject: 'Dockerfile or `.dockerignore`', max: MIB, unit: 'bytes' },
   expansion: {

@@ -5,7 +5,8 @@ import { CONTEXT_LIMITS } from '../../common/limits/image.ts';
 import { CliError } from '../cli-error.ts';
 import type { Query } from '../client.ts';
 import type { Context } from '../context.ts';
-import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
+import { showProgress } from '../output/json-progress.ts';
+import type { ProgressSink } from './build-progress.ts';
 import type { BuildSecret } from './build-sources.ts';
 import { type ContextSnapshot, packMembers } from './context-snapshot.ts';
 import { ContextUpload, gzipped, postChunks } from './context-upload.ts';
@@ -27,14 +28,11 @@ export interface BuildRequest {
 
 const ATTEMPTS = 3;
 
-/**
- * Builds on the node. Without `progress`, only errors are reported. Resolves with the image ID.
- * Throws ContextChanged.
- */
+/** Builds on the node. Resolves with the image ID. Throws ContextChanged. */
 export async function sendBuild(
   context: Context,
   request: BuildRequest,
-  progress: ProgressTarget | undefined,
+  progress: ProgressSink,
 ): Promise<string | undefined> {
   const { api } = context;
   const { compress = !api.host.startsWith('unix:'), directories, images, main, secrets } = request;
@@ -76,7 +74,7 @@ async function postBuild(
   context: Context,
   { compress, main, query }: BuildRequest,
   inputs: BuildInputs | undefined,
-  progress: ProgressTarget | undefined,
+  progress: ProgressSink,
 ): Promise<string | undefined> {
   const json = inputs && Buffer.from(JSON.stringify(inputs));
   async function* body(): AsyncGenerator<Buffer> {
@@ -90,7 +88,9 @@ async function postBuild(
   const options = { ...query, dockerfile: main.dockerfile, inputs: json?.length };
   const answer = await postChunks(context.api, '/build', body(), options, headers);
   let id: string | undefined;
-  await showProgress(answer, progress, ({ aux, stream }) => {
+  await showProgress(answer, undefined, (message) => {
+    const { aux, stream } = message;
+    progress(message);
     if (aux && 'ID' in aux) id = String(aux.ID);
     // A quiet build sends the ID as its only output.
     else if (query['q'] && stream) id = stream.trim();

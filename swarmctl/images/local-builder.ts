@@ -10,6 +10,7 @@ import { CliError } from '../cli-error.ts';
 import type { Query } from '../client.ts';
 import type { Context } from '../context.ts';
 import { withoutStyles } from '../output/text-output.ts';
+import type { ProgressSink } from './build-progress.ts';
 import type { BuildSecret } from './build-sources.ts';
 
 /** In order of preference. */
@@ -34,7 +35,7 @@ export interface LocalBuild {
 }
 
 const PROBE_TIMEOUT_MS = 30_000;
-/** How much of a quiet build's output an error quotes. */
+/** How much of the output of `save` an error quotes. */
 const TAIL_CHARACTERS = 2_000;
 
 /** The first builder that works. Throws CliError with the reason for each that does not. */
@@ -61,7 +62,7 @@ export async function findBuilder(context: Context, only?: BuilderName): Promise
 export async function buildLocally(
   builder: LocalBuilder,
   build: LocalBuild,
-  output: Context['out'] | undefined,
+  output: ProgressSink,
 ): Promise<void> {
   const env = { ...builder.env };
   // No copy is written, which an interrupted deploy would leave behind.
@@ -150,14 +151,14 @@ function buildArguments(
 async function run(
   { env, name }: LocalBuilder,
   args: readonly string[],
-  output: Context['out'] | undefined,
+  output: ProgressSink | undefined,
 ): Promise<void> {
   const child = spawn(name, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   let tail = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (chunk: string) => {
       const text = withoutStyles(chunk).replace(/\r+\n?/g, '\n');
-      if (output) output.write(text);
+      if (output) output({ stream: text });
       else tail = (tail + text).slice(-TAIL_CHARACTERS);
     });
   }

@@ -7,8 +7,9 @@ import { BUILD_LIMITS } from '../../common/limits/image.ts';
 import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
-import { type Context, describeError, print } from '../context.ts';
+import { type Context, describeError } from '../context.ts';
 import { sendBuild } from '../images/build.ts';
+import { type ProgressFlags, withProgress } from '../images/build-progress.ts';
 import { archivedDockerfile, type ContextOptions, pathInContext } from '../images/context-files.ts';
 import {
   ContextChanged,
@@ -17,7 +18,6 @@ import {
   untilStable,
 } from '../images/context-snapshot.ts';
 import { imagePath } from '../images/reference.ts';
-import { progressTarget } from '../output/json-progress.ts';
 import { resolveImage } from '../service/pin-image.ts';
 import type { ServiceBuild } from './convert/types.ts';
 
@@ -38,13 +38,23 @@ export interface PlannedBuild {
   readonly deployed: PinnedImage | undefined;
   /** Build even if an image has the tag. */
   readonly isForced: boolean;
+  /** Equal for builds with the same result. It depends on the values of secrets, so it stays in this process. */
+  readonly identity: string;
 }
 
+/** Builds with one identity. */
+export type SameBuilds = readonly [PlannedBuild, ...PlannedBuild[]];
+
+type Inputs = Pick<PlannedBuild, 'main' | 'directories'> & { readonly version: string };
+
+/** The contexts that have been read, by the definition of their build. */
+export type InputCache = Map<string, Inputs>;
+
 export interface ImageBuilder {
-  /** Leaves the image where later builds can use it. Throws ContextChanged. */
-  build(planned: PlannedBuild): Promise<void>;
-  /** Makes a built image available to the swarm. */
-  publish(planned: PlannedBuild): Promise<PinnedImage>;
+  /** Builds once, and leaves the image where later builds can use it. Throws ContextChanged. */
+  build(builds: SameBuilds): Promise<void>;
+  /** Makes a built image available to the swarm. Resolves with its reference for each build. */
+  publish(builds: SameBuilds): Promise<PinnedImage[]>;
 }
 
 export interface PlanOptions {
@@ -53,6 +63,7 @@ export interface PlanOptions {
   readonly repository: string | undefined;
   /** Plans the build of another service. */
   readonly plan: (key: string) => Promise<PlannedBuild>;
+  readonly cache: InputCache;
 }
 
 const TAG_LENGTH = 12;
@@ -60,26 +71,46 @@ const TAG_LENGTH = 12;
 export async function planBuild(
   build: ServiceBuild,
   deployed: PinnedImage | undefined,
-  { force, plan, repository }: PlanOptions,
+  { cache, force, plan, repository }: PlanOptions,
 ): Promise<PlannedBuild> {
   const services = new Map<string, PlannedBuild>();
   for (const { kind, name, source } of build.contexts)
     if (kind === 'service') services.set(name, await plan(source));
-  const { version, ...snapshots } = await untilStable(() => readInputs(build, services)).catch(
-    (error: unknown) => {
+  const { t: _tags, ...query } = build.query;
+  const { context, contexts, dockerfile, secrets } = build;
+  const definition = JSON.stringify([
+    context,
+    contexts,
+    dockerfile,
+    query,
+    secrets.map(({ id }) => id),
+  ]);
+  const inputs =
+    cache.get(definition) ??
+    (await untilStable(() => readInputs(build, services)).catch((error: unknown) => {
       throw new CliError(`cannot read the build context of ${build.key}: ${describeError(error)}`);
-    },
-  );
+    }));
+  cache.set(definition, inputs);
+  const { version, ...snapshots } = inputs;
   const nodeTag = `${splitReference(build.image).name}:${version}`;
   const tag = repository ? `${repository}:${version}` : nodeTag;
   const { nocache, pull } = build.query;
   const isForced =
     force || Boolean(nocache || pull) || [...services.values()].some((one) => one.isForced);
-  return { ...snapshots, build, services, tag, nodeTag, deployed, isForced };
+  const identity = JSON.stringify([
+    version,
+    query,
+    secrets.map(({ data }) => createHash('sha256').update(data).digest('hex')),
+    [...services.values()].map((one) => createHash('sha256').update(one.identity).digest('hex')),
+  ]);
+  return { ...snapshots, build, services, tag, nodeTag, deployed, isForced, identity };
 }
 
 /** Earlier releases must get the same version, or an upgrade of the client would rebuild every image. */
-async function readInputs(build: ServiceBuild, services: PlannedBuild['services']) {
+async function readInputs(
+  build: ServiceBuild,
+  services: PlannedBuild['services'],
+): Promise<Inputs> {
   const { t: _tags, nocache: _nocache, pull: _pull, ...query } = build.query;
   const options = contextOptions(build);
   const hash = createHash('sha256').update(JSON.stringify([archivedDockerfile(options), query]));
@@ -122,57 +153,81 @@ export function needsBuild(planned: PlannedBuild): boolean {
   return planned.isForced || !upToDateImage(planned);
 }
 
-/** Builds the services that are its contexts first, unless they are `done`. Throws ContextChanged. */
-export async function runBuild(
+/** `web, worker` */
+export function keysOf(builds: readonly PlannedBuild[]): string {
+  return builds.map(({ build }) => build.key).join(', ');
+}
+
+/**
+ * Runs the first of the `pending` builds, for all that are the same. Builds the services that are its
+ * contexts first, unless they are `done`. Resolves with the images by service. Throws ContextChanged.
+ */
+export async function runNextBuild(
   builder: ImageBuilder,
-  planned: PlannedBuild,
+  pending: readonly PlannedBuild[],
   done: Set<string>,
-): Promise<PinnedImage> {
-  const failure =
-    ({ build }: PlannedBuild) =>
-    (error: unknown) => {
-      if (error instanceof ContextChanged) throw error;
-      throw new CliError(
-        `the build of ${build.key} failed, so nothing was deployed: ${describeError(error)}`,
-      );
-    };
-  const buildOnce = async (one: PlannedBuild): Promise<void> => {
-    if (done.has(one.nodeTag)) return;
-    for (const other of one.services.values()) await buildOnce(other);
-    await builder.build(one).catch(failure(one));
-    done.add(one.nodeTag);
+): Promise<Map<string, PinnedImage>> {
+  const needed = new Set(pending);
+  for (const { services } of needed) for (const other of services.values()) needed.add(other);
+  const sameAs = (one: PlannedBuild, all: Iterable<PlannedBuild>): SameBuilds => [
+    one,
+    ...[...all].filter((other) => other !== one && other.identity === one.identity),
+  ];
+  const failure = (builds: SameBuilds) => (error: unknown) => {
+    if (error instanceof ContextChanged) throw error;
+    throw new CliError(
+      `the build of ${keysOf(builds)} failed, so nothing was deployed: ${describeError(error)}`,
+    );
   };
-  await buildOnce(planned);
-  const built = await builder.publish(planned).catch(failure(planned));
-  const { deployed } = planned;
-  // A change to a file that no step copies gives the same image under a new tag.
+  const doneKey = ({ build, identity }: PlannedBuild) => `${build.key} ${identity}`;
+  const buildOnce = async (one: PlannedBuild): Promise<void> => {
+    if (done.has(doneKey(one))) return;
+    for (const other of one.services.values()) await buildOnce(other);
+    const builds = sameAs(one, needed);
+    await builder.build(builds).catch(failure(builds));
+    for (const built of builds) done.add(doneKey(built));
+  };
+  const builds = sameAs(pending[0] as PlannedBuild, pending);
+  await buildOnce(builds[0]);
+  const images = await builder.publish(builds).catch(failure(builds));
   const digestOf = ({ image }: PinnedImage) => splitReference(image).digest;
-  return deployed && digestOf(deployed) === digestOf(built) ? deployed : built;
+  return new Map(
+    builds.map(({ build, deployed }, index) => {
+      const built = images[index] as PinnedImage;
+      // A change to a file that no step copies gives the same image under a new tag.
+      return [build.key, deployed && digestOf(deployed) === digestOf(built) ? deployed : built];
+    }),
+  );
 }
 
 /** Builds on the manager that the client talks to. */
-export function nodeBuilder(
-  context: Context,
-  { quiet }: { readonly quiet?: boolean },
-): ImageBuilder {
+export function nodeBuilder(context: Context, flags: ProgressFlags): ImageBuilder {
   return {
-    async build(planned) {
+    async build(builds) {
+      const [planned] = builds;
       const { build, directories, isForced, main, tag } = planned;
-      if (!isForced && (await imageId(context, tag))) return;
-      if (!quiet) print(context, `Building ${build.key}`);
-      const query = { ...build.query, t: [...[build.query['t'] ?? []].flat().map(String), tag] };
-      const images = imageContexts(planned, (other) => other.tag);
+      const exist = async () =>
+        (await Promise.all(builds.map((one) => imageId(context, one.tag)))).every(Boolean);
+      if (!isForced && (await exist())) return;
+      const tags = builds.flatMap((one) => [...[one.build.query['t'] ?? []].flat(), one.tag]);
       const request = {
         key: splitReference(tag).name,
         main,
         directories,
-        images,
+        images: imageContexts(planned, (other) => other.tag),
         secrets: build.secrets,
-        query,
+        query: { ...build.query, t: [...new Set(tags.map(String))] },
       };
-      await sendBuild(context, request, quiet ? undefined : progressTarget(context));
+      await withProgress(context, { action: 'build', subject: keysOf(builds) }, flags, (sink) =>
+        sendBuild(context, request, sink),
+      );
     },
-    publish: async ({ tag }) => resolveImage(context, tag, (await imageId(context, tag)) ?? tag),
+    async publish(builds) {
+      const images: PinnedImage[] = [];
+      for (const { tag } of builds)
+        images.push(await resolveImage(context, tag, (await imageId(context, tag)) ?? tag));
+      return images;
+    },
   };
 }
 

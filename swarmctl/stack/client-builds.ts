@@ -10,8 +10,9 @@ import { withArgumentKeys } from '../../common/dockerfile/argument-keys.ts';
 import { withPortableSecretMounts } from '../../common/dockerfile/secret-mounts.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
-import { type Context, describeError, print } from '../context.ts';
+import { type Context, describeError } from '../context.ts';
 import { unpackTree } from '../copy/unpack-tree.ts';
+import { type ProgressFlags, type ProgressSink, withProgress } from '../images/build-progress.ts';
 import { type ContextSnapshot, packMembers } from '../images/context-snapshot.ts';
 import { uploadImage } from '../images/image-upload.ts';
 import {
@@ -21,7 +22,7 @@ import {
   saveLocally,
 } from '../images/local-builder.ts';
 import { stackPath } from './api.ts';
-import { type ImageBuilder, imageContexts, type PlannedBuild } from './built-images.ts';
+import { type ImageBuilder, imageContexts, keysOf, type PlannedBuild } from './built-images.ts';
 
 const LOCAL_REPOSITORY = 'localhost/swarmctl-build';
 
@@ -35,7 +36,7 @@ export async function isAdmin({ api }: Context): Promise<boolean> {
 export async function clientBuilder(
   context: Context,
   stack: string,
-  options: { readonly builder?: BuilderName; readonly quiet?: boolean },
+  options: ProgressFlags & { readonly builder?: BuilderName },
 ): Promise<ImageBuilder> {
   const path = stackPath(stack, 'uploads');
   const usage = await context.api.get<UploadUsage>(path).catch(ignoreNotFound);
@@ -52,14 +53,15 @@ export async function clientBuilder(
     usage.Architecture === (process.arch === 'x64' ? 'amd64' : process.arch);
   const platform = isNative ? undefined : `linux/${usage.Architecture}`;
 
-  const build = async (planned: PlannedBuild, temporary: string) => {
-    const { key, query, secrets } = planned.build;
+  const localTag = localTags();
+
+  const build = async (planned: PlannedBuild, temporary: string, sink: ProgressSink) => {
+    const { query, secrets } = planned.build;
     if (query['pull'] && planned.services.size > 0) {
       throw new CliError(
         `with "pull", ${builder.name} would look for a service: context in a registry: remove "pull"`,
       );
     }
-    if (!options.quiet) print(context, `Building ${key} with ${builder.name}`);
     // Builders differ in the ignore files that they read. A copy has only the hashed files.
     const copy = async ({ members }: ContextSnapshot, name: string) => {
       const tar = Readable.from(packMembers(members), { objectMode: false });
@@ -91,22 +93,43 @@ export async function clientBuilder(
       query: { platform, ...query },
       tag: localTag(planned),
     };
-    await buildLocally(builder, local, options.quiet ? undefined : context.out);
+    await buildLocally(builder, local, sink);
   };
   const publish = async (planned: PlannedBuild, temporary: string) => {
     const archive = join(temporary, 'image.tar');
     await saveLocally(builder, localTag(planned), archive);
-    if (!options.quiet) print(context, `Uploading ${planned.build.key}`);
     const { Digest, Platform } = await uploadImage(context.api, path, archive);
     return { image: `${planned.tag}@${Digest}`, platforms: [Platform] };
   };
   return {
-    build: (planned) => inTemporaryDirectory(context, (temporary) => build(planned, temporary)),
-    publish: (planned) => inTemporaryDirectory(context, (temporary) => publish(planned, temporary)),
+    build(builds) {
+      const subject = `${keysOf(builds)} with ${builder.name}`;
+      return withProgress(context, { action: 'build', subject }, options, (sink) =>
+        inTemporaryDirectory(context, (temporary) => build(builds[0], temporary, sink)),
+      );
+    },
+    async publish(builds) {
+      const init = { action: 'upload', subject: keysOf(builds) } as const;
+      // The tag of an upload has no service in it.
+      const image = await withProgress(context, init, options, () =>
+        inTemporaryDirectory(context, (temporary) => publish(builds[0], temporary)),
+      );
+      return builds.map(() => image);
+    },
   };
 }
 
-const localTag = ({ tag }: PlannedBuild) => `${LOCAL_REPOSITORY}:${splitReference(tag).tag}`;
+/** Names images in the builder's store. Builds that differ only in their secrets share a version, and get a suffix. */
+function localTags(): (planned: PlannedBuild) => string {
+  const identities = new Map<string, string[]>();
+  return ({ identity, tag }) => {
+    const name = `${LOCAL_REPOSITORY}:${splitReference(tag).tag}`;
+    const known = [...new Set([...(identities.get(name) ?? []), identity])];
+    identities.set(name, known);
+    const index = known.indexOf(identity);
+    return index === 0 ? name : `${name}-${index}`;
+  };
+}
 
 async function inTemporaryDirectory<T>(
   context: Context,

@@ -1,27 +1,30 @@
 import type { PinnedImage } from '../../common/docker/image-pin.ts';
 import { uploadRepository } from '../../common/docker/uploaded-images.ts';
+import { groupBy } from '../../common/group-by.ts';
 import { CliError } from '../cli-error.ts';
 import type { Project } from '../compose/project.ts';
 import { type Context, print } from '../context.ts';
+import type { ProgressFlags } from '../images/build-progress.ts';
 import { untilStable } from '../images/context-snapshot.ts';
 import type { BuilderName } from '../images/local-builder.ts';
 import {
+  type InputCache,
+  keysOf,
   needsBuild,
   nodeBuilder,
   type PlannedBuild,
   planBuild,
-  runBuild,
+  runNextBuild,
   upToDateImage,
 } from './built-images.ts';
 import { clientBuilder, isAdmin } from './client-builds.ts';
 import type { ServiceBuild } from './convert/types.ts';
 
-export interface BuildFlags {
+export interface BuildFlags extends ProgressFlags {
   /** True rebuilds images whose inputs are unchanged; false builds nothing. */
   readonly build?: boolean;
   readonly builder?: BuilderName;
   readonly dryRun?: boolean;
-  readonly quiet?: boolean;
 }
 
 export interface StackBuilds {
@@ -48,10 +51,12 @@ export async function planStackBuilds(
   // The hash in an upload's tag is a deployer's claim, which an admin's deploy does not rely on.
   const force = flags.build || (asAdmin && uploads);
   const plans = new Map<string, PlannedBuild>();
+  const cache: InputCache = new Map();
   const plan = async (key: string): Promise<PlannedBuild> => {
     const build = builds.find((one) => one.key === key) as ServiceBuild;
     const planned =
-      plans.get(key) ?? (await planBuild(build, deployed.get(key), { force, plan, repository }));
+      plans.get(key) ??
+      (await planBuild(build, deployed.get(key), { cache, force, plan, repository }));
     plans.set(key, planned);
     return planned;
   };
@@ -72,21 +77,33 @@ export async function planStackBuilds(
     const builder = uploads
       ? await clientBuilder(context, project.name, flags)
       : nodeBuilder(context, flags);
-    const done = new Set<string>();
-    const build = (key: string) =>
-      untilStable(async (isRetry) => {
-        // A tag must stand for the files that were built.
-        if (isRetry) plans.clear();
-        return runBuild(builder, await plan(key), done);
-      });
-    for (const planned of pending) {
-      const { key } = planned.build;
+    const keys = new Set(pending.map(({ build }) => build.key));
+    for (const key of keys) {
       if (uploads && project.services[key]?.build?.tags?.length)
         context.err.write(
           `WARNING: build.tags of ${key} is ignored: an uploaded image has no tags\n`,
         );
-      if (flags.dryRun) print(context, `Would build ${key} as ${planned.tag}`);
-      else images.set(key, await build(key));
+    }
+    if (flags.dryRun) {
+      for (const builds of groupBy(pending, ({ identity }) => identity).values()) {
+        const tags = new Set(builds.map(({ tag }) => tag));
+        print(context, `Would build ${keysOf(builds)} as ${[...tags].join(', ')}`);
+      }
+      return;
+    }
+    const done = new Set<string>();
+    while (keys.size > 0) {
+      const built = await untilStable(async (isRetry) => {
+        // A tag must stand for the files that were built.
+        if (isRetry) for (const stale of [plans, cache]) stale.clear();
+        const remaining: PlannedBuild[] = [];
+        for (const key of keys) remaining.push(await plan(key));
+        return runNextBuild(builder, remaining, done);
+      });
+      for (const [key, image] of built) {
+        images.set(key, image);
+        keys.delete(key);
+      }
     }
   };
   return { images, run };

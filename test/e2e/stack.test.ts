@@ -47,7 +47,7 @@ test('a dry run builds and creates nothing', { skip }, async () => {
 });
 
 test('deploy builds and waits; unchanged files change nothing', { skip }, async () => {
-  assert.match(await deploy(), /Building web.*is healthy at revision 1/s);
+  assert.match(await deploy(), /^Built web in .*is healthy at revision 1/s);
   assert.equal(await page(), 'one apple');
   project.write('web/version', 'one ');
   assert.equal(await deploy(), 'Stack app has no changes.\nStack app is healthy at revision 1.');
@@ -60,7 +60,10 @@ test('new code and a new secret roll out, and the plan hides the secret', { skip
   project.write('web/version', 'two ');
   project.write('word.txt', 'banana');
   const output = await deploy();
-  assert.match(output, /update service app_web \(restarts tasks\)/);
+  assert.match(
+    output,
+    /update service app_web \(restarts tasks\)\n +image: app-web:\w+ → app-web:\w+\n/,
+  );
   assert.doesNotMatch(output, new RegExp(`banana|${btoa('banana')}`));
   assert.equal(await page(), 'two banana');
 });

@@ -11,6 +11,8 @@ export interface FakeRequest {
   /** Without the query. */
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
+  /** The query as it was sent, with repeated parameters. */
+  readonly search: string;
   readonly headers: IncomingMessage['headers'];
   readonly body: Buffer;
 }
@@ -92,7 +94,7 @@ export class FakeEngine {
     const path = decodeURIComponent(url.pathname);
     const method = request.method ?? '';
     const query = Object.fromEntries(url.searchParams);
-    const record = { method, path, query, headers: request.headers, body };
+    const record = { method, path, query, search: url.search, headers: request.headers, body };
     this.requests.push(record);
     const route = this.#routes[`${method} ${path}`];
     if (!route) return { status: 404, json: { message: 'page not found' } };

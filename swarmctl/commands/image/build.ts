@@ -17,7 +17,7 @@ import { readSecretFlag } from '../../images/secret-flag.ts';
 import { ignoreFlag, refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectCsv, toMap } from '../../options/parse.ts';
-import { progressTarget } from '../../output/json-progress.ts';
+import { ProgressPrinter, progressTarget } from '../../output/json-progress.ts';
 
 interface BuildFlags extends BuildLimitFlags {
   readonly addHost: string[];
@@ -147,7 +147,8 @@ async function build(context: Context, directory: string, flags: BuildFlags): Pr
       query,
       compress: flags.compress,
     };
-    return sendBuild(context, request, progressTarget(context));
+    const printer = new ProgressPrinter(progressTarget(context));
+    return sendBuild(context, request, (message) => printer.print(message));
   });
   if (!flags.iidfile) return;
   if (!id) throw new CliError(`cannot write ${flags.iidfile}: the daemon sent no image ID`);

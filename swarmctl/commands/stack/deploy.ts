@@ -52,6 +52,11 @@ export function register(stack: Command, context: Context): void {
       ).choices(BUILDERS),
     )
     .addOption(
+      new Option('--progress <mode>', 'the output of builds: plain prints all of it')
+        .choices(['auto', 'plain'])
+        .default('auto'),
+    )
+    .addOption(
       new Option('--resolve-image <when>', 'when to ask registries for the digests of images')
         .choices(['always', 'changed', 'never'])
         .default('always'),

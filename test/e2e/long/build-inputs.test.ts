@@ -112,7 +112,7 @@ test('a deploy builds with secrets and contexts, and the node keeps no secret', 
 
 test('a change to the service that is a context rebuilds both, in order', { skip }, async () => {
   project.write('base/base', 'base 2\n');
-  assert.match(await cli('stack deploy --service app shop'), /Building base.*Building app/s);
+  assert.match(await cli('stack deploy --service app shop'), /Built base.*Built app/s);
   await answers(page('base 2', 'shared 1'));
 });
 

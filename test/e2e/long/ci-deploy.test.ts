@@ -90,7 +90,7 @@ test('the policy refuses a dry run and a deploy before the build', { skip }, asy
 test('an image from buildah answers on a worker, and is built once', { skip }, async () => {
   compose();
   assert.match(outputOf(await deploy('--dry-run')), /Would build web/);
-  assert.match(outputOf(await deploy('--builder buildah')), /Building web with buildah/);
+  assert.match(outputOf(await deploy('--builder buildah')), /Built web with buildah/);
   await answers('one a b');
   assert.equal(await root('images -a --format {{.Tag}}'), '<none>');
   const tasks = await root('stack ps -q shop');
@@ -115,7 +115,7 @@ test('an image from docker rolls out, and gets a second copy', { skip }, async (
   await root(`node update --availability pause ${RUNNER}`);
   compose({ deploy: { update_config: { monitor: '100ms' } } });
   project.write('app/version', 'two');
-  assert.match(outputOf(await deploy()), /Building web with docker/);
+  assert.match(outputOf(await deploy()), /Built web with docker/);
   await answers('two a b');
   await root(`node update --availability active ${RUNNER}`);
   const name = await deployedImage();
