@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
+import { withComposeKeys } from '../common/plan/keys.ts';
 import { type ApiClient, ApiError } from './client.ts';
 import type { TextOutput } from './output/text-output.ts';
 
@@ -62,7 +63,7 @@ export async function forEachName(
 
 export function describeError(error: unknown): string {
   if (error instanceof ApiError) {
-    return withErrorCode(`Error response from daemon: ${error.message}`, error);
+    return withErrorCode(`Error response from daemon: ${withComposeKeys(error.message)}`, error);
   }
   if (isConnectionLost(error))
     return 'the connection to swarmd was lost before the response was complete';

@@ -15,6 +15,10 @@ export const ROUTE_FIELD = 'Route';
 export const POLICY_FIELD = 'Volumes';
 /** The field by which a plan says that it starts a stopped service. */
 export const STATE_FIELD = 'State';
+/** Stands for a value that may be a credential. */
+export const HIDDEN_VALUE = '(hidden)';
+/** The note on a seeded volume that exists already. */
+export const RESEEDED_NOTE = 'gets the files that are new or changed in the project';
 
 /**
  * Every object that a stack owns, with its final name and labels. Services refer to networks, secrets
@@ -181,9 +185,13 @@ export interface StackChange {
 /** Values are display text. They never contain secret data or environment values. */
 export interface FieldChange {
   readonly Path: string;
-  readonly From?: string;
-  readonly To?: string;
+  readonly From?: string | undefined;
+  readonly To?: string | undefined;
   readonly Restarts?: boolean;
+  /** What the absent value stands for, if that depends on the rest of the spec. Since 0.4.0. */
+  readonly Default?: string;
+  /** On the first change of a list entry, such as a port: the entry's other fields. Since 0.4.0. */
+  readonly Unchanged?: StringMap;
 }
 
 export type StackState =

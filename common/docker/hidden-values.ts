@@ -2,8 +2,9 @@
 // and the OCI runtime quote values too, and the store has the messages of earlier releases.
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
+import { HIDDEN_VALUE } from './api-stack.ts';
 
-export const HIDDEN = '(hidden)';
+export const HIDDEN = HIDDEN_VALUE;
 
 const NOTE = '(values hidden)';
 /** A quoted value can contain any delimiter, so it extends to the end, unless `NOTE` has replaced it. */

@@ -1,15 +1,8 @@
 // The text of plans, for the CLI and the dashboard.
 
 import { escapeLine } from '../escape.ts';
-import { SERVICE_POLICY_LABELS } from '../service-policies/labels.ts';
-import {
-  type FieldChange,
-  POLICY_FIELD,
-  ROUTE_FIELD,
-  type ServicePlan,
-  type StackChange,
-  type StackData,
-} from './api-stack.ts';
+import { changeLines } from '../plan/changes.ts';
+import type { ServicePlan, StackChange, StackData } from './api-stack.ts';
 import { describeStackData } from './stack-data-text.ts';
 
 const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
@@ -20,15 +13,23 @@ const SIGNS: Readonly<Record<StackChange['Action'], string>> = {
   remove: '-',
 };
 const RESTARTS = ' (restarts tasks)';
-const DIGEST_TAIL = /(@sha256:[0-9a-f]{12})[0-9a-f]{52}/g;
+const ROUTES_AND_POLICIES = /^(x-routes|x-canary|x-autoscale|volumes\.)/;
 
-/** One line per object and per changed field. Without `verbose`, new objects show only routes and policies. */
-export function planLines(changes: readonly StackChange[], { verbose = false } = {}): string[] {
+/** One line per object and per change. Without `verbose`, new objects show only routes and policies. */
+export function planLines(
+  changes: readonly StackChange[],
+  { verbose = false, stack }: { verbose?: boolean; stack?: string } = {},
+): string[] {
   return changes
-    .flatMap(({ Action, Fields = [], Kind, Name, Restarts }) => [
-      `  ${SIGNS[Action]} ${Action} ${Kind} ${Name}${Restarts ? RESTARTS : ''}`,
-      ...(verbose || Action !== 'create' ? Fields : Fields.filter(isAlwaysShown)).map(fieldLine),
-    ])
+    .flatMap((change) => {
+      const { Action, Kind, Name, Restarts } = change;
+      return [
+        `  ${SIGNS[Action]} ${Action} ${Kind} ${Name}${Restarts ? RESTARTS : ''}`,
+        ...changeLines(change, { stack })
+          .filter(({ key }) => verbose || Action !== 'create' || ROUTES_AND_POLICIES.test(key))
+          .map(({ key, text }) => `      ${key}: ${text}`),
+      ];
+    })
     .map(escapeLine);
 }
 
@@ -39,14 +40,4 @@ export function servicePlanLines({ Name, Changes }: ServicePlan): string[] {
 
 export function dataLines(data: readonly StackData[]): string[] {
   return data.map((row) => escapeLine(`  ${describeStackData(row)}`));
-}
-
-function isAlwaysShown({ Path }: FieldChange): boolean {
-  if (Object.values(SERVICE_POLICY_LABELS).some((label) => Path === `Labels.${label}`)) return true;
-  return [ROUTE_FIELD, POLICY_FIELD].some((field) => Path.startsWith(`${field}[`));
-}
-
-function fieldLine({ From, Path, Restarts, To }: FieldChange): string {
-  const values = From === undefined ? (To ?? 'changed') : `${From} -> ${To ?? '(none)'}`;
-  return `      ${Path}: ${values.replace(DIGEST_TAIL, '$1')}${Restarts ? ' (restarts)' : ''}`;
 }

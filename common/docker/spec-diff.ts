@@ -14,8 +14,6 @@ export interface FieldDifference {
 export interface DiffOptions {
   /** A value that fails this test counts as absent. */
   readonly isSet?: (value: unknown) => boolean;
-  /** Names list items by position (`Mounts.0`) instead of by target (`Mounts[/data]`). */
-  readonly byPosition?: boolean;
 }
 
 /** The leaves in which two service specs of the API differ. A list of strings is one leaf. */
@@ -47,10 +45,7 @@ export function comparisonKey(value: unknown): string {
   return JSON.stringify(canonical(value)) ?? '';
 }
 
-function leavesOf(
-  spec: object,
-  { isSet = () => true, byPosition = false }: DiffOptions,
-): Map<string, unknown> {
+function leavesOf(spec: object, { isSet = () => true }: DiffOptions): Map<string, unknown> {
   const leaves = new Map<string, unknown>();
   const add = (path: string, value: unknown): void => {
     if (isSet(value)) leaves.set(path, value);
@@ -60,8 +55,6 @@ function leavesOf(
     const items = Array.isArray(value) ? value : [];
     if (path.endsWith('.ContainerSpec.Env') && Array.isArray(value)) {
       for (const entry of items) add(`${path}.${entry.split('=', 1)[0]}`, entry);
-    } else if (byPosition && items.some((item) => typeof item !== 'string')) {
-      for (const [index, item] of items.entries()) visit(`${path}.${index}`, item);
     } else if (items.some(isObject)) {
       for (const [index, item] of items.entries())
         visit(`${path}[${identityOf(item) ?? index}]`, item);

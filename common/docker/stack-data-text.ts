@@ -1,5 +1,6 @@
 import { truncatedList } from '../text.ts';
-import type { DataOutcome, StackData } from './api-stack.ts';
+import { type DataOutcome, RESEEDED_NOTE, type StackData, type StackPlan } from './api-stack.ts';
+import { SEED_DIRECTORY } from './volume-policy.ts';
 
 const OUTCOMES: Readonly<Record<DataOutcome, string>> = {
   kept: 'kept',
@@ -20,6 +21,22 @@ export function describeStackData(data: StackData): string {
   const mount = [Source, Target].filter(Boolean).join(' at ');
   const outcome = `${OUTCOMES[Outcome] ?? Outcome}${place(data)}`;
   return `${Service}${slots}, ${mount}: ${outcome}${Note ? `; ${Note}` : ''}`;
+}
+
+/** The rows whose data the plan changes, and those that need attention. */
+export function notableData({ Changes, Data = [] }: StackPlan): StackData[] {
+  const services = new Map(
+    Changes.filter(({ Kind }) => Kind === 'service').map((change) => [change.Name, change]),
+  );
+  return Data.filter(({ Service, Target, Outcome, Note }) => {
+    if (Outcome === 'blocked' || (Note && Note !== RESEEDED_NOTE)) return true;
+    if (['created', 'seeded', 'unmounted'].includes(Outcome)) return Changes.length > 0;
+    const change = services.get(Service);
+    if (!change) return false;
+    const touches = (part: string) => change.Fields?.some(({ Path }) => Path.includes(part));
+    if (change.Action !== 'update' || Outcome === 'host') return true;
+    return touches(`.Mounts[${Target}].`) || (Note !== undefined && touches(`[${SEED_DIRECTORY}/`));
+  });
 }
 
 function place({ Outcome, Nodes, NodeCount }: StackData): string {

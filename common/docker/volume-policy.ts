@@ -18,6 +18,8 @@ export function declaresManyWriters(labels: Readonly<Record<string, string>> | u
 
 /** The volume label of a mount that stands for a directory of a Compose project, such as `./data`. */
 export const SEED_LABEL = 'swarm.volume.seed';
+/** The targets of the configs and secrets that hold a seed's files are below it. */
+export const SEED_DIRECTORY = '/.swarm-seed';
 
 /** NFS, CIFS, tmpfs and the like, as opposed to a plain directory, a bind or a block device. */
 export function hasRemoteOptions({

@@ -5,7 +5,7 @@ import type {
   StackPlan,
   StackRollbackRequest,
 } from '../../common/docker/api-stack.ts';
-import { describeStackData } from '../../common/docker/stack-data-text.ts';
+import { describeStackData, notableData } from '../../common/docker/stack-data-text.ts';
 import { post } from '../api.ts';
 import { Banner, ErrorMessage } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
@@ -23,21 +23,22 @@ export function RollBackStack({ stack, revision }: { stack: StackObject; revisio
   const target = revision ? `${stack.Name} to revision ${revision}` : stack.Name;
   return (
     <Action label="Roll back" target={target} run={() => send(false)}>
-      <PlanPreview load={() => send(true)} />
+      <PlanPreview stack={stack.Name} load={() => send(true)} />
     </Action>
   );
 }
 
-function PlanPreview({ load }: { load: () => Promise<StackPlan> }) {
+function PlanPreview({ stack, load }: { stack: string; load: () => Promise<StackPlan> }) {
   const { value, error, start } = useRequest<StackPlan>();
   useEffect(() => start(load), []);
   if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Planning…</p>;
+  const data = notableData(value);
   return (
     <>
-      <StackDiff changes={value.Changes} />
-      {value.Data && (
+      <StackDiff changes={value.Changes} stack={stack} />
+      {data.length > 0 && (
         <ul aria-label="Data">
-          {value.Data.map(describeStackData).map((line) => (
+          {data.map(describeStackData).map((line) => (
             <li key={line}>{line}</li>
           ))}
         </ul>

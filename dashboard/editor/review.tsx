@@ -93,7 +93,7 @@ export function Review({ proposal, replan, onApplied, onClose }: Props) {
   );
 }
 
-/** The CLI's line, with the parents of a field dimmed. */
+/** The CLI's line, with the parents of a key dimmed. */
 function planLine(line: string) {
   const parents = /^ +(\w+\.)*/.exec(line)?.[0] ?? '';
   return (

@@ -155,7 +155,7 @@ function Revisions({ stack }: { stack: StackObject }) {
           </summary>
           <div class="stack">
             {Message && <p>{Message}</p>}
-            <StackDiff changes={Changes} />
+            <StackDiff changes={Changes} stack={stack.Name} />
             {Revision !== stack.Revision && (
               <div>
                 <RollBackStack stack={stack} revision={Revision} />

@@ -1,6 +1,8 @@
 // Small presentational components.
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { withComposeKeys } from '../../common/plan/keys.ts';
 import { relativeTime } from '../state/format.ts';
 import { href } from '../state/route.ts';
 import type { Status, Tone } from '../state/status.ts';
@@ -26,7 +28,7 @@ export function Banner({ tone, children }: Parent & { tone: Tone }) {
 export function ErrorMessage({ error }: { error: string | undefined }) {
   return error ? (
     <p class="error" role="alert">
-      {error}
+      {withComposeKeys(error)}
     </p>
   ) : null;
 }

@@ -1,29 +1,37 @@
-// Changes to a spec or a stack.
+// Changes to a spec or a stack, in Compose's words.
 import type { FieldChange, StackChange } from '../../common/docker/api-stack.ts';
+import { changeLines, fieldLines, type Line } from '../../common/plan/changes.ts';
+import { useSwarm } from './context.ts';
+
+const TONES: Readonly<Record<string, string>> = { '+ ': 'tone-ok', '- ': 'tone-bad' };
 
 export function FieldDiff({ fields }: { fields: readonly FieldChange[] }) {
+  const { networks } = useSwarm().tables;
+  return <Lines lines={fieldLines(fields, { networkName: (id) => networks.get(id)?.name })} />;
+}
+
+/** With `stack`, names are shown without its prefix. */
+export function StackDiff({ changes, stack }: { changes: readonly StackChange[]; stack?: string }) {
+  if (changes.length === 0) return <p class="muted">No changes.</p>;
   return (
-    <div class="stack diff mono">
-      {fields.map(({ Path, From, To }) => (
-        <div key={Path}>
-          <span class="muted">{Path}</span>
-          {From !== undefined && <del class="tone-bad">− {From}</del>}
-          {To !== undefined && <ins class="tone-ok">+ {To}</ins>}
+    <div class="stack">
+      {changes.map((change) => (
+        <div key={`${change.Action} ${change.Kind} ${change.Name}`}>
+          {change.Action} {change.Kind} <strong>{change.Name}</strong>
+          {change.Restarts && <span class="muted"> (replaces its tasks)</span>}
+          <Lines lines={changeLines(change, { stack })} />
         </div>
       ))}
     </div>
   );
 }
 
-export function StackDiff({ changes }: { changes: readonly StackChange[] }) {
-  if (changes.length === 0) return <p class="muted">No changes.</p>;
+function Lines({ lines }: { lines: readonly Line[] }) {
   return (
-    <div class="stack">
-      {changes.map(({ Action, Kind, Name, Restarts, Fields = [] }) => (
-        <div key={`${Action} ${Kind} ${Name}`}>
-          {Action} {Kind} <strong>{Name}</strong>
-          {Restarts && <span class="muted"> (replaces its tasks)</span>}
-          <FieldDiff fields={Fields} />
+    <div class="diff mono">
+      {lines.map(({ key, text }) => (
+        <div key={`${key} ${text}`} class={TONES[text.slice(0, 2)]}>
+          <span class="muted">{key}:</span> {text}
         </div>
       ))}
     </div>

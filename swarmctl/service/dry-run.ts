@@ -4,7 +4,7 @@ import { type ApiClient, isNotFound } from '../client.ts';
 import { type Context, print } from '../context.ts';
 import { escapeLine } from '../output/text-output.ts';
 
-export const DRY_RUN = ['--dry-run', 'print the plan, field by field, and change nothing'] as const;
+export const DRY_RUN = ['--dry-run', 'print the plan, and change nothing'] as const;
 
 /** Plans have their own routes, because an older daemon would ignore a flag and apply the request. */
 export async function printServicePlan(

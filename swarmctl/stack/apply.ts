@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { StackApplyOptions, StackObject, StackPlan } from '../../common/docker/api-stack.ts';
 import { dataLines, planLines } from '../../common/docker/plan-lines.ts';
+import { notableData } from '../../common/docker/stack-data-text.ts';
 import { CliError } from '../cli-error.ts';
 import { type Context, print } from '../context.ts';
 import { parseDuration } from '../options/parse.ts';
@@ -30,7 +31,7 @@ const DEFAULT_ROWS = 24;
 
 export function addApplyOptions(command: Command): Command {
   return command
-    .option('--dry-run', 'print the plan, field by field, and change nothing')
+    .option('--dry-run', 'print the plan, and change nothing')
     .option('-d, --detach', 'return without waiting for the services to become healthy')
     .option(
       '--timeout <duration>',
@@ -51,13 +52,19 @@ export async function followPlan(
   plan: StackPlan,
   flags: ApplyFlags,
 ): Promise<void> {
-  const { Changes, Data, Revision, Warnings } = plan;
+  const { Changes, Revision, Warnings } = plan;
   const say = (text: string) => (flags.quiet && !flags.dryRun ? undefined : print(context, text));
   for (const warning of Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
   if (Changes.length === 0) say(`Stack ${name} has no changes.`);
   else
-    say([`Plan for stack ${name}:`, ...planLines(Changes, { verbose: flags.dryRun })].join('\n'));
-  if (Data && (flags.dryRun || Changes.length > 0)) say(['Data:', ...dataLines(Data)].join('\n'));
+    say(
+      [
+        `Plan for stack ${name}:`,
+        ...planLines(Changes, { verbose: flags.dryRun, stack: name }),
+      ].join('\n'),
+    );
+  const data = flags.dryRun ? (plan.Data ?? []) : notableData(plan);
+  if (data.length > 0) say(['Data:', ...dataLines(data)].join('\n'));
   if (flags.dryRun) return;
   if (flags.detach) {
     if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);

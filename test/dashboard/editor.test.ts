@@ -108,7 +108,7 @@ test('the form and the flags have the same plan, which stores nothing', async (t
     '/services/plan',
     newSpec(created),
     `create --name shop ${flags} alpine sleep 1d`,
-    /\+ create service shop\n.*Networks\[a_net\]/s,
+    /\+ create service shop\n.*networks: \+ a_net/s,
   );
 
   const { Spec, Version } = await read();
@@ -118,15 +118,15 @@ test('the form and the flags have the same plan, which stores nothing', async (t
     [
       { image: 'nginx' },
       '--image nginx',
-      /alpine -> nginx \(restarts\)\nWARNING: .* next deploy overwrites/,
+      /\(restarts tasks\)\n +image: alpine → nginx\nWARNING: .* next deploy overwrites/,
     ],
-    [{ env: [] }, '--env-rm KEY', /Env.KEY: \(hidden\) -> \(none\)/],
+    [{ env: [] }, '--env-rm KEY', /environment: - KEY/],
     [
       { limitCpu: '.5', reserveMemory: '64 MiB' },
       '--limit-cpu 0.5 --reserve-memory 64m',
-      /NanoCPUs: 0.5 CPU.*MemoryBytes: 64 MiB/s,
+      /limits.cpus: 0.5\n.*reservations.memory: 64 MiB/,
     ],
-    [{ routes }, '--route-add shop.test:80', /Route\[shop.test\]: shop.test:80/],
+    [{ routes }, '--route-add shop.test:80', /x-routes: \+ shop.test:80/],
   ];
   for (const [edit, flag, expected] of edits) {
     const spec = editedSpec(Spec, initial, { ...initial, ...edit });
@@ -144,7 +144,7 @@ test('the form and the flags have the same plan, which stores nothing', async (t
   for (const line of ['rollback', 'update --rollback'])
     assert.match(
       (await swarmctl(`${line} --dry-run a_web`)).stdout,
-      /service a_web\n.*Replicas: 2 -> 1\n/,
+      /service a_web\n.*deploy.replicas: 2 → 1\n/,
     );
   assert.deepEqual(stored(), scaled);
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { UsageMessage } from '../../common/dashboard.ts';
 import type { Finding } from '../../common/findings.ts';
+import { fieldLines } from '../../common/plan/changes.ts';
 import { elide } from '../../common/text.ts';
 import { chartPaths } from '../../dashboard/state/chart-path.ts';
 import { relativeTime } from '../../dashboard/state/format.ts';
@@ -127,20 +128,12 @@ test('a spec diff lists changed fields, and hides environment values', () => {
     Name: 'web',
     TaskTemplate: { ContainerSpec: { Image, Env, Args } },
   });
+  const fields = specDiff(spec('app:1', ['A=1', 'B=x']), spec('app:2', ['B=y', 'A=1'], ['a b']));
   assert.deepEqual(
-    specDiff(spec('app:1', ['A=1', 'B=x']), spec('app:2', ['B=y', 'A=1'], ['-c', 'a b'])),
-    [
-      { Path: 'Image', From: 'app:1', To: 'app:2' },
-      { Path: 'Env.B', From: '(hidden)', To: '(hidden)' },
-      { Path: 'Args', From: undefined, To: "-c 'a b'" },
-    ],
+    fieldLines(fields).map(({ key, text }) => `${key}: ${text}`),
+    ['image: app:1 → app:2', 'environment: ~ B', "command: 'a b'"],
   );
-});
-
-test('a spec diff shows durations with their unit', () => {
-  assert.deepEqual(specDiff({}, { UpdateConfig: { Delay: 2e9 } }), [
-    { Path: 'UpdateConfig.Delay', From: undefined, To: '2s' },
-  ]);
+  assert.doesNotMatch(JSON.stringify(fields), /B=/);
 });
 
 test('total CPU does not dip when a sample has no rate', () => {

@@ -132,7 +132,10 @@ test('routes serve HTTPS on every node, and roll back with their service', { ski
     swarmctl(`stack deploy -f ${project.file} routed`),
   ]);
   assert.match(created, /https:\/\/shop\.test\/? -> shop:80$/);
-  assert.match(deployed, /Route\[shop\.test\/api\].* -> routed_api:80\nStack routed is healthy/s);
+  assert.match(
+    deployed,
+    /x-routes: \+ shop\.test\/api.* -> routed_api:80\nStack routed is healthy/s,
+  );
   project.write('root.pem', await swarmctl('cert root'));
 
   const assertResponse = async (url: string, expected: RegExp) => {

@@ -183,7 +183,7 @@ test('a deploy shows its routes, and fails for one that does not serve', async (
     return swarmctl(DEPLOY);
   };
   const { stdout } = await deploy('serving', 'create', 'Route[a.test]');
-  assert.match(stdout, /Route\[a\.test\]: new\nRoutes:\n.*web:80\nStack app is healthy/);
+  assert.match(stdout, /x-routes: \+ new\nRoutes:\n.*web:80\nStack app is healthy/);
   assert.match((await deploy('failing', 'update', 'Route[a.test]')).stderr, /stack stays deployed/);
   assert.match((await deploy('failing', 'update', 'Labels.a')).stderr, /stack stays deployed/);
 });

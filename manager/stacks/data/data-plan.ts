@@ -1,7 +1,7 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import type { DataOutcome } from '../../../common/docker/api-stack.ts';
+import { type DataOutcome, RESEEDED_NOTE } from '../../../common/docker/api-stack.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { bindName, isBindName } from '../../../common/volume-stamp.ts';
@@ -175,7 +175,7 @@ function untrackedForecast(tx: ReadTx, mount: Mount, name: string | undefined): 
 
 function seeded(forecast: Forecast): Forecast {
   if (forecast.outcome === 'created') return { ...forecast, outcome: 'seeded' };
-  return { note: 'gets the files that are new or changed in the project', ...forecast };
+  return { note: RESEEDED_NOTE, ...forecast };
 }
 
 function isRemote(copies: readonly VolumeClaim[]): boolean {

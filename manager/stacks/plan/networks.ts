@@ -31,15 +31,16 @@ export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): strin
     .map((kept) => `network ${name} ${kept}: a network cannot be changed`);
 }
 
+/** By their Compose keys. */
 function settingsOf(spec: NetworkSpec): Record<string, unknown> {
   return {
-    Driver: spec.driverConfig?.name || 'overlay',
-    Options: { ...spec.driverConfig?.options },
-    Internal: spec.internal,
-    Attachable: spec.attachable,
-    EnableIPv4: !spec.ipv4Disabled,
-    EnableIPv6: spec.ipv6Enabled,
-    IPAM: (spec.ipam?.configs ?? []).map(({ subnet, range, gateway, reserved }) => [
+    driver: spec.driverConfig?.name || 'overlay',
+    driver_opts: { ...spec.driverConfig?.options },
+    internal: spec.internal,
+    attachable: spec.attachable,
+    enable_ipv4: !spec.ipv4Disabled,
+    enable_ipv6: spec.ipv6Enabled,
+    ipam: (spec.ipam?.configs ?? []).map(({ subnet, range, gateway, reserved }) => [
       subnet,
       range,
       gateway,

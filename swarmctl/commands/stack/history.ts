@@ -111,7 +111,7 @@ async function history(
   printList(context, shown, COLUMNS, flags, ({ Revision }) => `${Revision}`);
   if (wanted === undefined || flags.format || flags.quiet) return;
   const changes = shown.flatMap(({ Changes }) => Changes);
-  print(context, ['', ...planLines(changes, { verbose: true })].join('\n'));
+  print(context, ['', ...planLines(changes, { verbose: true, stack: name })].join('\n'));
 }
 
 function summaryOf({ Changes, RollbackOf }: StackRevision): string {

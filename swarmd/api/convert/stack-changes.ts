@@ -7,21 +7,17 @@ import {
 import { compact } from '../../../common/compact.ts';
 import type * as Api from '../../../common/docker/api-stack.ts';
 import { POLICY_FIELD, ROUTE_FIELD, STATE_FIELD } from '../../../common/docker/api-stack.ts';
-import { stringifyJson } from '../../../common/docker/exact-json.ts';
 import { HIDDEN } from '../../../common/docker/hidden-values.ts';
-import { isHookLabel } from '../../../common/docker/hooks.ts';
-import { diffSpecs, isDurationField } from '../../../common/docker/spec-diff.ts';
+import { fieldChanges } from '../../../common/plan/spec-changes.ts';
 import { routeTexts } from '../../../common/routes/label.ts';
 import { ROUTES_LABEL } from '../../../common/routes/route.ts';
 import { mountsIn, withoutPolicies } from '../../../manager/index.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackChange, StackData, StackService } from '../../../proto/gen/swarm/stacks.ts';
+import { withDefaults } from './service-defaults.ts';
 import { serviceSpecToApi } from './service-spec.ts';
 
 const VALUE_LENGTH = 200;
-/** Fields whose values may be credentials. */
-const SENSITIVE =
-  /^TaskTemplate\.(Sidecars\[.*\]\.)?(ContainerSpec\.Env|LogDriver\.Options|ContainerSpec\.Mounts\[.*\]\.VolumeOptions\.DriverConfig\.Options)\./s;
 /** The fields that the orchestrator compares. */
 const OF_TASKS = /^(TaskTemplate|EndpointSpec)\./;
 
@@ -45,7 +41,7 @@ export function stackChangeToApi({
       ? {
           Fields: [
             ...state,
-            ...fieldChanges(before, after, restarts),
+            ...specChanges(before, after, restarts),
             ...routeChanges(before, after),
             ...(taken?.routes ?? []).map(({ route, holder }) => ({
               Path: `${ROUTE_FIELD}[${route}].Service`,
@@ -86,23 +82,29 @@ export function withNewSpecs(
   );
 }
 
-function fieldChanges(
+function specChanges(
   before: ServiceSpec | undefined,
   after: ServiceSpec,
   restarts: boolean,
 ): Api.FieldChange[] {
-  const fields = diffSpecs(
-    before ? serviceSpecToApi(withoutPolicies(before)) : {},
-    serviceSpecToApi(withoutPolicies(after)),
+  const from = before ? serviceSpecToApi(withoutPolicies(before)) : {};
+  const to = serviceSpecToApi(withoutPolicies(after));
+  const fields = fieldChanges(from, to).filter(({ Path }) => Path !== `Labels.${ROUTES_LABEL}`);
+  return fields.map(({ Path, From, To, Unchanged }) =>
+    compact({
+      Path,
+      From: From && short(From),
+      To: To && short(To),
+      Restarts: (restarts && OF_TASKS.test(Path)) || undefined,
+      Default:
+        /^\w+Config\.Order$/.test(Path) && !(From && To)
+          ? defaultOrder(To ? before : after)
+          : undefined,
+      Unchanged:
+        Unchanged &&
+        Object.fromEntries(Object.entries(Unchanged).map(([key, value]) => [key, short(value)])),
+    }),
   );
-  return fields
-    .filter(({ path }) => path !== `Labels.${ROUTES_LABEL}`)
-    .map(({ path, from, to }) => ({
-      Path: path,
-      ...(from !== undefined ? { From: display(path, from) } : {}),
-      ...(to !== undefined ? { To: display(path, to) } : {}),
-      ...(restarts && OF_TASKS.test(path) ? { Restarts: true } : {}),
-    }));
 }
 
 function routeChanges(
@@ -141,8 +143,10 @@ function policySettings(
   );
 }
 
-function display(path: string, value: unknown): string {
-  if (SENSITIVE.test(path) || isHookLabel(path)) return HIDDEN;
-  if (typeof value === 'number' && isDurationField(path)) return `${value / 1e9}s`;
-  return abbreviate(typeof value === 'string' ? value : stringifyJson(value), VALUE_LENGTH);
+function defaultOrder(spec: ServiceSpec | undefined): string | undefined {
+  return spec && serviceSpecToApi(withDefaults({ ...spec, update: undefined })).UpdateConfig?.Order;
+}
+
+function short(value: string): string {
+  return abbreviate(value, VALUE_LENGTH);
 }

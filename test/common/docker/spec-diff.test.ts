@@ -2,15 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { comparisonKey, diffSpecs } from '../../../common/docker/spec-diff.ts';
 
-test('list items are matched by target, or by position on request', () => {
+test('list items are matched by target', () => {
   const before = { Mounts: [{ Target: '/b' }] };
   const after = { Mounts: [{ Target: '/a' }, { Target: '/b' }] };
   assert.deepEqual(diffSpecs(before, after), [
     { path: 'Mounts[/a].Target', from: undefined, to: '/a' },
-  ]);
-  assert.deepEqual(diffSpecs(before, after, { byPosition: true }), [
-    { path: 'Mounts.0.Target', from: '/b', to: '/a' },
-    { path: 'Mounts.1.Target', from: undefined, to: '/b' },
   ]);
 });
 

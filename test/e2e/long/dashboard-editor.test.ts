@@ -148,7 +148,7 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
     await swarmctl('service update --env-add THEIRS=kept --limit-memory 80m web');
     const theirs = await specOf('web');
     await tab.press('Apply', 'dialog');
-    await tab.shows('dialog', 'nothing was applied', '80 MiB -> 96 MiB');
+    await tab.shows('dialog', 'nothing was applied', '80 MiB → 96 MiB');
     assert.deepEqual(await specOf('web'), theirs);
     await inspect('replanned');
     await tab.confirm('Apply');

@@ -120,11 +120,11 @@ test('a stack appears with its revisions, and rolls back', { skip }, async () =>
   await tab.shows('tbody', /shop\s+deployed\s+5\/5/);
   await deployShop(3);
   await tab.go('Stacks', 'shop');
-  await tab.shows('.revision', /Revision 2\s*deployed/, '− 2', '+ 3');
+  await tab.shows('.revision', /Revision 2\s*deployed/, 'deploy.replicas: 2 → 3');
   await inspect('healthy-stack');
 
   await tab.begin('Roll back', '.page-header');
-  await tab.shows('dialog', '− 3', '+ 2');
+  await tab.shows('dialog', 'deploy.replicas: 3 → 2');
   await tab.confirm('Roll back');
   await tab.shows('.revision', /Revision 3\s*deployed\s*restores revision 1/);
   await tab.shows('tbody', /shop_web\s+healthy\s+2\/2/);
@@ -200,7 +200,7 @@ test('the overview explains a crash loop, and rolls it back', { skip }, async ()
 
   await tab.go('Overview');
   await tab.begin('Roll back', '.finding');
-  await tab.shows('dialog', /− .*DATABASE_URL/, /\+ .*orders/);
+  await tab.shows('dialog', /command: .*DATABASE_URL.* → .*orders/);
   await inspect('broken-rollback');
   await tab.confirm('Roll back');
   await converges(async () => {

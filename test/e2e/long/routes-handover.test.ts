@@ -99,7 +99,7 @@ describe('routes that move', { skip: noLab }, () => {
     const certificate = () => swarmctl('cert ls --format {{.Serial}}');
     const [serial, tasks] = [await certificate(), await taskIds('old_site')];
     const output = await deployed('new', { web: site('new', ROUTED, 3) }, '--take-routes');
-    assert.match(output, /Route\[shop.test\].Service: old_site -> new_web/);
+    assert.match(output, /x-routes: shop.test moves from old_site to new_web/);
     await assertServed('new');
     assert.deepEqual([await certificate(), await taskIds('old_site')], [serial, tasks]);
     assert.match(await swarmctl('audit'), /takes route shop.test from service old_site/);

@@ -79,7 +79,7 @@ describe('service policies', { skip: noLab }, () => {
   }
 
   it('keeps the autoscaled count through a redeploy', async (t) => {
-    assert.match(await deploy(1, 200), /swarm.autoscale: min=1,max=2,rps=2/);
+    assert.match(await deploy(1, 200), /x-autoscale: min=1,max=2,rps=2/);
     load(t);
     await converges(async () => assert.equal(await replicas(), 2));
     assert.match(await deploy(1, 200), /has no changes/);

@@ -135,7 +135,8 @@ for (const [name, keys] of Object.entries(SLOT_VOLUMES)) {
     await deploy(name, { db: writer('1', keys) });
     const node = await nodeOf(`${name}_db`);
     const kept = new RegExp(`/data: kept on ${node}`);
-    assert.match(await deploy(name, { db: writer('2', keys) }), kept);
+    assert.match(await deploy(name, { db: writer('2', keys) }, '--dry-run'), kept);
+    assert.doesNotMatch(await deploy(name, { db: writer('2', keys) }), /Data:/);
     const { stdout, stderr } = await lab.trySwarmctl(lab.manager, 'stack', 'rm', name);
     t.diagnostic(stderr);
     assert.equal(stdout, name);

@@ -62,7 +62,7 @@ describe('standby and backup policies', { skip: noLab }, () => {
 
   test('a Compose file protects a volume and the seeded one beside it', async () => {
     const plan = await deploy('db', '10s');
-    assert.match(plan, /Volumes\[app_data\]\.standby: 10s/);
+    assert.match(plan, /volumes\.data\.x-standby\.every: 10s/);
     assert.doesNotMatch(plan, /canary/);
     await awaitStandby('app_data', 10);
     await converges(async () =>
@@ -95,7 +95,7 @@ describe('standby and backup policies', { skip: noLab }, () => {
 
   test('a change and its rollback restart nothing', async () => {
     const containers = await runningContainers(lab);
-    assert.match(await deploy('db', '20s'), /standby: 10s -> 20s\n/);
+    assert.match(await deploy('db', '20s'), /x-standby.every: 10s → 20s\n/);
     await awaitStandby('app_data', 20);
     await swarmctl('stack rollback app');
     await awaitStandby('app_data', 10);

@@ -91,7 +91,7 @@ test('nothing changes when any object is invalid', async (t) => {
     ],
     [[service('b', { needs: { web: 'completed' } })], {}, /restarted whenever it exits/],
     [[service('b', { needs: { nobody: 'started' } })], {}, /depends on nobody/],
-    [[], { model: internal }, /network app_default cannot be changed: it differs in Internal/],
+    [[], { model: internal }, /network app_default cannot be changed: it differs in internal/],
     [[service('b', { preStart: ['x'.repeat(2 ** 21)] })], {}, /size of a service of a stack/],
     [[], { only: ['nobody'] }, /has no service nobody/],
     [[], { options: { baseRevision: 0 } }, /it is at revision 1, not 0/],

@@ -24,7 +24,10 @@ const ipam = { Driver: 'Name Options', Configs: 'Subnet Range Gateway' } as cons
 const amounts = 'Replicas NanoCPUs MemoryBytes Ports Domains';
 const rejection = 'NodeID Filter Wanted Had';
 // `stackChangeToApi` hides the values of a change from every role.
-const change = { $: 'Kind Name Action Restarts', Fields: 'Path From To Restarts' } as const;
+const change = {
+  $: 'Kind Name Action Restarts',
+  Fields: 'Path From To Restarts Default Unchanged',
+} as const;
 const figures = 'Tasks Restarts Requests Errors MedianMs P95Ms';
 const comparison = {
   $: 'Share DurationMs Verdict',
