@@ -1,6 +1,6 @@
 export { admitCluster } from './admission/cluster.ts';
 export { admitDataPath } from './admission/data-path.ts';
-export { checkFeatures, featuresInUse } from './admission/feature-gate.ts';
+export { checkFeatures, featuresInUse, requireLevel } from './admission/feature-gate.ts';
 export { validateStackName } from './admission/names.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
 export { encodeCaller } from './admission/origin.ts';

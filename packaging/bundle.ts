@@ -35,6 +35,7 @@ export async function bundle(root: string, folder: string): Promise<string[]> {
       entryPoints: {
         swarmd: 'swarmd/main.ts',
         'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+        'grep-main': 'worker/engine/logs/grep/grep-main.ts',
         'standby-main': 'netdriver/resolver/standby/standby-main.ts',
         'transfer-main': 'worker/engine/data/transfer/transfer-main.ts',
         'watchdog-main': 'worker/engine/data/snapshot/watchdog-main.ts',

@@ -133,5 +133,17 @@
 # default option of that log driver (reload)
 #log-opt: {max-size: 50m, max-file: 3}
 
+# keep the log of a removed task for this long; 0 keeps none (reload)
+#task-log-max-age: 168h
+
+# disk space for the logs of all removed tasks; never over a tenth of the free space (reload)
+#task-log-max-size: 1g
+
+# disk space for the logs of one service's removed tasks (reload)
+#task-log-service-size: 256m
+
+# removed containers of one service whose logs are kept (reload)
+#task-log-service-count: 1000
+
 # log level: trace, debug, info, warn, error (reload)
 #log-level: info

@@ -8,8 +8,9 @@ import {
 import { Config, Secret, type Task, type VolumeClaim } from '../../proto/gen/swarm/objects.ts';
 import { ResourceType } from '../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { owningStack } from '../model/owners.ts';
 import { hasEnded, stateOf } from '../model/tasks.ts';
-import type { ReadTx } from '../store/types.ts';
+import type { ReadTx, Store, StoreChange } from '../store/types.ts';
 import { reserveTaskOf } from './reserve-task.ts';
 
 type DependencyKind = 'secret' | 'config';
@@ -55,12 +56,13 @@ export class AssignmentSet {
 
   #assign(tx: ReadTx, stored: Task, changes: AssignmentChange[]): void {
     const sent = this.#sent.get(stored.id);
-    const task = sent?.desiredState === stored.desiredState ? stored : this.#orderOf(tx, stored);
+    const order = sent?.desiredState === stored.desiredState ? stored : this.#orderOf(tx, stored);
+    const task = withOwner(tx, order, sent);
     if (!hasEnded(task)) this.#hold(tx, task, changes);
     else this.#release(task.id, changes);
     this.#sent.set(task.id, task);
     // The node is where status comes from: it need not hear its own words again.
-    if (sent && sameOrder(sent, task)) return;
+    if (sent && sent.owner === task.owner && sameOrder(sent, task)) return;
     changes.push(change(Action.UPDATE, { $case: 'task', task }));
   }
 
@@ -117,6 +119,20 @@ export function stampChanges(claims: readonly VolumeClaim[]): AssignmentChange[]
 /** Tasks are the node's business from ASSIGNED until the manager deletes them. */
 export function belongsTo(nodeId: string, task: Task): boolean {
   return task.nodeId === nodeId && stateOf(task) >= TaskState.ASSIGNED;
+}
+
+/** The owner decides who may read the task's log once its service is removed. */
+function withOwner(tx: ReadTx, task: Task, sent: Task | undefined): Task {
+  const service = tx.get('service', task.serviceId);
+  const owner = service ? owningStack('service', service) : sent?.owner;
+  return owner ? { ...task, owner } : task;
+}
+
+/** The tasks of a service that `change` hands to another owner. */
+export function handedOverTasks(store: Pick<Store, 'view'>, change: StoreChange): readonly Task[] {
+  if (change.kind !== 'service' || change.type !== 'update') return [];
+  if (owningStack('service', change.old) === owningStack('service', change.object)) return [];
+  return store.view((tx) => tx.find('task', { serviceId: change.object.id }));
 }
 
 /** The same order to the node: equal in all but what the node itself reports. */

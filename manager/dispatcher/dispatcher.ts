@@ -28,7 +28,7 @@ import { reserveNodesOf } from '../model/wake-reserve.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
 import type { Commit, Store, StoreChange } from '../store/types.ts';
 import { judgeClaim } from './address-claims.ts';
-import { belongsTo } from './assignment-set.ts';
+import { belongsTo, handedOverTasks } from './assignment-set.ts';
 import { assignmentStream } from './assignment-stream.ts';
 import { BroadcastTimer } from './broadcast-timer.ts';
 import { claimedVolumes } from './claimed-volumes.ts';
@@ -436,6 +436,8 @@ export class Dispatcher implements Startable {
     for (const nodeId of nodesToResample(this.#components.store, change))
       this.#sessions.get(nodeId)?.assignmentsChanged.fire();
     if (change.kind === 'task') this.#onTask(change);
+    for (const { id, nodeId } of handedOverTasks(this.#components.store, change))
+      this.#sessions.get(nodeId)?.noteTask(id);
     for (const nodeId of reserveNodesOf(change))
       this.#sessions.get(nodeId)?.noteTask(change.object.id);
     if (change.kind === 'claim') this.#sessions.get(change.object.nodeId)?.noteClaim(change.object);

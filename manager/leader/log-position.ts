@@ -41,6 +41,7 @@ export class LogPosition {
   /** Those of `messages` that were not told before the interruption. They count as told. */
   fresh(messages: readonly LogMessage[]): LogMessage[] {
     return messages.filter((message) => {
+      if (message.gap) return true;
       const key = `${message.context?.taskId}/${message.attrs[SIDECAR_LABEL]}/${message.stream}`;
       const at = { ms: message.timestamp?.getTime() ?? 0, ns: message.timestampNs };
       if (this.#isAgain(key, at)) return false;

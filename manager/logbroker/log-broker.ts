@@ -1,6 +1,8 @@
+import { abbreviate } from '../../common/abbreviate.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import { SwarmError } from '../../common/errors.ts';
+import type { GapReason } from '../../common/docker/logs/annotations.ts';
+import { invalid, MESSAGE_LENGTH_MAX, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
@@ -14,6 +16,7 @@ import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { nodeName } from '../model/node-name.ts';
 import type { Commit, Store } from '../store/types.ts';
 import { LineQueue } from './line-queue.ts';
+import { LogHolders } from './log-holders.ts';
 import { LogSources } from './log-sources.ts';
 import { selectNodes, selects } from './selection.ts';
 import { Subscription } from './subscription.ts';
@@ -32,10 +35,29 @@ const NODE_CONNECT_TIMEOUT_MS = 10_000;
 /** A frozen or partitioned node keeps its connection open, and is marked down only later. */
 const RESPONSE_TIMEOUT_MS = 10_000;
 
-const DOWN = 'is down';
-const UNAVAILABLE = 'is not available';
-const DISCONNECTED = 'disconnected unexpectedly';
-const UNRESPONSIVE = `did not respond within ${RESPONSE_TIMEOUT_MS / 1000} s`;
+/** For a node that is not known to have any of the logs. */
+const SEARCH_TIMEOUT_MS = 3_000;
+/** How long the other nodes' lines wait for a node's first response, to be merged with its lines. */
+const MERGE_TIMEOUT_MS = 2_000;
+
+/** Why a node's lines are missing. */
+interface Cause {
+  readonly reason: GapReason;
+  readonly text: string;
+}
+
+const DOWN: Cause = { reason: 'node-down', text: 'is down' };
+const REMOVED: Cause = { reason: 'node-removed', text: 'was removed' };
+const UNAVAILABLE: Cause = { reason: 'node-unavailable', text: 'is not available' };
+const DISCONNECTED: Cause = { ...UNAVAILABLE, text: 'disconnected unexpectedly' };
+const UNRESPONSIVE: Cause = {
+  ...UNAVAILABLE,
+  text: `did not respond within ${RESPONSE_TIMEOUT_MS / 1000} s`,
+};
+const OUTDATED: Cause = {
+  reason: 'node-outdated',
+  text: 'runs a release before 0.4.0, which cannot search logs',
+};
 
 /**
  * Brings the logs of services and tasks from the nodes that hold them to the clients that want
@@ -45,6 +67,7 @@ export class LogBroker implements Startable {
   readonly #components: LogBrokerComponents;
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #listeners = new Map<string, LineQueue<SubscriptionMessage>>();
+  readonly #holders = new LogHolders();
   #unsubscribe: () => void = () => undefined;
   #running = false;
   /** While nodes may still be on their way to this leader. */
@@ -65,12 +88,12 @@ export class LogBroker implements Startable {
     this.#running = false;
     this.#gathering?.cancel();
     this.#unsubscribe();
-    for (const { lines } of this.#subscriptions.values()) lines.close(stoppedError());
+    for (const subscription of this.#subscriptions.values()) subscription.close(stoppedError());
     for (const listener of this.#listeners.values()) listener.close(stoppedError());
   }
 
   /**
-   * The lines of all tasks that the request selects, as they come. Ends when every node has sent
+   * The lines of all tasks that the request selects, by time. Ends when every node has sent
    * what it has, unless it is to follow; throws at the end when some of it is missing.
    */
   async *subscribe(
@@ -80,14 +103,12 @@ export class LogBroker implements Startable {
     if (!this.#running) throw stoppedError();
     const subscription = new Subscription(newId(this.#components.random), request);
     this.#subscriptions.set(subscription.id, subscription);
-    const timeout = subscription.follow
-      ? undefined
-      : this.#components.clock.setTimer(RESPONSE_TIMEOUT_MS, () => this.#onTimeout(subscription));
+    this.#open(subscription);
+    const timers = this.#timersOf(subscription);
     try {
-      this.#open(subscription);
-      for await (const messages of subscription.lines.read(signal)) yield { messages };
+      for await (const messages of subscription.read(signal)) yield { messages };
     } finally {
-      timeout?.cancel();
+      for (const timer of timers) timer.cancel();
       this.#close(subscription);
     }
   }
@@ -120,6 +141,7 @@ export class LogBroker implements Startable {
   async publish(nodeId: string, messages: AsyncIterable<PublishLogsMessage>): Promise<void> {
     let subscription: Subscription | undefined;
     let sources: LogSources | undefined;
+    let isFirst = true;
     try {
       for await (const message of messages) {
         subscription ??= this.#subscriptions.get(message.subscriptionId);
@@ -129,11 +151,16 @@ export class LogBroker implements Startable {
         }
         sources ??= new LogSources(this.#components.store, { nodeId, subscription });
         const lines = sources.own(message);
+        if (isFirst && !message.searches && !this.#acceptsOutdated(subscription, nodeId)) return;
+        isFirst = false;
+        if (message.error)
+          subscription.close(invalid(abbreviate(message.error, MESSAGE_LENGTH_MAX)));
         if (message.close) {
           subscription.done(nodeId);
           return;
         }
-        await subscription.add(nodeId, lines);
+        await subscription.add(nodeId, this.#nameOf(nodeId), lines);
+        if (message.isCaughtUp) subscription.release(nodeId);
       }
     } finally {
       if (subscription) this.#abandon(subscription, nodeId, DISCONNECTED);
@@ -141,37 +168,81 @@ export class LogBroker implements Startable {
   }
 
   #open(subscription: Subscription): void {
-    const { selector, follow } = subscription;
-    const selected = this.#components.store.view((tx) => selectNodes(tx, selector, follow));
+    const { request, selector } = subscription;
+    const selected = this.#components.store.view((tx) =>
+      selectNodes(tx, this.#holders, selector, request.options),
+    );
     for (const taskId of selected.unscheduled) {
       subscription.lacks(`task ${taskId} has not been scheduled`);
     }
-    const asked = [...selected.nodeIds].filter((nodeId) => subscription.ask(nodeId));
-    for (const nodeId of asked) this.#push(subscription, nodeId);
+    const asked = selected.nodes;
+    for (const [nodeId, need] of asked) subscription.ask(nodeId, need);
+    for (const nodeId of asked.keys()) this.#push(subscription, nodeId);
     subscription.endIfComplete();
+  }
+
+  #timersOf(subscription: Subscription): Timer[] {
+    const { clock } = this.#components;
+    const asked = [...subscription.nodeIds];
+    const forSilent = (ms: number, act: (nodeId: string) => void) =>
+      clock.setTimer(ms, () => {
+        for (const nodeId of asked) if (!subscription.hasResponded(nodeId)) act(nodeId);
+      });
+    const giveUp = (nodeId: string) => this.#abandon(subscription, nodeId, UNRESPONSIVE);
+    const timers = [
+      forSilent(MERGE_TIMEOUT_MS, (nodeId) => subscription.release(nodeId)),
+      forSilent(SEARCH_TIMEOUT_MS, (nodeId) => {
+        if (subscription.needOf(nodeId) === 'search') giveUp(nodeId);
+      }),
+      forSilent(RESPONSE_TIMEOUT_MS, giveUp),
+    ];
+    const until = subscription.request.options?.until;
+    if (!subscription.follow || !until) return timers;
+    return [
+      ...timers,
+      clock.setTimer(until.getTime() - clock.now(), () => subscription.stopFollowing()),
+    ];
   }
 
   #push(subscription: Subscription, nodeId: string): void {
     const listener = this.#listeners.get(nodeId);
-    const state = this.#components.store.view((tx) => tx.get('node', nodeId)?.status?.state);
-    // A subscription that follows waits for the node to come back.
-    const waits = subscription.follow;
-    if (!waits && state === NodeState.DOWN) this.#abandon(subscription, nodeId, DOWN);
+    const node = this.#components.store.view((tx) => tx.get('node', nodeId));
+    // A subscription that follows resumes with a node that comes back.
+    if (node?.status?.state === NodeState.DOWN) this.#abandon(subscription, nodeId, DOWN);
     else if (listener) void listener.push(subscription.message(nodeId));
-    else if (!waits && !this.#gathering) this.#abandon(subscription, nodeId, UNAVAILABLE);
+    else if (!node) this.#abandon(subscription, nodeId, REMOVED);
+    else if (!this.#gathering || subscription.needOf(nodeId) === 'search')
+      this.#abandon(subscription, nodeId, UNAVAILABLE);
+  }
+
+  /** A node below feature level 4 ignores a pattern, and sends its lines in no order and without end. */
+  #acceptsOutdated(subscription: Subscription, nodeId: string): boolean {
+    const { grep, listsTasks } = subscription.request.options ?? {};
+    if (grep || listsTasks) {
+      this.#abandon(subscription, nodeId, OUTDATED);
+      void this.#listeners.get(nodeId)?.push(subscription.message(nodeId, true));
+      return false;
+    }
+    if (subscription.needOf(nodeId) === 'kept')
+      subscription.warn(nodeId, { ...OUTDATED, nodeName: this.#nameOf(nodeId) });
+    subscription.markOutdated(nodeId);
+    return true;
   }
 
   /** Stops waiting for the node's lines, if any are outstanding. */
-  #abandon(subscription: Subscription, nodeId: string, reason: string): void {
+  #abandon(subscription: Subscription, nodeId: string, cause: Cause): void {
     if (!subscription.concerns(nodeId)) return;
-    const name = this.#components.store.view((tx) => nodeName(tx, nodeId));
-    subscription.done(nodeId, `node ${name} ${reason}`);
+    const absence = { ...cause, nodeName: this.#nameOf(nodeId) };
+    const wasAwaited = subscription.done(nodeId, subscription.follow ? undefined : absence);
+    const isNews = wasAwaited ? cause !== DISCONNECTED : cause === DOWN || cause === REMOVED;
+    // A follower is not told of an interruption, after which the node resumes.
+    if (subscription.follow && isNews) subscription.warn(nodeId, absence);
   }
 
-  #onTimeout(subscription: Subscription): void {
-    for (const nodeId of subscription.nodeIds) {
-      if (!subscription.hasResponded(nodeId)) this.#abandon(subscription, nodeId, UNRESPONSIVE);
-    }
+  #nameOf(nodeId: string): string {
+    return (
+      this.#holders.removedName(nodeId) ?? this.#components.store.view((tx) => nodeName(tx, nodeId))
+    );
   }
 
   #onGathered(): void {
@@ -184,23 +255,26 @@ export class LogBroker implements Startable {
 
   #close(subscription: Subscription): void {
     this.#subscriptions.delete(subscription.id);
-    subscription.lines.close();
+    subscription.close();
     for (const nodeId of subscription.nodeIds) {
       void this.#listeners.get(nodeId)?.push(subscription.message(nodeId, true));
     }
   }
 
-  #lost(nodeId: string, reason: string): void {
+  #lost(nodeId: string, reason: Cause): void {
     for (const subscription of this.#subscriptions.values()) {
       this.#abandon(subscription, nodeId, reason);
     }
   }
 
   #onCommit(commit: Commit): void {
+    const { clock, store } = this.#components;
+    const exists = (id: string) => store.view((tx) => tx.get('service', id) !== undefined);
+    for (const change of commit.changes) this.#holders.note(change, clock.now(), exists);
     if (this.#subscriptions.size === 0) return;
     for (const { kind, type, object } of commit.changes) {
       if (kind !== 'node') continue;
-      if (type === 'remove') this.#lost(object.id, 'was removed');
+      if (type === 'remove') this.#lost(object.id, REMOVED);
       else if (object.status?.state === NodeState.DOWN) this.#lost(object.id, DOWN);
     }
     this.#followNewTasks(commit);
@@ -215,7 +289,7 @@ export class LogBroker implements Startable {
       const task = change.object;
       for (const subscription of following) {
         if (!selects(subscription.selector, task)) continue;
-        if (subscription.ask(task.nodeId)) this.#push(subscription, task.nodeId);
+        if (subscription.ask(task.nodeId, 'tasks')) this.#push(subscription, task.nodeId);
       }
     }
   }

@@ -1,12 +1,13 @@
+import { selectsTask } from '../../common/docker/logs/log-selector.ts';
 import { forbidden } from '../../common/errors.ts';
-import type { LogContext, LogMessage, PublishLogsMessage } from '../../proto/gen/swarm/logs.ts';
+import type { LogMessage, PublishLogsMessage } from '../../proto/gen/swarm/logs.ts';
 import type { Store } from '../store/types.ts';
 import { selects } from './selection.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface LogSourcesInit {
   readonly nodeId: string;
-  readonly subscription: Pick<Subscription, 'concerns' | 'selector'>;
+  readonly subscription: Pick<Subscription, 'concerns' | 'request' | 'selector'>;
 }
 
 /** Whose logs a node may publish for a subscription: its own tasks', as far as they were asked for. */
@@ -22,22 +23,27 @@ export class LogSources {
   }
 
   /**
-   * The lines that may be passed on. Those of a task that is gone from the store are left out: its node
-   * has yet to hear of it. Throws SWM_PERMISSION_DENIED when a line is not the node's to publish.
+   * The lines that may be passed on. For a task that is gone from the store, only its node
+   * can say what it was. Throws SWM_PERMISSION_DENIED when a line is not the node's to publish.
    */
   own({ messages }: PublishLogsMessage): readonly LogMessage[] {
     const { nodeId, subscription } = this.#init;
     if (!subscription.concerns(nodeId)) throw forbidden(`node ${nodeId} was not asked for logs`);
-    return messages.filter(({ context }) => context !== undefined && this.#isKnown(context));
+    return messages.filter((message) => this.#isKnown(message));
   }
 
-  #isKnown({ nodeId: owner, taskId, serviceId }: LogContext): boolean {
+  #isKnown({ context, origin }: LogMessage): boolean {
+    if (!context) return false;
+    const { nodeId: owner, taskId, serviceId } = context;
     const { nodeId, subscription } = this.#init;
     if (owner !== nodeId) throw forbidden(`node ${nodeId} published logs of node ${owner}`);
     const known = this.#known.get(taskId);
     if (known !== undefined && known === serviceId) return true;
     const task = this.#store.view((tx) => tx.get('task', taskId));
-    if (!task) return false;
+    if (!task) {
+      if (!origin || subscription.request.options?.storedTasksOnly) return false;
+      return selectsTask(subscription.selector, { ...origin, ...context });
+    }
     const isOwn = task.nodeId === nodeId && task.serviceId === serviceId;
     if (!isOwn || !selects(subscription.selector, task)) {
       throw forbidden(`node ${nodeId} may not publish the logs of task ${taskId}`);

@@ -11,6 +11,7 @@ await build({
     swarmd: 'swarmd/main.ts',
     swarmctl: 'swarmctl/main.ts',
     'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+    'grep-main': 'worker/engine/logs/grep/grep-main.ts',
     'standby-main': 'netdriver/resolver/standby/standby-main.ts',
     'transfer-main': 'worker/engine/data/transfer/transfer-main.ts',
     'watchdog-main': 'worker/engine/data/snapshot/watchdog-main.ts',

@@ -6,13 +6,14 @@ import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts
 import { CliError } from '../cli-error.ts';
 import { ApiError, filtersQuery } from '../client.ts';
 import { type Context, forEachName, print } from '../context.ts';
+import type { LogsFlags } from '../logs/print-logs.ts';
+import { serviceLogs } from '../logs/service-logs.ts';
 import { parseCount } from '../options/parse.ts';
 import { naturalCompare } from '../output/human.ts';
 import { JOB_COLUMNS, lastRunOf, runColumns } from '../output/job-list.ts';
 import { LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 import { fetchJob } from '../service/jobs.ts';
 import { StartWatch } from '../service/start-watch.ts';
-import { type LogsFlags, logs } from './service/logs.ts';
 
 const POLL_MS = 200;
 
@@ -122,7 +123,7 @@ async function runLogs(
     .map(({ ID }) => ID);
   if (ids.length === 0) context.err.write(`run ${number} of ${name} has started no container\n`);
   const prefixed = { ...flags, resolve: true, taskIds: true, trunc: true };
-  await forEachName(context, ids, (id) => logs(context, id, prefixed));
+  await forEachName(context, ids, (id) => serviceLogs(context, id, prefixed));
 }
 
 function setSuspended(context: Context, names: readonly string[], value: boolean): Promise<void> {

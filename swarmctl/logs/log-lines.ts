@@ -1,4 +1,5 @@
 import type { NodeObject, ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
+import type { TaskAnnotation } from '../../common/docker/logs/annotations.ts';
 import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import { CliError } from '../cli-error.ts';
 import { ignoreNotFound } from '../client.ts';
@@ -73,12 +74,17 @@ export class TaskPrefixes {
   readonly #flags: LineFlags;
   readonly #slotWidth: number;
   readonly #known = new Map<string, Promise<string>>();
+  readonly #announced = new Map<string, TaskAnnotation>();
   readonly #objects = new Map<string, Promise<unknown>>();
 
   constructor(context: Context, flags: LineFlags, highestSlot: number) {
     this.#context = context;
     this.#flags = flags;
     this.#slotWidth = String(highestSlot).length;
+  }
+
+  learn(task: TaskAnnotation): void {
+    this.#announced.set(task.TaskID, task);
   }
 
   of(line: LogLine): Promise<string> {
@@ -88,25 +94,34 @@ export class TaskPrefixes {
     return known;
   }
 
-  async #make({ attributes, nodeId, serviceId, taskId }: LogLine): Promise<string> {
+  async #make(line: LogLine): Promise<string> {
+    const { attributes, nodeId, serviceId, taskId } = line;
     const { trunc, taskIds, resolve } = this.#flags;
+    const { NodeName, ServiceName, Slot } =
+      this.#announced.get(taskId) ?? (await this.#lookUp(line));
+    // Tasks of global services have no slot.
+    const slot = Slot ? String(Slot) : '';
+    const id = trunc ? shortId(taskId) : taskId;
+    const name = [
+      resolve ? ServiceName : serviceId,
+      slot,
+      taskIds || !slot ? id : '',
+      attributes.get(SIDECAR_LABEL),
+    ];
+    const padding = ' '.repeat(Math.max(0, this.#slotWidth - slot.length));
+    return `${name.filter(Boolean).join('.')}@${resolve ? NodeName : nodeId}${slot && padding}`;
+  }
+
+  /** Releases before 0.4.0 announce no tasks. */
+  async #lookUp({ nodeId, serviceId, taskId }: LogLine) {
+    const { resolve } = this.#flags;
     const [task, service, node] = await Promise.all([
       this.#find<TaskObject>(`/tasks/${taskId}`),
       resolve ? this.#find<ServiceObject>(`/services/${serviceId}`) : undefined,
       resolve ? this.#find<NodeObject>(`/nodes/${nodeId}`) : undefined,
     ]);
-    // Tasks of global services have no slot, and those that are gone tell none.
-    const slot = task?.Slot ? String(task.Slot) : '';
-    const id = trunc ? shortId(taskId) : taskId;
-    const name = [
-      service?.Spec.Name ?? serviceId,
-      slot,
-      taskIds || !slot ? id : '',
-      attributes.get(SIDECAR_LABEL),
-    ];
-    const host = node?.Spec.Name || node?.Description.Hostname || nodeId;
-    const padding = ' '.repeat(Math.max(0, this.#slotWidth - slot.length));
-    return `${name.filter(Boolean).join('.')}@${host}${slot && padding}`;
+    const NodeName = node?.Spec.Name || node?.Description.Hostname || nodeId;
+    return { NodeName, ServiceName: service?.Spec.Name ?? serviceId, Slot: task?.Slot };
   }
 
   /** Undefined for what does not exist any more. */

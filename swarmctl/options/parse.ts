@@ -114,6 +114,7 @@ export function toTimestamp(text: string | undefined, now: number): string | und
     const date = Date.parse(text);
     return Number.isNaN(date) ? text : (date / 1_000).toFixed(9);
   }
-  if (!/^[\d.]+(ns|us|µs|ms|s|m|h)/.test(text)) return text;
-  return ((now - parseDuration(text) / 1e6) / 1_000).toFixed(9);
+  const duration = text.replace(/^(\d+)d/, (_, days) => `${days * 24}h`);
+  if (!/^[\d.]+(ns|us|µs|ms|s|m|h)/.test(duration)) return text;
+  return ((now - parseDuration(duration) / 1e6) / 1_000).toFixed(9);
 }

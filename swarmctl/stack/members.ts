@@ -36,10 +36,14 @@ export function allMembers({ Services }: StackObject): Member[] {
 export function requireMember(stack: StackObject, word: string): Member {
   const member = findMember(stack, word);
   if (member) return member;
+  throw new CliError(unknownMemberText(stack, word));
+}
+
+export function unknownMemberText(stack: StackObject, word: string): string {
   const known = allMembers(stack)
     .map(({ Key, Sidecar }) => Sidecar ?? Key)
     .join(', ');
-  throw new CliError(escapeLine(`stack ${stack.Name} has no service ${word}; it has ${known}`));
+  return escapeLine(`stack ${stack.Name} has no service ${word}; it has ${known}`);
 }
 
 /** The tasks whose containers run, healthy and stable ones first. `index` is a slot, or counts the nodes of a global service. */

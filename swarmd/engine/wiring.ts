@@ -4,6 +4,7 @@ import type { SwarmNode } from '../membership/swarm-node.ts';
 import { imageGcPolicy } from '../options/image-gc.ts';
 import { logDefaults } from '../options/log-defaults.ts';
 import { registrySettings } from '../options/registry-options.ts';
+import { logRetention } from '../options/task-log-options.ts';
 import { imageMembers } from './image-members.ts';
 import type { Network } from './network.ts';
 
@@ -26,6 +27,7 @@ export function createEngine(
       runDir,
       cgroupParent,
       logDefaults: logDefaults(options),
+      logRetention: logRetention(options),
       ociRuntimes,
       ...(cdiSpecDirs.length > 0 ? { cdiSpecDirs } : {}),
       registries: registrySettings(options, process.env),
@@ -48,6 +50,7 @@ export function configureImageGc(
 export function reloadEngine({ options, parts }: DaemonContext): void {
   const { engine, api } = parts;
   engine?.setLogDefaults(logDefaults(options));
+  engine?.setLogRetention(logRetention(options));
   engine?.setRegistries(registrySettings(options, process.env));
   // Before the API is up, the node may not have read its membership.
   if (api) engine?.images.collector.configure(imageGcPolicy(options));

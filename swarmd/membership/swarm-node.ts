@@ -423,6 +423,7 @@ export class SwarmNode implements SwarmNodeApi {
     const { engine, logger, netdriver } = this.#components;
     if (this.#status.locked?.record.cloneOf) await engine.volumes.stamps.disown();
     await sweepContainers({ engine, logger }, new Set());
+    await engine.taskLogs.clear();
     this.#discardSnapshots();
     await netdriver.leaveSwarm();
     this.#status.open();

@@ -11,6 +11,7 @@ import { type DashboardOptions, dashboardOptions } from './dashboard-options.ts'
 import { type DnsOptions, dnsOptions } from './dns-options.ts';
 import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
+import { TASK_LOG_OPTIONS, type TaskLogOptions } from './task-log-options.ts';
 import { type UserApiOptions, userApiOptions } from './user-api-options.ts';
 
 /** The settings of `swarmd`, of its command line and its file. */
@@ -18,6 +19,7 @@ export interface DaemonOptions
   extends DashboardOptions,
     DnsOptions,
     ImageGcOptions,
+    TaskLogOptions,
     RegistryOptions,
     UserApiOptions {
   readonly stateDir: string;
@@ -223,6 +225,7 @@ export const daemonOptions: readonly DaemonOption[] = [
     check: checkLabel,
     example: '{max-size: 50m, max-file: 3}',
   }),
+  ...TASK_LOG_OPTIONS,
   new DaemonOption('--log-level <level>', `log level: ${LEVELS.join(', ')}`, {
     value: 'info',
     isLive: true,

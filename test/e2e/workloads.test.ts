@@ -72,6 +72,17 @@ test('a cron job runs on its schedule, and keeps the log of each run', { skip },
   assert.equal(await swarmctl('job logs --raw tick 1'), 'tick');
 });
 
+test('the log of a removed task is found, and searched', { skip }, async () => {
+  await swarmctl(`service create --name once --mode replicated-job ${BUSYBOX} seq 12`);
+  const id = await swarmctl('service ps -q once');
+  await swarmctl('service rm once');
+  await converges(async () => {
+    for (const host of lab.hosts)
+      assert.equal(await lab.swarmctl(host, 'ps', '-aq', '-f', 'name=once'), '');
+  });
+  assert.equal(await swarmctl(`service logs --raw --grep 2$ ${id}`), '2\n12');
+});
+
 test('a task gets a GPU and a host device', { skip }, async (t) => {
   await create(t, 'train', '--generic-resource gpu=1 --device /dev/zero:/dev/control');
   assert.equal(await inTask('train', 'head -qc 2 /dev/gpu0 /dev/control | wc -c'), '4');

@@ -1,3 +1,5 @@
+import { LOG_FEATURES_HEADER } from '../../common/docker/logs/annotations.ts';
+import { annotationFrame } from '../../swarmd/api/logs/annotations.ts';
 import { testCases } from './cases.ts';
 import { frame } from './fake-engine.ts';
 
@@ -86,7 +88,7 @@ testCases('logs of a service', [
     ),
     asked: [
       'GET /services/web',
-      `GET /services/${SERVICE}/logs?stdout=1&stderr=1&details=1&tail=all`,
+      `GET /services/${SERVICE}/logs?stdout=1&stderr=1&annotate=1&details=1&tail=all`,
       `GET /tasks/${TASK1}`,
       `GET /services/${SERVICE}`,
       'GET /nodes/n1',
@@ -118,13 +120,16 @@ testCases('logs of a service', [
   {
     args: ['service', 'logs', '--raw', 'web'],
     routes: logs(frame('stdout', 'one\n'), frame('stderr', 'two\n')),
-    asked: ['GET /services/web', `GET /services/${SERVICE}/logs?stdout=1&stderr=1&tail=all`],
+    asked: [
+      'GET /services/web',
+      `GET /services/${SERVICE}/logs?stdout=1&stderr=1&annotate=1&tail=all`,
+    ],
     stdout: 'one\n',
     stderr: 'two\n',
   },
   {
     args: ['service', 'logs', 'web'],
-    routes: { 'GET /services/web': { json: tty } },
+    routes: { 'GET /services/web': { json: tty }, [`GET /services/${SERVICE}/logs`]: { body: '' } },
     code: 1,
     stderr: 'tty service logs only supported with --raw\n',
   },
@@ -135,6 +140,33 @@ testCases('logs of a service', [
       [`GET /services/${SERVICE}/logs`]: { body: 'as it is\r\n' },
     },
     stdout: 'as it is\r\n',
+  },
+  {
+    args: ['service', 'logs', '--grep', 'two', 'web'],
+    routes: logs(line(TASK1, 'one\n')),
+    code: 1,
+    stderr: /^--grep requires swarmd 0.4.0/,
+  },
+  {
+    args: ['service', 'logs', '--since', '2d', '000'],
+    routes: {
+      'GET /tasks/000/logs': {
+        headers: { [LOG_FEATURES_HEADER]: 'annotate' },
+        body: Buffer.concat([
+          annotationFrame({
+            Type: 'task',
+            TaskID: TASK0,
+            ServiceName: 'old',
+            Slot: 2,
+            NodeName: 'h',
+          }),
+          line(TASK0, 'gone\n'),
+          annotationFrame({ Type: 'gap', Reason: 'node-down', Message: 'node x\x1b is down' }),
+        ]),
+      },
+    },
+    stdout: 'old.2.000000000000@h    | gone\n',
+    stderr: /^WARNING: node x[ -~]+ is down\n$/,
   },
   { args: ['service', 'logs', 'nope'], code: 1, stderr: 'no such task or service: nope\n' },
   {

@@ -35,7 +35,7 @@ import { grantKeyOfAll, grantOn, lacksGrant, renewGrants } from './grants.ts';
 import { KnownPeers } from './known-peers.ts';
 import { Leaderless, type LeaderlessNetwork } from './leaderless.ts';
 import { announceLeave } from './leave.ts';
-import { LogPublisher } from './log-publisher.ts';
+import { LogPublisher } from './logs/log-publisher.ts';
 import { type Attempt, ManagerDialer } from './manager-dialer.ts';
 import { neededImages } from './needed-images.ts';
 import { RegistrationTimeout } from './registration-timeout.ts';
@@ -283,8 +283,10 @@ export class Agent implements AgentApi {
     await this.#loop;
     await this.#leaderless?.stop();
     this.#dialer.closeIdle();
-    if (leave) await this.#worker.removeAll();
-    else await this.#worker.stop();
+    if (leave) {
+      await this.#worker.removeAll();
+      await this.#components.engine.taskLogs.clear();
+    } else await this.#worker.stop();
     await this.#components.db.close();
   }
 

@@ -45,6 +45,9 @@ import {
   type ContainerLogsComponents,
   type ContainerLogsInit,
 } from './logs/container-logs.ts';
+import { KeptLogs } from './logs/kept/kept-logs.ts';
+import type { LogRetention } from './logs/kept/types.ts';
+import { TaskLogs } from './logs/task-logs.ts';
 import { Networking } from './network/networking.ts';
 import { Sandboxes } from './network/sandboxes.ts';
 import { SwarmAttachments } from './network/swarm-attachments.ts';
@@ -75,6 +78,7 @@ export interface EngineInit extends Pick<ContainerLogsInit, 'journalSocket' | 'l
   /** Directories of CDI specs, in rising priority. */
   readonly cdiSpecDirs?: readonly string[];
   readonly registries?: RegistryHostInit;
+  readonly logRetention?: LogRetention;
 }
 
 export type EngineParts = ReturnType<typeof assemble>;
@@ -96,6 +100,11 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const fsHelper = new FsHelper(components);
   const spoolsDir = join(stateDir, 'log-spools');
   const logs = new ContainerLogs(components, { ...init, containersDir, spoolsDir });
+  const keptLogs = new KeptLogs(components, {
+    dir: join(stateDir, 'task-logs'),
+    retention: init.logRetention,
+  });
+  const taskLogs = new TaskLogs({ ...components, table, logs, keptLogs });
   const apiSockets = new ApiSockets(components, { dir: join(runDir, 'api-sockets') });
   const writeGate: WriteGate = new WriteGate({
     optionsOf: (name) => (volumes.has(name) ? volumes.inspect(name).options : undefined),
@@ -105,6 +114,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     ...components,
     apiSockets,
     logs,
+    keptLogs,
+    taskLogs,
     runtime,
     ociRuntimes,
     platforms: new PlatformChecks(runtime.cpuPlatform),
@@ -181,6 +192,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     fsHelper,
     events,
     logs,
+    keptLogs,
+    taskLogs,
     table,
     volumes,
     staging,

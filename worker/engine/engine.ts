@@ -38,6 +38,7 @@ import { attach } from './exec/attach.ts';
 import { runHooks } from './exec/lifecycle-hooks.ts';
 import type { Images } from './image/images.ts';
 import type { NeededImages } from './image/types.ts';
+import type { LogRetention, TaskLogsApi } from './logs/kept/types.ts';
 import { logDetails } from './logs/settings.ts';
 import { makePrivateDirectory } from './private-directory.ts';
 import type {
@@ -55,6 +56,7 @@ import type {
   HostConfig,
   LogLine,
   LogOptions,
+  RemoveOptions,
   SwarmAttacher,
 } from './types.ts';
 import { readUsage } from './usage.ts';
@@ -76,6 +78,7 @@ export class Engine implements EngineApi {
   readonly restic: Restic;
   readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
+  readonly taskLogs: TaskLogsApi;
   readonly #parts: EngineParts;
   #cgroupDriver: CgroupDriver = 'cgroupfs';
 
@@ -92,6 +95,7 @@ export class Engine implements EngineApi {
     this.restic = this.#parts.restic;
     this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;
+    this.taskLogs = this.#parts.taskLogs;
   }
 
   async start(): Promise<void> {
@@ -151,6 +155,7 @@ export class Engine implements EngineApi {
     await this.restic.stop();
     await this.#parts.staging.stop();
     await this.#parts.logs.stop();
+    await this.#parts.taskLogs.stop();
     await this.#parts.files.release();
     await this.buildKit.stop();
     await this.runtime.stop();
@@ -264,7 +269,7 @@ export class Engine implements EngineApi {
     await this.#parts.settings.unlink(this.#entry(ref), alias);
   }
 
-  async remove(ref: string, options: { force: boolean; volumes: boolean }): Promise<void> {
+  async remove(ref: string, options: RemoveOptions): Promise<void> {
     const { creator, table } = this.#parts;
     const name = ref.replace(/^\//, '');
     const creation = options.force ? creator.cancel(name) : undefined;
@@ -339,6 +344,11 @@ export class Engine implements EngineApi {
   /** Applies to containers that are created from now on. */
   setLogDefaults(defaults: LogConfig): void {
     this.#parts.logs.defaults = defaults;
+  }
+
+  setLogRetention(retention: LogRetention): void {
+    this.#parts.keptLogs.retention = retention;
+    void this.#parts.keptLogs.trim();
   }
 
   async attach(ref: string, options: AttachOptions): Promise<Duplex> {

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import type { HookPhase, LifecycleHook } from '../../common/docker/hooks.ts';
+import type { TaskIdentity } from '../../common/docker/logs/log-selector.ts';
 import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { AllowLists } from '../../common/net/allow-lists.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
@@ -17,6 +18,7 @@ import type { LogOptions } from '../runtime/io/log-reader.ts';
 import type { BuilderApi, BuildKitApi } from './build/types.ts';
 import type { ProcessTable } from './container/process-table.ts';
 import type { ImagesApi } from './image/types.ts';
+import type { TaskLogsApi } from './logs/kept/types.ts';
 import type { SlotVolumes, VolumesApi } from './volume/types.ts';
 
 export type { ProgressMessage } from '../../common/docker/pull-progress.ts';
@@ -32,6 +34,7 @@ export type { LogLine } from '../runtime/io/log-format.ts';
 export type { LogOptions } from '../runtime/io/log-reader.ts';
 export type * from './build/types.ts';
 export type * from './image/types.ts';
+export type * from './logs/kept/types.ts';
 export type { StampUse } from './volume/stamp-table.ts';
 export type * from './volume/types.ts';
 
@@ -164,6 +167,8 @@ export interface Container {
   readonly networks: Readonly<Record<string, NetworkEndpoint>>;
   readonly ports: readonly PortBinding[];
   readonly taskId: string; // '' for standalone containers
+  /** A request, not the process itself, ended its last run. */
+  readonly stoppedByUser?: boolean;
   /** The project files that its start could not update in a seeded volume. */
   readonly seedConflicts?: readonly string[];
   /** Why the runtime cannot run its health check. */
@@ -276,6 +281,13 @@ export interface SwarmAttacher {
  * (`NetDriverApi.enableService`) once it listens, or is healthy, and keeps it out (`disableService`,
  * waited for) before it sends a stop signal.
  */
+export interface RemoveOptions {
+  readonly force: boolean;
+  readonly volumes: boolean;
+  /** Kept with the log of a task's container. */
+  readonly task?: TaskIdentity;
+}
+
 export interface EngineApi {
   /** Opens its state, connects to containerd (or starts it), adopts the containers that still run. */
   start(): Promise<void>;
@@ -285,6 +297,7 @@ export interface EngineApi {
   readonly builder: BuilderApi;
   readonly buildKit: BuildKitApi;
   readonly volumes: VolumesApi;
+  readonly taskLogs: TaskLogsApi;
   /** Without arguments, `discard` removes all local snapshots of volumes. */
   readonly snapshots: { discard(volumes?: readonly string[]): Promise<void> };
   setSwarmAttacher(attacher: SwarmAttacher | undefined): void;
@@ -331,7 +344,7 @@ export interface EngineApi {
   pause(ref: string): Promise<void>;
   unpause(ref: string): Promise<void>;
   rename(ref: string, name: string): Promise<void>;
-  remove(ref: string, options: { force: boolean; volumes: boolean }): Promise<void>;
+  remove(ref: string, options: RemoveOptions): Promise<void>;
   /** Takes a link of the default bridge from a container; the one that it leads to stays. */
   unlink(ref: string, alias: string): Promise<void>;
   wait(

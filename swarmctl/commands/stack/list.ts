@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { PRE_START_LABEL, type StackObject } from '../../../common/docker/api-stack.ts';
-import { ONE_OFF_LABEL } from '../../../common/docker/api-stack-commands.ts';
 import { MAIN_CONTAINER } from '../../../common/docker/sidecars.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import { type Context, print } from '../../context.ts';
+import { stackLogs } from '../../logs/stack-logs.ts';
 import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
 import { collect } from '../../options/parse.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
@@ -24,7 +24,7 @@ import {
   STACK_ARGUMENT,
   splitStack,
 } from '../../stack/project.ts';
-import { addLogsOptions, type LogsFlags, logs } from '../service/logs.ts';
+import { addLogsOptions } from '../service/logs.ts';
 import { addServiceListOptions, addTaskListOptions, listServices } from '../service/service.ts';
 
 interface Filtered {
@@ -82,14 +82,13 @@ export function register(stack: Command, context: Context): void {
   refuseFlag(psCommand, '--status <state>', 'use --filter desired-state=running or =shutdown');
   refuseFlag(psCommand, '--orphans <bool>', 'name the services to list', ['true']);
   const logsCommand = addProjectOptions(addLogsOptions(stack.command('logs')))
-    .description("Print the logs of a stack's services, from all nodes")
+    .description("Print the logs of a stack's services by time, with those of removed tasks")
     .argument(...STACK_ARGUMENT)
-    .argument(...SERVICES_ARGUMENT)
+    .argument('[service...]', 'names as in the Compose file (default: all), or the ID of one task')
     .option('--no-color', 'add no colours (the default)')
-    .action((_name, _keys, flags, { args }: Command) => printLogs(context, args, flags));
+    .action((_name, _keys, flags, { args }: Command) => stackLogs(context, args, flags));
   aliasFlag(logsCommand, '--no-log-prefix', '--raw');
   refuseFlag(logsCommand, '--index <number>', 'pass the ID of the task to "swarmctl service logs"');
-  refuseFlag(logsCommand, '--until <time>', 'use "swarmctl --cluster logs --until" on one task');
   // An option before the command loads all commands, so one module can add these.
   addLeadingProjectOptions(stack);
 }
@@ -148,23 +147,4 @@ async function ps(
   if (flags.quiet) return;
   printSleeping(context, services);
   printServiceWarnings(context, services);
-}
-
-async function printLogs(
-  context: Context,
-  words: readonly string[],
-  flags: LogsFlags & ProjectFlags,
-): Promise<void> {
-  const { services, containersOf } = await select(context, words, flags);
-  const containers = new Map(services.map(({ ID, Spec }) => [Spec.Name, containersOf(ID)]));
-  // The output of a one-off job went to its caller.
-  const names = services
-    .filter(({ Spec }) => !Spec.Labels?.[ONE_OFF_LABEL])
-    .map(({ Spec }) => Spec.Name)
-    .sort(naturalCompare);
-  const show = (some: readonly string[]) =>
-    forEachName(context, some, (service) =>
-      logs(context, service, { ...flags, containers: containers.get(service) }),
-    );
-  await (flags.follow ? Promise.all(names.map((service) => show([service]))) : show(names));
 }

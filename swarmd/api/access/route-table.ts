@@ -96,6 +96,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks': ['read', 'stack.list', { redact: 'stack' }],
   'GET /stacks/{id}': ['read', 'stack.inspect', { redact: 'stack' }],
   'GET /stacks/{id}/revisions': ['read', 'stack.history', { redact: 'revision' }],
+  'GET /stacks/{id}/logs': ['logs', 'stack.logs'],
   'POST /stacks/{id}/rollback': ['operate', 'stack.rollback', { redact: 'plan' }],
   'POST /stacks/{id}/deploy': ['deploy', 'stack.deploy'],
   'GET /stacks/{id}/services': ['read', 'stack.list-services', { redact: 'member' }],

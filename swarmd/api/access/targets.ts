@@ -7,6 +7,7 @@ import {
 } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
+import { findRemoved } from '../logs/removed.ts';
 import { lookUp } from '../lookup.ts';
 import { findNetwork, knownNetworks } from '../networks/directory.ts';
 import type { Access } from './access.ts';
@@ -34,13 +35,14 @@ export async function findTarget(access: Access, operation: Operation): Promise<
     case 'stack':
       return { stack: ref };
     case 'job':
-    case 'service':
       return stored(access, 'service', ref);
+    case 'service':
+      return stored(access, type, ref).catch((error) => removed(access, operation, type, error));
     case 'secret':
     case 'config':
       return action.endsWith('.rotate') ? series(access, type, ref) : stored(access, type, ref);
     case 'task':
-      return storedTask(access, ref);
+      return storedTask(access, ref).catch((error) => removed(access, operation, type, error));
     case 'network':
       return network(access, ref);
     case 'container':
@@ -74,6 +76,23 @@ function storedTask({ node }: Access, ref: string): Promise<Target> {
     const task = lookUp(tx, 'task', ref);
     return { id: task.id, stack: owningStackOfTask(tx, task) };
   });
+}
+
+/** The logs of a service or task outlive it. */
+async function removed(
+  { caller, node }: Access,
+  { ref, right }: Operation,
+  kind: 'service' | 'task',
+  error: unknown,
+): Promise<Target> {
+  if (right !== 'logs') throw error;
+  const { signal } = new AbortController();
+  const { id, stack } = await findRemoved(
+    requireManager(node),
+    { kind, ref, caller, signal },
+    error,
+  );
+  return { id, stack };
 }
 
 async function network(access: Access, ref: string): Promise<Target> {

@@ -1,114 +1,82 @@
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Clock } from '../../../common/async/clock.ts';
-import { frame } from '../../../common/docker/multiplex.ts';
-import { MAIN_CONTAINER, SIDECAR_LABEL } from '../../../common/docker/sidecars.ts';
-import { isSwarmError } from '../../../common/errors.ts';
-import { containerIn, type ManagerApi } from '../../../manager/index.ts';
-import {
-  type LogMessage,
-  type LogSelector,
-  LogStream,
-  type LogSubscriptionOptions,
-} from '../../../proto/gen/swarm/logs.ts';
-import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
+import { membershipOf } from '../../../common/docker/logs/log-selector.ts';
+import { containerIn } from '../../../manager/index.ts';
+import { LogSelector } from '../../../proto/gen/swarm/logs.ts';
+import { restrictedAccess } from '../access/access.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import type { ById } from '../http/params.ts';
-import { Query } from '../http/query.ts';
-import { clientSignal, logReply } from '../http/stream-reply.ts';
+import { clientSignal } from '../http/stream-reply.ts';
+import { findRemoved, findRemovedStack } from '../logs/removed.ts';
+import { type LogsContext, type LogTarget, namesIn, sendLogs } from '../logs/send-logs.ts';
 import { lookUp } from '../lookup.ts';
 
-/** Logs of services and tasks, wherever in the swarm they run. */
+/** Logs of services, tasks and stacks, wherever in the swarm they run or ran. */
 export const serviceLogRoutes: RouteGroup = (app, { node, clock }) => {
-  app.get<ById>('/services/:id/logs', async (request, reply) => {
-    const manager = requireManager(node);
-    const service = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
-    const selector = { serviceIds: [service.id], nodeIds: [], taskIds: [] };
-    await sendLogs({ manager, clock, request, reply }, selector, service.spec?.task);
-  });
-
-  app.get<ById>('/tasks/:id/logs', async (request, reply) => {
-    const manager = requireManager(node);
-    const task = await manager.read((tx) => lookUp(tx, 'task', request.params.id));
-    const selector = { serviceIds: [], nodeIds: [], taskIds: [task.id] };
-    await sendLogs({ manager, clock, request, reply }, selector, task.spec);
-  });
+  const serve = (path: string, find: (context: LogsContext, ref: string) => Promise<LogTarget>) =>
+    app.get<ById>(path, async (request, reply) => {
+      const context = { manager: requireManager(node), clock, request, reply };
+      await sendLogs(context, await find(context, request.params.id));
+    });
+  serve('/services/:id/logs', serviceTarget);
+  serve('/tasks/:id/logs', taskTarget);
+  serve('/stacks/:id/logs', stackTarget);
 };
 
-interface LogsContext {
-  manager: ManagerApi;
-  clock: Clock;
-  request: FastifyRequest;
-  reply: FastifyReply;
-}
-
-async function sendLogs(
-  { manager, clock, request, reply }: LogsContext,
-  selector: LogSelector,
-  spec: TaskSpec | undefined,
-): Promise<void> {
-  const query = readLogQuery(request, clock.now());
-  const options = optionsOf(query);
-  const tty = containerIn(spec)?.tty ?? false;
-  const messages = manager.subscribeLogs({ selector, options }, clientSignal(reply));
-  const names = new Query(request).string('containers');
-  const output = lines(names ? ofContainers(messages, names.split(',')) : messages, query, tty);
-  await logReply(reply, tty, tty ? endingInWarning(output) : output);
-}
-
-async function* ofContainers(messages: AsyncIterable<LogMessage>, names: readonly string[]) {
-  for await (const message of messages)
-    if (names.includes(message.attrs[SIDECAR_LABEL] ?? MAIN_CONTAINER)) yield message;
-}
-
-/** A TTY's stream has no error frames, so its last line names the nodes whose logs are missing. */
-async function* endingInWarning(output: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function serviceTarget(context: LogsContext, ref: string): Promise<LogTarget> {
+  const selectorOf = (id: string) => LogSelector.fromPartial({ serviceIds: [id] });
   try {
-    yield* output;
+    const { id, spec } = await context.manager.read((tx) => lookUp(tx, 'service', ref));
+    return { selector: selectorOf(id), tty: containerIn(spec?.task)?.tty ?? false };
   } catch (error) {
-    if (!isSwarmError(error, 'SWM_UNAVAILABLE')) throw error;
-    yield Buffer.from(`${error.message}\r\n`);
+    const { id, tty } = await findRemoved(
+      context.manager,
+      { kind: 'service', ref, ...readerOf(context) },
+      error,
+    );
+    return { selector: selectorOf(id), tty, checksOwners: true };
   }
 }
 
-/** One frame for each line: the client reads the details and the message of one line from it. */
-async function* lines(messages: AsyncIterable<LogMessage>, query: LogQuery, tty: boolean) {
-  for await (const message of messages) {
-    if (query.until !== undefined && (message.timestamp?.getTime() ?? 0) > query.until) continue;
-    const text = logLine(query, {
-      time: timeOf(message),
-      details: detailsOf(message),
-      data: Buffer.from(message.data),
-    });
-    yield tty ? text : frame(message.stream === LogStream.STDERR ? 'stderr' : 'stdout', text);
+async function taskTarget(context: LogsContext, ref: string): Promise<LogTarget> {
+  try {
+    const { id, spec } = await context.manager.read((tx) => lookUp(tx, 'task', ref));
+    return {
+      selector: LogSelector.fromPartial({ taskIds: [id] }),
+      tty: containerIn(spec)?.tty ?? false,
+    };
+  } catch (error) {
+    const { id, nodeId, tty } = await findRemoved(
+      context.manager,
+      { kind: 'task', ref, ...readerOf(context) },
+      error,
+    );
+    return {
+      selector: LogSelector.fromPartial({ search: { taskPrefix: id, nodeId } }),
+      tty,
+      checksOwners: true,
+    };
   }
 }
 
-function optionsOf(query: LogQuery): LogSubscriptionOptions {
-  const streams = [
-    ...(query.stdout ? [LogStream.STDOUT] : []),
-    ...(query.stderr ? [LogStream.STDERR] : []),
-  ];
-  return {
-    streams,
-    follow: query.follow,
-    // The wire has 0 for all lines and -n-1 for the last n.
-    tail: query.tail === undefined ? 0 : -query.tail - 1,
-    ...(query.since === undefined ? {} : { since: new Date(query.since) }),
-  };
+/** The services that the stack has or had, each with its pre-start steps and one-off jobs. */
+async function stackTarget(context: LogsContext, stack: string): Promise<LogTarget> {
+  const { manager, request } = context;
+  const names = namesIn(request, 'services');
+  const services = await manager.read((tx) => tx.find('service', { stack }));
+  const named = services.map(({ id, spec }) => {
+    const { labels = {}, name = '' } = spec?.annotations ?? {};
+    return { id, name: membershipOf(labels).parent || name };
+  });
+  const absent = names.filter((name) => !named.some((one) => one.name === name));
+  if (services.length === 0 || absent.length > 0)
+    await findRemovedStack(manager, { stack, names: absent }, clientSignal(context.reply));
+  const serviceIds = named
+    .filter(({ name }) => names.length === 0 || names.includes(name))
+    .map(({ id }) => id);
+  const selector = LogSelector.fromPartial({ serviceIds, search: { stack, names } });
+  return { selector, tty: false, checksOwners: true };
 }
 
-function detailsOf({ context, attrs }: LogMessage): Record<string, string> {
-  return {
-    ...attrs,
-    'com.docker.swarm.node.id': context?.nodeId ?? '',
-    'com.docker.swarm.service.id': context?.serviceId ?? '',
-    'com.docker.swarm.task.id': context?.taskId ?? '',
-  };
-}
-
-function timeOf({ timestamp, timestampNs }: LogMessage): string {
-  const text = (timestamp ?? new Date(0)).toISOString();
-  return text.replace('Z', `${String(timestampNs).padStart(6, '0')}Z`);
+function readerOf({ reply, request }: LogsContext) {
+  return { caller: restrictedAccess(request)?.caller, signal: clientSignal(reply) };
 }

@@ -180,6 +180,8 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await node.must('GET /backup-targets');
   await node.must('GET /backup-targets/{nas}');
   await node.must('GET /stacks/{shop}/backup-volumes');
+  if (node.hasRoute('GET /stacks/:id/logs'))
+    await node.must('GET /stacks/{shop}/logs?stdout=1&tail=1');
   await node.must('DELETE /backup-targets/{nas}');
 }
 

@@ -5,7 +5,7 @@ import {
   type AssignmentsMessage,
   AssignmentsMessage_Type as Type,
 } from '../../../proto/gen/swarm/dispatcher.ts';
-import { Secret, type Task } from '../../../proto/gen/swarm/objects.ts';
+import { Secret, Service, type Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import { settle } from '../../support/virtual-clock.ts';
 import { type Harness, harness, Reader } from './harness.ts';
@@ -177,4 +177,33 @@ test('reports that were not written are refused when the dispatcher stops', asyn
   const report = world.dispatcher.updateTaskStatus(caller, sessionId, [{ taskId: 't1', status }]);
   await world.dispatcher.stop();
   await assert.rejects(report, /dispatcher is stopped/);
+});
+
+test("a task has its service's owner, also after a handover and the service's removal", async () => {
+  const ownedBy = (stack: string) =>
+    Service.fromPartial({
+      id: 'service',
+      spec: { annotations: { name: 'web' } },
+      owner: { stack },
+    });
+  await world.store.update((tx) => tx.create('service', ownedBy('shop')));
+  await world.put({ tasks: [task('t1', 'n1')] });
+  const stream = open();
+  const owners = async () => {
+    await world.clock.advance(1_000);
+    const items = stream.messages.flatMap(({ changes }) =>
+      changes.map((one) => one.assignment?.item),
+    );
+    return items.flatMap((item) => (item?.$case === 'task' ? [item.task.owner] : []));
+  };
+  assert.deepEqual(await owners(), ['shop']);
+  await world.store.update((tx) =>
+    tx.update('service', { ...ownedBy('blog'), meta: tx.get('service', 'service')?.meta }),
+  );
+  assert.deepEqual(await owners(), ['shop', 'blog']);
+  await world.store.update((tx) => {
+    tx.remove('service', 'service');
+    tx.update('task', { ...(tx.get('task', 't1') as Task), desiredState: TaskState.REMOVE });
+  });
+  assert.deepEqual(await owners(), ['shop', 'blog', 'blog']);
 });

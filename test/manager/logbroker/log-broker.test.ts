@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  LogMessage,
   LogStream,
   type PublishLogsMessage,
   SubscribeLogsRequest,
 } from '../../../proto/gen/swarm/logs.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { settle } from '../../support/virtual-clock.ts';
 import { AgentWorld } from '../../worker/agent/harness.ts';
@@ -120,7 +122,7 @@ test('what is missing is said at the end', async () => {
   });
   world.engine.print('t1', 'here');
   const reader = subscribe(world, {}, { taskIds: ['t1', 't2', 't3'] });
-  await world.run(500);
+  await world.run(2_500);
   assert.deepEqual(texts(reader), ['t1 here']);
   // The leader is new, and the node may be on its way to it.
   assert.equal(reader.ended, false);
@@ -216,6 +218,68 @@ test('a node that has responded may be slow, until it is marked down', async () 
   await markDown();
   await settle();
   assert.match(String(reader.error), /reasons: node silent is down$/);
+  await world.agent.stop({ leave: false });
+});
+
+/** The lines that node n2 publishes for task t2, at these seconds. */
+async function* published(
+  id: string,
+  seconds: number[],
+  searches?: true,
+): AsyncGenerator<PublishLogsMessage> {
+  const context = { serviceId: 'service', nodeId: 'n2', taskId: 't2' };
+  const messages = seconds.map((at) =>
+    LogMessage.fromPartial({
+      context,
+      timestamp: new Date(Date.UTC(2026, 0, 1, 0, 0, at)),
+      data: Buffer.from(`at ${at}`),
+    }),
+  );
+  yield { subscriptionId: id, messages: [], close: false, searches };
+  yield { subscriptionId: id, messages, close: false };
+  yield { subscriptionId: id, messages: [], close: true };
+}
+
+test('the lines of several nodes are merged by time', async () => {
+  const { world, listener } = await withSilentNode();
+  world.engine.print('t1', 'later');
+  const reader = subscribe(world);
+  await world.run(500);
+  await world.broker.publish('n2', published(listener.last.id, [0, 1, 2], true));
+  await settle();
+  assert.deepEqual(texts(reader), ['t2 at 0', 't1 here', 't2 at 1', 't1 later', 't2 at 2']);
+  await world.agent.stop({ leave: false });
+});
+
+test('a node of an older release gives no lines to a search', async () => {
+  const { world, listener } = await withSilentNode();
+  const reader = subscribe(world, { grep: 'here' });
+  await world.run(500);
+  await world.broker.publish('n2', published(listener.last.id, [0]));
+  await settle();
+  assert.deepEqual(texts(reader), ['t1 here']);
+  assert.match(String(reader.error), /node silent runs a release before 0.4.0/);
+  await world.agent.stop({ leave: false });
+});
+
+test('a node that is down is named only if it has run the service', async () => {
+  const { world, markDown } = await withSilentNode();
+  const gaps = async (serviceId: string) => {
+    const reader = subscribe(world, { annotates: true }, { serviceIds: [serviceId] });
+    await world.run(500);
+    assert.deepEqual([reader.ended, reader.error], [true, undefined]);
+    return reader.messages.flatMap(({ messages }) => messages.flatMap(({ gap }) => gap ?? []));
+  };
+  const status = { state: TaskState.FAILED, container: { containerId: 'c' } };
+  await world.manager.store.update((tx) => {
+    for (const id of ['moved', 'other'])
+      tx.create('service', Service.fromPartial({ id, spec: { annotations: { name: id } } }));
+    tx.create('task', task('t3', 'n2', { serviceId: 'moved', status }));
+  });
+  await world.manager.store.update((tx) => tx.remove('task', 't3'));
+  await markDown();
+  assert.deepEqual(await gaps('moved'), [{ reason: 'node-down', nodeName: 'silent' }]);
+  assert.deepEqual(await gaps('other'), []);
   await world.agent.stop({ leave: false });
 });
 

@@ -42,6 +42,12 @@ export class FakeEngine implements EngineApi {
   readonly images = new FakeImages();
   readonly builder = new FakeBuilder();
   readonly snapshots = { discard: async (): Promise<void> => undefined };
+  readonly taskLogs = {
+    kept: async () => ({ logs: [], expiries: [] }),
+    async *read() {},
+    isTruncated: () => false,
+    clear: async (): Promise<void> => undefined,
+  };
   readonly buildKit = missingBuildKit();
   readonly volumes = new FakeVolumes((name) =>
     this.list().flatMap(({ hostConfig, id }) =>

@@ -96,7 +96,12 @@ export class FakeEngine {
       },
       remove: async (id) => this.#remove(id),
       wait: (id, _condition, signal) => this.#wait(id, signal),
-      logs: (id, options) => this.#readLogs(id, options),
+      taskLogs: {
+        kept: async () => ({ logs: [], expiries: [] }),
+        read: (id, options) => this.#readLogs(id, options),
+        isTruncated: () => false,
+        clear: async () => {},
+      },
       logDetails: (id) => ({ of: this.#get(id).taskId }),
       list: () => [...this.containers.values()],
       attachments: () => this.attachments,
@@ -154,21 +159,23 @@ export class FakeEngine {
     for (const wake of [...this.#logged]) wake();
   }
 
-  async *#readLogs(id: string, options: LogOptions): AsyncGenerator<LogLine> {
+  async *#readLogs(id: string, options: LogOptions): AsyncGenerator<LogLine[]> {
     const { taskId } = this.#get(id);
     const wanted = ({ stream, time }: LogLine) =>
       (stream === 'stdout' ? options.stdout : options.stderr) &&
       (options.since === undefined || Date.parse(time) >= options.since);
     const all = () => this.#logs.get(taskId) ?? [];
     const first = all().filter(wanted);
-    yield* options.tail === undefined
+    yield options.tail === undefined
       ? first
       : first.slice(first.length - Math.min(first.length, options.tail));
     for (let seen = all().length; options.follow && !options.signal?.aborted; ) {
       const fresh = all().slice(seen);
       seen = all().length;
-      yield* fresh.filter(wanted);
-      if (fresh.length === 0) await this.#nextLine(options.signal);
+      yield fresh.filter(wanted);
+      if (seen < all().length) continue;
+      options.onCaughtUp?.();
+      await this.#nextLine(options.signal);
     }
   }
 
@@ -262,6 +269,7 @@ export class FakeEngine {
     if (container.state.status === 'running') return false;
     for (const { name } of container.mounts) checkActive(name, this.volumes.stamps.get(name));
     this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: 1 });
+    this.#emit(container, 'start');
     return true;
   }
 

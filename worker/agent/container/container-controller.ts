@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
 import { withoutHiddenValues } from '../../../common/docker/hidden-values.ts';
+import { identityOf } from '../../../common/docker/logs/log-selector.ts';
 import { healthUnknownText, sidecarText } from '../../../common/docker/task-errors.ts';
 import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -53,6 +54,7 @@ export class ContainerController implements Controller {
   readonly #responses: ResponseGate;
   readonly #allowLists: TaskAllowLists;
   #canary: Task['canary'];
+  #owner: Task['owner'];
   #isListening = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
   #preStop: Promise<void> | undefined;
@@ -65,6 +67,7 @@ export class ContainerController implements Controller {
     this.#components = components;
     this.#task = init.task;
     this.#canary = init.task.canary;
+    this.#owner = init.task.owner;
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
@@ -118,6 +121,7 @@ export class ContainerController implements Controller {
     this.#reconcileAllowLists();
     this.#responses.update(responseCheck);
     this.#canary = canary;
+    this.#owner = task.owner;
     this.#reconcileMark();
   }
 
@@ -143,8 +147,9 @@ export class ContainerController implements Controller {
     const containers = this.#inStopOrder().flatMap((one) => one.find() ?? []);
     for (const container of containers) await volumes.record(this.#task, container);
     await this.shutdown(new AbortController().signal);
+    const task = identityOf({ ...this.#task, owner: this.#owner });
     for (const { id } of containers) {
-      await engine.remove(id, { force: true, volumes: true }).catch((error: unknown) => {
+      await engine.remove(id, { force: true, volumes: true, task }).catch((error: unknown) => {
         if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
       });
     }

@@ -8,8 +8,8 @@ import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
 import { sidecarsIn } from '../../../common/task-containers.ts';
 import type { Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
+import { sidecarOf } from '../../engine/logs/kept/facts.ts';
 import type { Container, MountPoint, StampUse } from '../../engine/types.ts';
-import { sidecarOf } from './task-context.ts';
 
 export function ownerOf({ volumePlacement, serviceAnnotations, slot }: Task): VolumeOwner {
   return volumePlacement?.owner ?? { service: serviceAnnotations?.name ?? '', slot };

@@ -11,6 +11,7 @@ import type { Random } from '../../../common/random.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { sidecarOf } from '../../engine/logs/kept/facts.ts';
 import type { Container, EngineApi, PullState } from '../../engine/types.ts';
 import { type Report, TemporaryError } from '../controller.ts';
 import { stopTimeoutOf } from './create-body.ts';
@@ -22,7 +23,7 @@ import { unhealthyError, watchHealth } from './health.ts';
 import { hooksOf, hookTimeoutMs } from './hooks.ts';
 import type { ImagePuller } from './image-puller.ts';
 import { mainBody, networkPeers, sidecarBody } from './shared-network.ts';
-import { sidecarOf, type TaskNode, taskName, templateScope } from './task-context.ts';
+import { type TaskNode, taskName, templateScope } from './task-context.ts';
 import type { TaskVolumes } from './task-volumes.ts';
 
 /** How long the engine may take to notice an exit that has already broken another operation. */

@@ -1,8 +1,6 @@
-import { SIDECAR_LABEL } from '../../../common/docker/sidecars.ts';
 import { type TemplateScope, taskScope } from '../../../common/docker/task-template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../proto/gen/swarm/types.ts';
-import type { Container } from '../../engine/types.ts';
 
 /** The node as templates and labels show it. */
 export interface TaskNode {
@@ -35,11 +33,4 @@ export function systemLabels(task: Task): Record<string, string> {
     'com.docker.swarm.service.id': task.serviceId,
     'com.docker.swarm.service.name': task.serviceAnnotations?.name ?? '',
   };
-}
-
-/** Empty for a task's main container, which never joins another's network, whatever its labels say. */
-export function sidecarOf({ config, hostConfig }: Container): string {
-  return hostConfig.NetworkMode?.startsWith('container:')
-    ? (config.Labels?.[SIDECAR_LABEL] ?? '')
-    : '';
 }

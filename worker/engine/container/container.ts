@@ -155,6 +155,7 @@ export class ContainerEntry {
       networks: networksOf(record, networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
+      ...(record.stoppedByUser && { stoppedByUser: true }),
       ...(this.probeError && { probeError: this.probeError }),
       ...(this.requestsCut > 0 && { requestsCut: this.requestsCut }),
       ...(this.record.canary && { canary: this.record.canary }),

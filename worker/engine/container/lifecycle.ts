@@ -12,7 +12,9 @@ import { requestedSignalNumber, signalNumber } from '../../runtime/signals.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
+import type { TaskLogs } from '../logs/task-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import type { RemoveOptions } from '../types.ts';
 import { removeImageMounts } from '../volume/image-mounts.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import type { Volumes } from '../volume/volumes.ts';
@@ -42,6 +44,7 @@ export interface LifecycleComponents {
   readonly netdriver: NetDriverApi;
   readonly table: ContainerTable;
   readonly logs: ContainerLogs;
+  readonly taskLogs: TaskLogs;
   readonly starter: Starter;
   readonly sandboxes: Sandboxes;
   readonly exits: ExitHandler;
@@ -179,10 +182,7 @@ export class Lifecycle {
     else await this.#signal(entry, number);
   }
 
-  async remove(
-    entry: ContainerEntry,
-    options: { force: boolean; volumes: boolean },
-  ): Promise<void> {
+  async remove(entry: ContainerEntry, options: RemoveOptions): Promise<void> {
     entry.stopAttaching();
     if (options.force) {
       for (const waits of [entry.starts, entry.fileAccesses]) waits.cancel(entry.id, 'removed');
@@ -198,10 +198,13 @@ export class Lifecycle {
         throw conflict(`cannot remove container "/${name}": ${how}`);
       }
       const before = state.status;
+      const stoppedByUser = entry.active || entry.record.stoppedByUser;
       entry.cancelRestart();
       await this.#noteStopped(entry);
       if (entry.active) await this.#killAndWait(entry);
       try {
+        await entry.run?.over;
+        await this.#parts.taskLogs.keep({ ...entry.record, stoppedByUser }, options.task);
         await this.#remove(entry, options.volumes);
       } catch (error) {
         const status = before === 'created' ? 'created' : 'dead';

@@ -12,6 +12,7 @@ import { imagesOf } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
+import type { KeptLogs } from '../logs/kept/kept-logs.ts';
 import { gcCandidates, type ImageGcPolicy, usedPercent } from './gc-policy.ts';
 import type { ImagesApi } from './types.ts';
 import type { Uploads } from './uploads.ts';
@@ -28,6 +29,7 @@ export interface ImageCollectorComponents {
   readonly table: ContainerTable;
   readonly events: EventBus;
   readonly reserve: DiskReserve;
+  readonly keptLogs: Pick<KeptLogs, 'trim' | 'yieldSpace'>;
   readonly imageUsage: ImageUsage;
   readonly uploads: Uploads;
   readonly prune: ImagesApi['prune'];
@@ -70,17 +72,19 @@ export class ImageCollector {
     void this.#loop.stop();
   }
 
-  /** After a pull hit a full disk: removes all candidates. Resolves with whether a retry may succeed. */
+  /** After a pull hit a full disk: removes kept logs and all candidates. Resolves with whether a retry may succeed. */
   async makeRoom(): Promise<boolean> {
     const before = this.#removedCount;
+    const hadLogs = await this.#parts.keptLogs.yieldSpace();
     await this.#runs.run(() => this.#collect(0)).catch((error) => this.#warn(errorMessage(error)));
-    return this.#removedCount > before;
+    return hadLogs || this.#removedCount > before;
   }
 
   async #check(): Promise<void> {
     const { imageUsage, table } = this.#parts;
     for (const id of table.all().flatMap(({ record }) => imagesOf(record))) imageUsage.touch(id);
     await this.#parts.uploads.collectIfDue().catch((error) => this.#warn(errorMessage(error)));
+    await this.#parts.keptLogs.trim();
     const policy = this.#policy;
     if (policy?.enabled && (await this.#used()) >= policy.highPercent) {
       await this.#runs.run(() => this.#collect(Math.min(policy.lowPercent, policy.highPercent)));

@@ -20,6 +20,7 @@ import { type ContainerRecord, imagesOf } from '../container/record.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
+import type { KeptLogs } from '../logs/kept/kept-logs.ts';
 import type {
   CommitOptions,
   ImageDetail,
@@ -41,6 +42,7 @@ export interface ImagesComponents extends CommitComponents {
   readonly table: ContainerTable;
   readonly imageUsage: ImageUsage;
   readonly reserve: DiskReserve;
+  readonly keptLogs: KeptLogs;
   readonly logger: Logger;
 }
 

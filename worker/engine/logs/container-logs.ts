@@ -69,6 +69,16 @@ export class ContainerLogs {
     return formerPath && !existsSync(path) && existsSync(formerPath) ? formerPath : path;
   }
 
+  /** Undefined for `none`. */
+  filesOf({ hostConfig, id }: ContainerRecord): LogPaths | undefined {
+    const settings = logSettings(hostConfig);
+    return settings && this.#pathsOf(id, settings);
+  }
+
+  detailsOf(record: ContainerRecord): Record<string, string> {
+    return detailsOf(this.#attributesOf(record));
+  }
+
   /** The log for one run of a container; undefined for `none`. Never waits for a collector. */
   async open(record: ContainerRecord): Promise<LogFile | undefined> {
     const settings = logSettings(record.hostConfig);
@@ -78,8 +88,7 @@ export class ContainerLogs {
     const init = { ...settings.file, ...this.#pathsOf(record.id, settings) };
     const onDropped = (lines: number) => this.#countDropped(driver, record.name, lines);
     if (!collector) {
-      const encode =
-        driver === 'local' ? encodeRecord : jsonEncoder(detailsOf(this.#attributesOf(record)));
+      const encode = driver === 'local' ? encodeRecord : jsonEncoder(this.detailsOf(record));
       return new LogFile(components, {
         ...init,
         encode,

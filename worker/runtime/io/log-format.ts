@@ -67,6 +67,18 @@ export function decodeRecord(record: Buffer): LogLine | undefined {
   return line && { ...line, sequence };
 }
 
+/** The offsets of the records in `records`, which ends in a line feed. */
+export function recordStarts(records: Buffer): number[] {
+  const starts: number[] = [];
+  for (let at = 0; at < records.length; at = records.indexOf(LINE_FEED, at) + 1 || records.length)
+    starts.push(at);
+  return starts;
+}
+
+export function decodeRecordAt(records: Buffer, start: number): LogLine | undefined {
+  return decodeRecord(records.subarray(start, records.indexOf(LINE_FEED, start)));
+}
+
 function decodeJson(record: Buffer): LogLine | undefined {
   try {
     const { log, stream, time, bytes } = JSON.parse(record.toString());

@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { unlessAborted } from '../../../common/async/abort.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { LogFile } from './log-file.ts';
-import { decodeRecord, formatNanos, type LogLine } from './log-format.ts';
+import { decodeRecordAt, formatNanos, type LogLine, recordStarts } from './log-format.ts';
 import { decompressed, isCompressed, type LogPaths, logFiles } from './log-rotation.ts';
 
 export interface LogOptions {
@@ -18,9 +18,17 @@ export interface LogOptions {
   /** In a spool: start behind the line with this sequence number. */
   readonly after?: number;
   readonly signal?: AbortSignal;
+  /** `tail` counts back from `until`. Docker's container logs count from the end. */
+  readonly tailsUntil?: boolean;
+  /** Resolves with the offsets of the wanted records in a block. Only those are decoded, and counted by `tail`. */
+  readonly filter?: ((records: Buffer) => Promise<number[]>) | undefined;
+  /** Called whenever `follow` waits for new lines. */
+  readonly onCaughtUp?: () => void;
 }
 
 const CHUNK_BYTES = 64 * 1024;
+/** Longer data without a line feed is damage, such as the zeros that a power cut leaves. */
+const RECORD_BYTES_MAX = 4 * 1024 * 1024;
 const LINE_FEED = 0x0a;
 
 const readAt = promisify(read);
@@ -47,16 +55,17 @@ export async function* readLogBatches(
 ): AsyncGenerator<LogLine[]> {
   await writer?.drained();
   const log = new Log(paths, writer);
-  const since = options.since === undefined ? '' : formatNanos(options.since);
-  const until = options.until === undefined ? '~' : formatNanos(options.until);
+  const { since, until } = rangeOf(options);
   let place = await startOf(log, options);
   while (place) {
     try {
-      for await (const all of linesFrom(place, writer, options)) {
-        const lines = all.filter((line) => options[line.stream] && line.time >= since);
-        const end = lines.findIndex((line) => line.time > until);
-        yield end < 0 ? lines : lines.slice(0, end);
-        if (end >= 0) return;
+      for await (const records of blocksFrom(place, writer, options)) {
+        const last = lastTime(records) ?? since;
+        const starts = last < since ? [] : await wantedIn(records, options);
+        yield starts
+          .flatMap((start) => decodeRecordAt(records, start) ?? [])
+          .filter(({ stream, time }) => options[stream] && time >= since && time <= until);
+        if (last > until) return;
       }
     } finally {
       closeSync(place.fd);
@@ -64,6 +73,23 @@ export async function* readLogBatches(
     if (options.signal?.aborted) return;
     place = await log.from(place.generation + 1);
   }
+}
+
+/** As time stamps, which sort as text. */
+function rangeOf({ since, until }: LogOptions): { since: string; until: string } {
+  return {
+    since: since === undefined ? '' : formatNanos(since),
+    until: until === undefined ? '~' : formatNanos(until),
+  };
+}
+
+async function wantedIn(records: Buffer, { filter }: LogOptions): Promise<number[]> {
+  return filter && records.length > 0 ? filter(records) : recordStarts(records);
+}
+
+function lastTime(records: Buffer): string | undefined {
+  if (records.length < 2) return undefined;
+  return decodeRecordAt(records, records.lastIndexOf(LINE_FEED, records.length - 2) + 1)?.time;
 }
 
 /** A file of the log, opened: whatever rotation does to its name, this is still it. */
@@ -83,7 +109,9 @@ function startTest(options: LogOptions): StartTest | undefined {
   if (tail === undefined) return undefined;
   if (tail === 0) return () => 'behind';
   let missing = tail;
-  return ({ stream }) => (options[stream] && --missing === 0 ? 'before' : undefined);
+  const until = options.tailsUntil ? rangeOf(options).until : '~';
+  return ({ stream, time }) =>
+    options[stream] && time <= until && --missing === 0 ? 'before' : undefined;
 }
 
 async function startOf(log: Log, options: LogOptions): Promise<Place | undefined> {
@@ -93,7 +121,11 @@ async function startOf(log: Log, options: LogOptions): Promise<Place | undefined
     if (fd === undefined) break;
     let offset: number | undefined;
     try {
-      offset = await searchBackwards(fd, test);
+      offset = await searchBackwards(
+        fd,
+        test,
+        options.tail === 0 ? { ...options, filter: undefined } : options,
+      );
     } finally {
       if (offset === undefined) closeSync(fd);
     }
@@ -145,34 +177,39 @@ class Log {
 }
 
 /** The offset at which `test` starts the reading, if that is in this file. */
-async function searchBackwards(fd: number, test: StartTest): Promise<number | undefined> {
+async function searchBackwards(
+  fd: number,
+  test: StartTest,
+  options: LogOptions,
+): Promise<number | undefined> {
+  const { since } = rangeOf(options);
   let carry: Buffer = Buffer.alloc(0);
   for (let { size: end } = fstatSync(fd); end > 0; end -= CHUNK_BYTES) {
     const start = Math.max(0, end - CHUNK_BYTES);
     const chunk = Buffer.alloc(end - start);
     await readAt(fd, chunk, 0, chunk.length, start);
     const text = Buffer.concat([chunk, carry]);
+    const first = start > 0 ? text.indexOf(LINE_FEED) + 1 : 0;
     // Bytes behind the last line feed belong to a record that is still being written.
-    let lineEnd = text.lastIndexOf(LINE_FEED) + 1;
-    while (lineEnd > 0) {
-      const lineStart = lineEnd < 2 ? 0 : text.lastIndexOf(LINE_FEED, lineEnd - 2) + 1;
-      if (lineStart === 0 && start > 0) break;
-      const line = decodeRecord(text.subarray(lineStart, lineEnd - 1));
+    const records = text.subarray(first, text.lastIndexOf(LINE_FEED) + 1);
+    if ((lastTime(records) ?? since) < since) return start + first + records.length;
+    for (const at of (await wantedIn(records, options)).reverse()) {
+      const line = decodeRecordAt(records, at);
       const where = line && test(line);
-      if (where) return start + (where === 'before' ? lineStart : lineEnd);
-      lineEnd = lineStart;
+      if (where)
+        return start + first + (where === 'before' ? at : records.indexOf(LINE_FEED, at) + 1);
     }
-    carry = text.subarray(0, lineEnd);
+    carry = first > RECORD_BYTES_MAX ? Buffer.of(LINE_FEED) : text.subarray(0, first);
   }
   return undefined;
 }
 
-/** The lines of each read, up to the end of a file that is no longer written. */
-async function* linesFrom(
+/** The whole records of each read, up to the end of a file that is no longer written. */
+async function* blocksFrom(
   { fd, generation, offset }: Place,
   writer: LogFile | undefined,
   options: LogOptions,
-): AsyncGenerator<LogLine[]> {
+): AsyncGenerator<Buffer> {
   let at = offset;
   let rest: Buffer = Buffer.alloc(0);
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -183,20 +220,15 @@ async function* linesFrom(
     const { bytesRead } = await readAt(fd, chunk, 0, CHUNK_BYTES, at);
     if (bytesRead === 0) {
       if (!changed || options.signal?.aborted) return;
+      options.onCaughtUp?.();
       if (options.signal) await unlessAborted(changed, options.signal).catch(() => undefined);
       else await changed;
       continue;
     }
     at += bytesRead;
     const text = Buffer.concat([rest, chunk.subarray(0, bytesRead)]);
-    const lines: LogLine[] = [];
-    let start = 0;
-    for (let end = text.indexOf(LINE_FEED); end >= 0; end = text.indexOf(LINE_FEED, start)) {
-      const line = decodeRecord(text.subarray(start, end));
-      if (line) lines.push(line);
-      start = end + 1;
-    }
-    rest = text.subarray(start);
-    yield lines;
+    const end = text.lastIndexOf(LINE_FEED) + 1;
+    rest = text.subarray(text.length - end > RECORD_BYTES_MAX ? text.length : end);
+    yield text.subarray(0, end);
   }
 }

@@ -3,11 +3,13 @@ import {
   closeSync,
   createReadStream,
   createWriteStream,
+  existsSync,
   openSync,
   readdirSync,
   renameSync,
   rmSync,
   writeFile,
+  writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -16,13 +18,14 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { errorCode, ignoringErrors } from '../../../common/system-errors.ts';
 
 const GZIP = '.gz';
+const TRUNCATED = '.truncated';
 const append = promisify(writeFile);
 
 /** Rotated files are named as in Docker: `path.1`, `path.2`, with `.gz` once compressed. */
 export interface LogPaths {
   readonly path: string;
   /** Where release 0.1.0 wrote this log. Its files precede those at `path`, and expire first. */
-  readonly formerPath?: string;
+  readonly formerPath?: string | undefined;
 }
 
 export const isCompressed = (name: string): boolean => name.endsWith(GZIP);
@@ -34,10 +37,21 @@ export function logFiles({ path, formerPath }: LogPaths): string[] {
 
 /** Frees `path` for a new file, and removes the oldest files beyond `maxFiles`. */
 export function rotate(paths: LogPaths, maxFiles: number): void {
-  for (const name of logFiles(paths).slice(maxFiles - 1)) remove(name);
+  const oldest = logFiles(paths).slice(maxFiles - 1);
+  for (const name of oldest) remove(name);
+  if (oldest.length > 0) markTruncated(paths);
   for (const [age, name] of [...filesAt(paths.path).entries()].reverse()) {
     renameSync(name, `${paths.path}.${age + 1}${isCompressed(name) ? GZIP : ''}`);
   }
+}
+
+/** Records that the start of the log was deleted. */
+export function markTruncated({ path }: LogPaths): void {
+  ignoringErrors(['ENOSPC', 'EDQUOT'], () => writeFileSync(join(dirname(path), TRUNCATED), ''));
+}
+
+export function isTruncated({ path }: LogPaths): boolean {
+  return existsSync(join(dirname(path), TRUNCATED));
 }
 
 /** Gzips the newest rotated file that is still plain. `rotations` counts those made meanwhile. */

@@ -59,7 +59,12 @@ describe('the json-file log driver', () => {
     await node.print(numbered(4, 35));
     assert.equal(String(await node.read()), numbered(2, 35));
     await node.print(numbered(36, 200));
-    assert.deepEqual(readdirSync(node.containerDir).sort(), [FILE, `${FILE}.1`, `${FILE}.2`]);
+    assert.deepEqual(readdirSync(node.containerDir).sort(), [
+      '.truncated',
+      FILE,
+      `${FILE}.1`,
+      `${FILE}.2`,
+    ]);
     assert.ok(statSync(join(node.containerDir, `${FILE}.1`)).size < 1536 + 100);
   });
 
@@ -69,7 +74,7 @@ describe('the json-file log driver', () => {
     await node.print(numbered(1, 1000));
     await log.close();
     const names = ['', '.1.gz', '.2.gz', '.3.gz'].map((suffix) => FILE + suffix);
-    assert.deepEqual(readdirSync(node.containerDir).sort(), names);
+    assert.deepEqual(readdirSync(node.containerDir).sort(), ['.truncated', ...names]);
     const [oldest] = records(gunzipSync(readFileSync(join(node.containerDir, `${FILE}.3.gz`))));
     assert.equal(String(await node.read()), numbered(Number(oldest.log), 1000));
     assert.equal(String(await node.read({ tail: 300 })), numbered(701, 1000));

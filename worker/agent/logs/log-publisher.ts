@@ -1,9 +1,9 @@
-import { type Clock, sleep } from '../../common/async/clock.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { PublishLogsMessage, SubscriptionMessage } from '../../proto/gen/swarm/logs.ts';
-import type { EngineApi } from '../engine/types.ts';
-import type { ManagerConnection } from './connection.ts';
+import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import type { Logger } from '../../../common/logger.ts';
+import type { PublishLogsMessage, SubscriptionMessage } from '../../../proto/gen/swarm/logs.ts';
+import type { EngineApi } from '../../engine/types.ts';
+import type { ManagerConnection } from '../connection.ts';
 import { TaskLogs, type TaskSource } from './task-logs.ts';
 
 export interface LogPublisherComponents {
@@ -88,10 +88,15 @@ export class LogPublisher {
       { nodeId: this.#nodeId, subscription },
     );
     // The manager learns at once which subscription this is, also when there is nothing to send.
-    yield { subscriptionId, messages: [], close: false };
-    for await (const messages of logs.read(signal)) {
-      yield { subscriptionId, messages, close: false };
+    const empty = { subscriptionId, messages: [], close: false };
+    yield { ...empty, searches: true };
+    try {
+      for await (const messages of logs.read(signal))
+        yield { ...empty, messages, isCaughtUp: messages.length === 0 };
+      yield { ...empty, close: true };
+    } catch (error) {
+      if (!isSwarmError(error, 'SWM_INVALID_ARGUMENT')) throw error;
+      yield { ...empty, close: true, error: `${error.message}. ${error.hint ?? ''}`.trim() };
     }
-    yield { subscriptionId, messages: [], close: true };
   }
 }
