@@ -1,7 +1,7 @@
 import { Component } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { LogLine } from './log-parser.ts';
-import { useLogs } from './use-logs.ts';
+import { type LogScope, useLogs } from './use-logs.ts';
 import './logs.css';
 
 /** Lines are rendered in pages of this size, from the end. A search covers all of them. */
@@ -9,6 +9,15 @@ const PAGE_LINES = 500;
 const COLOURS = 8;
 const BOTTOM_TOLERANCE_PX = 24;
 const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
+const DAY = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric' });
+/** Enough of an ID to tell a task from its successor in the same slot. */
+const TASK_ID_CHARS = 6;
+const RANGES = [
+  ['', 'Latest lines'],
+  ['1h', 'Last hour'],
+  ['24h', 'Last 24 hours'],
+  ['168h', 'Last 7 days'],
+] as const;
 
 export interface LogsProps {
   /** The service's name or ID. */
@@ -27,7 +36,8 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
   const [attempt, setAttempt] = useState(0);
   const [search, setSearch] = useState('');
   const [limit, setLimit] = useState(PAGE_LINES);
-  const { lines: live, ended } = useLogs(service, attempt);
+  const [scope, setScope] = useState<LogScope>({ since: '', text: '' });
+  const { lines: live, ended } = useLogs(service, scope, attempt);
   // While the user reads, new lines must not move the text.
   const [frozen, setFrozen] = useState<readonly LogLine[]>();
   const labelOf = useTaskLabels(taskName);
@@ -36,6 +46,7 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
   const lines = frozen ?? live;
   const needle = search.toLowerCase();
   const matches = (line: LogLine) =>
+    (scope.text !== '' && (line.exit || line.taskId === '')) ||
     `${labelOf(line).name} ${line.text}`.toLowerCase().includes(needle);
   const found = needle ? lines.filter(matches) : lines;
 
@@ -57,6 +68,10 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
     setFrozen(undefined);
     setAttempt(attempt + 1);
   };
+  const changeScope = (change: Partial<LogScope>) => {
+    setFrozen(undefined);
+    setScope({ ...scope, ...change });
+  };
   useEffect(() => {
     if (isOnline && ended && !frozen) reconnect();
   }, [isOnline]);
@@ -69,8 +84,28 @@ function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
           aria-label="Search logs"
           placeholder="Search text or task"
           value={search}
-          onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+          onInput={({ currentTarget: { value } }) => {
+            setSearch(value);
+            if (scope.text) changeScope({ text: '' });
+          }}
+          onKeyDown={({ key }) => key === 'Enter' && changeScope({ text: search })}
         />
+        {search && !scope.text && (
+          <button type="button" onClick={() => changeScope({ text: search })}>
+            Search older lines too
+          </button>
+        )}
+        <select
+          aria-label="Time range"
+          value={scope.since}
+          onChange={({ currentTarget }) => changeScope({ since: currentTarget.value })}
+        >
+          {RANGES.map(([since, label]) => (
+            <option key={since} value={since}>
+              {label}
+            </option>
+          ))}
+        </select>
         <label>
           <input
             type="checkbox"
@@ -130,15 +165,16 @@ interface TaskLabel {
 /** Colours are assigned in order of appearance. A task keeps its name after the managers prune it. */
 function useTaskLabels(taskName: LogsProps['taskName']): (line: LogLine) => TaskLabel {
   const labels = useMemo(() => new Map<string, TaskLabel>(), []);
-  return ({ taskId, sidecar }) => {
+  return ({ taskId, taskName: announced, sidecar }) => {
     if (taskId === '') return { name: 'swarmd', colour: 'var(--bad)' };
     const known = labels.get(taskId);
     const label = {
-      name: taskName?.(taskId) ?? known?.name ?? taskId.slice(0, 12),
+      name: announced ?? taskName?.(taskId) ?? known?.name ?? 'task',
       colour: known?.colour ?? `var(--series-${labels.size % COLOURS})`,
     };
     labels.set(taskId, label);
-    return sidecar ? { ...label, name: `${label.name}.${sidecar}` } : label;
+    const name = [label.name, taskId.slice(0, TASK_ID_CHARS), sidecar].filter(Boolean).join('.');
+    return { ...label, name };
   };
 }
 
@@ -152,12 +188,12 @@ class Line extends Component<LineProps> {
     return line !== this.props.line || name !== this.props.name || needle !== this.props.needle;
   }
 
-  render({ line: { time, taskId, isStderr, text }, name, colour, needle }: LineProps) {
-    const date = new Date(time);
+  render({ line: { time, taskId, exit, isStderr, text }, name, colour, needle }: LineProps) {
+    const kind = exit ? `log-exit ${exit}` : isStderr ? 'stderr' : '';
     return (
-      <div class={isStderr ? 'log-line stderr' : 'log-line'}>
+      <div class={`log-line ${kind}`.trim()}>
         <time class="muted" title={time}>
-          {Number.isNaN(date.getTime()) ? '' : TIME.format(date)}
+          {timeText(new Date(time))}
         </time>
         <span class="log-task" style={{ color: colour }} title={`${name} ${taskId}`}>
           {name}
@@ -166,6 +202,12 @@ class Line extends Component<LineProps> {
       </div>
     );
   }
+}
+
+function timeText(date: Date): string {
+  if (Number.isNaN(date.getTime())) return '';
+  const isToday = date.toDateString() === new Date().toDateString();
+  return isToday ? TIME.format(date) : `${DAY.format(date)} ${TIME.format(date)}`;
 }
 
 function highlighted(text: string, needle: string) {

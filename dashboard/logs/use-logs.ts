@@ -3,8 +3,17 @@ import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { apiFetch } from '../connection/index.ts';
 import { type LogLine, LogParser, mergeLines } from './log-parser.ts';
 
-const QUERY = 'stdout=1&stderr=1&follow=1&timestamps=1&details=1&tail=200';
+const QUERY = 'stdout=1&stderr=1&follow=1&timestamps=1&details=1&annotate=1';
+const LATEST_LINES = 200;
 const RENDER_INTERVAL_MS = 150;
+
+/** What the nodes send. Without either, the latest lines of each task. */
+export interface LogScope {
+  /** A duration such as `24h`, or ''. */
+  readonly since: string;
+  /** Plain text in any case, or ''. */
+  readonly text: string;
+}
 
 export interface LogStream {
   readonly lines: readonly LogLine[];
@@ -13,7 +22,7 @@ export interface LogStream {
 }
 
 /** Follows a service's logs. A new `attempt` reconnects. */
-export function useLogs(service: string, attempt: number): LogStream {
+export function useLogs(service: string, scope: LogScope, attempt: number): LogStream {
   const [stream, setStream] = useState<LogStream>({ lines: [] });
   useEffect(() => {
     const controller = new AbortController();
@@ -31,7 +40,7 @@ export function useLogs(service: string, attempt: number): LogStream {
       if (!controller.signal.aborted) setStream({ lines, ended });
     };
     render();
-    readLogs(service, controller.signal, (added) => {
+    readLogs(service, scope, controller.signal, (added) => {
       for (const line of added) pending.push(line);
       // Timers barely run in a background tab.
       if (pending.length > DASHBOARD_LIMITS.logLines.max) merge();
@@ -41,17 +50,23 @@ export function useLogs(service: string, attempt: number): LogStream {
       (error: Error) => render(`Cannot read the logs: ${error.message}`),
     );
     return () => controller.abort();
-  }, [service, attempt]);
+  }, [service, scope.since, scope.text, attempt]);
   return stream;
 }
 
 async function readLogs(
   service: string,
+  { since, text }: LogScope,
   signal: AbortSignal,
   onLines: (lines: LogLine[]) => void,
 ): Promise<void> {
+  const query = new URLSearchParams({
+    since,
+    grep: text && `(?i)${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}`,
+    tail: `${since || text ? DASHBOARD_LIMITS.logLines.max : LATEST_LINES}`,
+  });
   const { body, headers } = await apiFetch(
-    `/services/${encodeURIComponent(service)}/logs?${QUERY}`,
+    `/services/${encodeURIComponent(service)}/logs?${QUERY}&${query}`,
     { signal },
   );
   const parser = new LogParser(headers.get('content-type')?.includes('multiplexed') ?? false);

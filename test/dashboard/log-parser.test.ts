@@ -4,6 +4,7 @@ import { frame } from '../../common/docker/multiplex.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { LogParser, mergeLines } from '../../dashboard/logs/log-parser.ts';
 import { logLine } from '../../swarmd/api/http/log-format.ts';
+import { annotationFrame } from '../../swarmd/api/logs/annotations.ts';
 
 function line(text: string, second = 0): Buffer {
   const details = { 'com.docker.swarm.node.id': 'n1', 'com.docker.swarm.task.id': 't1', z: 'a b' };
@@ -47,6 +48,31 @@ test("the daemon's warning comes last, and belongs to no task", () => {
       ['t1', false, 'early'],
       ['t1', true, 'late'],
       ['', false, 'node down'],
+    ],
+  );
+});
+
+test('a task is named, and its exit follows its last line', () => {
+  const exit = {
+    Type: 'exit',
+    TaskID: 't1',
+    Time: '2026-01-01T00:00:03.000000000Z',
+    ExitCode: 137,
+  } as const;
+  const frames = [
+    annotationFrame({ Type: 'task', TaskID: 't1', ServiceName: 'web', Slot: 2, NodeName: 'n' }),
+    frame('stdout', line('last', 2)),
+    annotationFrame({ ...exit, Reason: 'oom-killed' }),
+    annotationFrame({ ...exit, Reason: 'stopped' }),
+  ];
+  assert.deepEqual(
+    new LogParser(true)
+      .push(Buffer.concat(frames))
+      .map((one) => [one.taskName, one.exit, one.text]),
+    [
+      ['web.2', undefined, 'last'],
+      ['web.2', 'failed', 'was killed: out of memory (exit code 137)'],
+      ['web.2', 'ended', 'was stopped (exit code 137)'],
     ],
   );
 });

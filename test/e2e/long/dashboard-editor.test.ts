@@ -215,7 +215,7 @@ describe('editing services in the dashboard', { skip: noLab }, () => {
     await tab.go('Services', 'shop_api');
     await tab.shows('.facts', /Sidecars\s+agent .*busybox/);
     await tab.press('Logs');
-    await tab.shows('.log-line', /shop_api\.1\.agent\s+agent started/);
+    await tab.shows('.log-line', /shop_api\.1\.\w+\.agent\s+agent started/);
     await tab.press('Terminal');
     await tab.shows('main option', 'sidecar agent');
   });

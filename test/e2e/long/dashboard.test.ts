@@ -214,7 +214,7 @@ test('logs follow all replicas, and a terminal opens in a task', { skip }, async
   await tab.shows('main', /\d MiB\s+Last|\d KiB\s+Last/);
   await inspect('healthy-service');
   await tab.press('Logs');
-  await tab.shows('[role=log]', /shop_api\.1\s+GET/, /shop_api\.2\s+GET/);
+  await tab.shows('[role=log]', /shop_api\.1\.\w+\s+GET/, /shop_api\.2\.\w+\s+GET/);
   const { length } = await tab.texts('.log-line');
   await converges(async () =>
     assert.ok((await tab.texts('.log-line')).length > length, 'no new line'),
