@@ -1,6 +1,6 @@
 // Which of a service's tasks answer.
 import { isListening } from '../../common/net/listening.ts';
-import { isRouted, usesIngress } from '../../common/net/routed-ports.ts';
+import { isRouted, routedPortsOf, usesIngress } from '../../common/net/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -52,7 +52,7 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
     const onPath = pathFault(tx, task);
     if (onPath) faults.push({ task, kind: onPath });
     if (status?.isPaused) faults.push({ task, kind: 'task-paused' });
-    else if (status?.closed.length) {
+    else if (status?.closed.some((port) => status.lost.length > 0 || !isUnrouted(service, port))) {
       faults.push({ task, kind: status.lost.length > 0 ? 'port-closed' : 'not-listening' });
     }
     if (status && !isListening(status)) continue;
@@ -86,6 +86,16 @@ export function faultText({ kind, task }: Fault): string {
     case 'conntrack-full':
       return "not reachable: the node's conntrack table is full";
   }
+}
+
+/** Tasks keep a port that the routes have left, and nothing connects to it. */
+function isUnrouted({ spec }: Service, port: string): boolean {
+  const isPort = (number: number) => port === `${number}/tcp`;
+  return (
+    routedPortsOf(spec?.endpoint).some(isPort) &&
+    !spec?.routing?.routes.some((route) => isPort(route.port)) &&
+    !spec?.endpoint?.ports.some(({ targetPort }) => isPort(targetPort))
+  );
 }
 
 function pathFault(tx: ReadTx, task: Task): FaultKind | undefined {

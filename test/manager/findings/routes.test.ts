@@ -4,7 +4,7 @@ import type { ApiRoute } from '../../../common/docker/api-routes.ts';
 import type { HostProbes } from '../../../manager/findings/routes/diagnose-host.ts';
 import type { DnsAnswer } from '../../../manager/findings/routes/dns-check.ts';
 import { healthOf } from '../../../manager/model/health/convergence.ts';
-import { routesOfHost } from '../../../manager/model/routes/hosts.ts';
+import { routesOf, routesOfHost } from '../../../manager/model/routes/hosts.ts';
 import { routeStatus } from '../../../manager/model/routes/status.ts';
 import { NodeState, NodeStatus, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { constrain, failOrder, HOST, issue, routedWorld } from './route-world.ts';
@@ -82,6 +82,20 @@ test("a wrong port fails only its route; the remedy keeps the route's options", 
       /--route-add 'shop.example.com\/a&b:91,tls=off,allow=10.0.0.0\/8' web"/,
     );
   }
+});
+
+test('a closed port is no problem once its route has been corrected', async (t) => {
+  const listening = { open: ['80/tcp'], closed: ['90/tcp'] };
+  const world = await routedWorld(t, `${PLAIN} ${HOST}/a:90,tls=off`, listening);
+  assert.deepEqual(await verdict(world, 'web'), [false, 'error not-listening']);
+  // The tasks keep the port, so that the correction replaces none.
+  await world.store.update((tx) => {
+    const service = tx.get('service', 'webid')!;
+    const routes = routesOf(service.spec).map((route) => ({ ...route, port: 80 }));
+    const routing = { ...service.spec!.routing!, routes };
+    tx.update('service', { ...service, spec: { ...service.spec!, routing } });
+  });
+  assert.deepEqual(await verdict(world, 'web'), [true]);
 });
 
 test('a slow server is pending for a while; a crashed one is failing; a redirect needs none', async (t) => {
