@@ -260,6 +260,22 @@ export interface StackRevision {
   readonly Changes: readonly StackChange[];
 }
 
+/** `GET /stacks/{name}/spec`: what a revision deployed. It has no file data and no credentials. */
+export interface RevisionSpec {
+  readonly Revision: number;
+  readonly Services: readonly RevisionService[];
+  readonly Networks: readonly StackNetwork[];
+  /** The names of the stack's own versions. */
+  readonly Secrets: readonly string[];
+  readonly Configs: readonly string[];
+}
+
+export interface RevisionService
+  extends Pick<StackService, 'Key' | 'Spec' | 'DependsOn' | 'PreStart'> {
+  /** Of the service that has its name now. */
+  readonly ID?: string;
+}
+
 /** `DELETE /stacks/{name}`, which responds when the stack is gone, or at once with `?detach=1`. */
 export interface StackRemoval {
   /** The local volumes that its services mounted, as `NODE/NAME`. They stay. Absent if there are none. */

@@ -1,5 +1,6 @@
 // Applies the field tables to the responses of a caller who is not an admin.
 
+import type { RevisionSpec } from '../../../common/docker/api-stack.ts';
 import type { ServiceSpec } from '../../../common/docker/api-types.ts';
 import type { ResponseFilter } from '../http/response-filter.ts';
 import type { Access } from './access.ts';
@@ -44,6 +45,10 @@ export function redactor(
 
 export function redactServiceSpec(spec: ServiceSpec): ServiceSpec {
   return ruleOf(serviceSpec)?.(spec, VIEWER) as ServiceSpec;
+}
+
+export function redactRevisionSpec(spec: RevisionSpec): RevisionSpec {
+  return ruleOf(SHAPES.revisionSpec)?.(spec, VIEWER) as RevisionSpec;
 }
 
 /** Compiles each table once, on first use. */

@@ -97,6 +97,8 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /stacks/{id}': ['read', 'stack.inspect', { redact: 'stack' }],
   'GET /stacks/{id}/revisions': ['read', 'stack.history', { redact: 'revision' }],
   'GET /stacks/{id}/logs': ['logs', 'stack.logs'],
+  'GET /stacks/{id}/spec': ['read', 'stack.inspect-spec', { redact: 'revisionSpec' }],
+  'GET /stacks/{id}/changes': ['read', 'stack.compare', { redact: 'change' }],
   'POST /stacks/{id}/rollback': ['operate', 'stack.rollback', { redact: 'plan' }],
   'POST /stacks/{id}/deploy': ['deploy', 'stack.deploy'],
   'GET /stacks/{id}/services': ['read', 'stack.list-services', { redact: 'member' }],

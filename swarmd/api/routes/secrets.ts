@@ -64,10 +64,18 @@ function routesOf<K extends 'secret' | 'config', Spec>(
 
     app.get(`/${kind}s`, async (request, reply) => {
       const filters = new Filters(request, parts.filters);
-      const all = await requireManager(node).read((tx) => [...tx.all(kind)]);
+      const manager = requireManager(node);
+      const all = await manager.read((tx) => [...tx.all(kind)]);
+      const withUsage = (object: ObjectTypes[K]) => {
+        const by = kind === 'secret' ? { secretId: object.id } : { configId: object.id };
+        const services = manager.readLocal((tx) => tx.find('service', by));
+        const spec = object.spec && { ...object.spec, data: new Uint8Array() };
+        return { ...parts.toApi({ ...object, spec }), ServiceIDs: services.map(({ id }) => id) };
+      };
+      const toApi = new Query(request).flag('usage') ? withUsage : parts.toApi;
       return sendList(reply, components, all, (object) => {
         const isWanted = parts.isShown(object) && matches(filters, object);
-        return isWanted ? parts.toApi(object) : undefined;
+        return isWanted ? toApi(object) : undefined;
       });
     });
 

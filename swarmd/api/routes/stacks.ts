@@ -6,6 +6,7 @@ import {
   contentOf,
   findStack,
   handoverDetails,
+  type ReadTx,
   sharedObjectWarnings,
   stackNames,
   stackVolumes,
@@ -16,6 +17,7 @@ import {
   StackRevision_State as RevisionState,
   type StackChange,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { redactRevisionSpec } from '../access/redact.ts';
 import {
   checkUnreportedVolumes,
   deployedWorkloads,
@@ -30,6 +32,7 @@ import {
   hasDataDigests,
   rollbackRequestFromApi,
 } from '../convert/stack-request.ts';
+import { changesBetween, revisionSpecToApi } from '../convert/stack-revision.ts';
 import { requireManager } from '../guards.ts';
 import { readJson, readOptionalJson } from '../http/json-body.ts';
 import type { ByName } from '../http/params.ts';
@@ -86,6 +89,30 @@ export const stackRoutes: RouteGroup = (app, components) => {
       });
     }
     return revisions;
+  });
+
+  app.get<ByName>('/stacks/:name/spec', async (request): Promise<Api.RevisionSpec> => {
+    const manager = requireManager(node);
+    const query = new Query(request);
+    const { number, content } = await manager.read((tx) =>
+      revisionOf(tx, request.params.name, query.string('revision')),
+    );
+    const idOf = (name: string) => manager.readLocal((tx) => tx.find('service', { name })[0]?.id);
+    const steps = revisionSpecToApi(number, content, idOf);
+    const spec = await new TimeSlices(components, 'api: stacks').run(steps);
+    return query.flag('hideValues') ? redactRevisionSpec(spec) : spec;
+  });
+
+  app.get<ByName>('/stacks/:name/changes', async (request): Promise<Api.StackChange[]> => {
+    const { name } = request.params;
+    const query = new Query(request);
+    const steps = await requireManager(node).read((tx) => {
+      const to = revisionOf(tx, name, query.string('to'));
+      const from = query.string('from');
+      const earlier = from ? revisionOf(tx, name, from).content : contentOf(tx, to.previous);
+      return changesBetween(earlier, to.content);
+    });
+    return new TimeSlices(components, 'api: stacks').run(steps);
   });
 
   const dataOf = async (stack: string) => {
@@ -163,6 +190,22 @@ async function changesToApi(
     if (slices.isUsedUp) await slices.next();
   }
   return converted;
+}
+
+/** The latest revision if `wanted` is empty. */
+function revisionOf(tx: ReadTx, name: string, wanted: string) {
+  const stack = findStack(tx, name);
+  if (!stack && tx.find('service', { stack: name }).length === 0) throw stackNotFound(name);
+  const revisions = stack?.revisions ?? [];
+  const index = revisions.findLastIndex(({ number }) => !wanted || `${number}` === wanted);
+  const revision = revisions[index];
+  if (!revision) {
+    throw new SwarmError('SWM_NOT_FOUND', `stack ${name} has no revision ${wanted}`.trim(), {
+      hint: `List its revisions with "swarmctl stack history ${name}".`,
+    });
+  }
+  const content = contentOf(tx, revision);
+  return { number: revision.number, content, previous: revisions[index - 1] };
 }
 
 function stackNotFound(name: string): SwarmError {

@@ -218,6 +218,8 @@ async function deployStack(node: RecordingClient): Promise<void> {
   await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
   await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
   for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+  if (node.hasRoute('GET /stacks/:id/spec'))
+    for (const path of ['spec', 'changes']) await node.must(`GET /stacks/{shop}/${path}`);
   if (node.hasRoute('POST /services/:id/stop')) {
     for (const action of ['stop', 'start']) await node.must(`POST /services/{shop_idle}/${action}`);
     await node.must('GET /stacks/{shop}/services');

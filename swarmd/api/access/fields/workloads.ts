@@ -3,6 +3,7 @@
 import type { JobObject } from '../../../../common/docker/api-jobs.ts';
 import type { ServiceMetrics } from '../../../../common/docker/api-service-metrics.ts';
 import type {
+  RevisionSpec,
   ServicePlan,
   StackObject,
   StackPlan,
@@ -38,6 +39,9 @@ const comparison = {
 const demand = 'Metric Value Target Replicas';
 const versionSeries = 'Requests Errors MedianMs P95Ms CPUCores Replicas';
 const stackInUrl = (_: unknown, { ref }: Reader): string => ref;
+/** An admin may have handed a service of the stack to another owner. */
+const stackOfMember = (service: { ID?: string }, reader: Reader) =>
+  service.ID ? stackOfStored('service')(service, reader) : reader.stack;
 
 const attachedNetwork = fieldsOf<ReturnType<typeof attachedNetworkToApi>>()({
   ...versioned,
@@ -125,11 +129,13 @@ export const WORKLOAD_FIELDS = {
   secret: fieldsOf<ReturnType<typeof secretToApi>>()({
     [STACK]: stackOfStored('secret'),
     ...owned,
+    $: 'ID CreatedAt UpdatedAt ServiceIDs',
     Spec: { $: 'Name Labels', Driver: driver, Templating: 'Name Options' },
   }),
   config: fieldsOf<ReturnType<typeof configToApi>>()({
     [STACK]: stackOfStored('config'),
     ...owned,
+    $: 'ID CreatedAt UpdatedAt ServiceIDs',
     Spec: { $: 'Name Labels', Data: unless('deploy', omit), Templating: 'Name Options' },
   }),
   stack: fieldsOf<StackObject>()({
@@ -137,8 +143,7 @@ export const WORKLOAD_FIELDS = {
     $: 'Name State Revision UpdatedAt',
     Message: message,
     Services: {
-      [STACK]: (service: { ID?: string }, reader: Reader) =>
-        service.ID ? stackOfStored('service')(service, reader) : reader.stack,
+      [STACK]: stackOfMember,
       $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Sidecars',
       Message: message,
       Warning: message,
@@ -163,6 +168,22 @@ export const WORKLOAD_FIELDS = {
     Message: message,
     Changes: change,
   }),
+  revisionSpec: fieldsOf<RevisionSpec>()({
+    [STACK]: stackInUrl,
+    $: 'Revision Secrets Configs',
+    Services: {
+      [STACK]: stackOfMember,
+      $: 'Key ID',
+      Spec: serviceSpec,
+      DependsOn: 'Key Condition Optional Restart',
+      PreStart: taskSpec.ContainerSpec,
+    },
+    Networks: {
+      $: 'Name Driver Options Labels Internal Attachable EnableIPv4 EnableIPv6',
+      IPAM: { $: 'Driver Options', Config: 'Subnet IPRange Gateway AuxiliaryAddresses' },
+    },
+  }),
+  change,
   plan: fieldsOf<StackPlan>()({
     [STACK]: stackInUrl,
     $: 'BaseRevision Revision',

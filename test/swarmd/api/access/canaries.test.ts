@@ -26,7 +26,7 @@ const SENSITIVE = ['canary', btoa(CANARY), btoa('{"username":'), 'SWMTKN', 's3cr
 /** An admin must find canaries here, or the sweep proves nothing. */
 const PLANTED =
   `/info /swarm /events /findings /alerts /system/df /stacks /stacks/{id}/revisions /services
-  /jobs/{id} /tasks /configs /volumes /volume-moves /containers/{id}/json /containers/{id}/wait
+  /stacks/{id}/spec /jobs/{id} /tasks /configs /volumes /volume-moves /containers/{id}/json /containers/{id}/wait
   /images/{id}/json /images/{id}/history /routes/config rows findings`.split(/\s+/);
 const VARIANTS = [
   '/findings?object=a_web',
