@@ -96,6 +96,8 @@ export interface ServiceRow {
   readonly networkIds: readonly string[];
   readonly vips: readonly NetworkAddress[];
   readonly ports: readonly EndpointPort[];
+  /** The names of its HTTP routes. */
+  readonly routes: readonly string[];
 }
 
 export interface TaskRow {
@@ -191,6 +193,8 @@ export interface UsageMessage {
   readonly error?: string;
   /** The watched service's tasks on this node, by task ID. */
   readonly tasks: Readonly<Record<string, UsageSample>>;
+  /** While `Watch.memory` is set: the bytes that each service uses on this node, by service ID. */
+  readonly memory?: Readonly<Record<string, number>> | undefined;
 }
 
 /**
@@ -203,8 +207,10 @@ export type StateMessage =
   | { readonly type: 'synced' }
   | UsageMessage;
 
-/** What the page shows. Usage is sampled only while one of these is set. */
+/** What the page shows. Usage is sampled only while `nodes` or `serviceId` is set. */
 export interface Watch {
   readonly nodes?: boolean | undefined;
+  /** With `nodes`: also the memory of every service. */
+  readonly memory?: boolean | undefined;
   readonly serviceId?: string | undefined;
 }

@@ -8,26 +8,34 @@ import { ActionHost } from './actions/action.tsx';
 import { logOut, StateStream } from './connection/index.ts';
 import { NewService } from './editor/editor.tsx';
 import { Audit } from './pages/audit.tsx';
+import { BackupTargetPage } from './pages/data/backup-target.tsx';
+import { Backups } from './pages/data/backups.tsx';
+import { Images } from './pages/data/images.tsx';
+import { Volumes } from './pages/data/volumes.tsx';
 import { Jobs } from './pages/jobs.tsx';
 import { NetworkPage, Networks } from './pages/networks.tsx';
 import { NodePage, Nodes } from './pages/nodes.tsx';
 import { Overview } from './pages/overview.tsx';
 import { RoutePage, Routes } from './pages/routes.tsx';
+import { Secrets } from './pages/secrets.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Services } from './pages/services.tsx';
-import { StackPage, Stacks } from './pages/stacks.tsx';
-import { Volumes } from './pages/volumes.tsx';
+import { StackPage } from './pages/stacks/stack.tsx';
+import { Stacks } from './pages/stacks/stacks.tsx';
+import { UserPage, Users } from './pages/users.tsx';
+import { lookUp, type NamedRows, refOf } from './state/names.ts';
 import { href, NEW_SERVICE, parseRoute, type Route } from './state/route.ts';
 import { SEVERITY_TONES } from './state/status.ts';
 import { Swarm } from './state/swarm.ts';
-import { Badge, Banner, Brand, NotFound } from './ui/basics.tsx';
-import { PageContext } from './ui/context.ts';
+import { Badge, Banner, Brand, NotAllowed, NotFound } from './ui/basics.tsx';
+import { PageContext, useAllowed, useSwarm } from './ui/context.ts';
 import { ThemeSelect } from './ui/theme.tsx';
 
 interface Section {
   readonly path: string;
   readonly title: string;
-  readonly List: FunctionComponent;
+  /** Without `Detail`, a name in the location filters it. */
+  readonly List: FunctionComponent<Route>;
   readonly Detail?: FunctionComponent<Route>;
   readonly isAdminOnly?: boolean;
 }
@@ -41,6 +49,10 @@ const SECTIONS: readonly Section[] = [
   { path: 'routes', title: 'Routes', List: Routes, Detail: RoutePage },
   { path: 'networks', title: 'Networks', List: Networks, Detail: NetworkPage },
   { path: 'volumes', title: 'Volumes', List: Volumes },
+  { path: 'backups', title: 'Backups', List: Backups, Detail: BackupTargetPage },
+  { path: 'images', title: 'Images', List: Images },
+  { path: 'secrets', title: 'Secrets', List: Secrets },
+  { path: 'users', title: 'Users', List: Users, Detail: UserPage, isAdminOnly: true },
   { path: 'audit', title: 'Audit', List: Audit, isAdminOnly: true },
 ];
 
@@ -48,8 +60,9 @@ const SECTIONS: readonly Section[] = [
 const RENDER_DELAY_MS = 100;
 
 export function Shell({ caller }: { caller: Caller }) {
-  const route = useRoute();
-  const swarm = useLiveSwarm(watchOf(route));
+  const [swarm] = useState(() => new Swarm());
+  const route = useRoute(swarm);
+  useStateStream(swarm, watchOf(swarm, route));
   const main = useRef<HTMLElement>(null);
   const pageKey = href(route.section, route.id);
   const shownKey = useRef(pageKey);
@@ -87,7 +100,7 @@ export function Shell({ caller }: { caller: Caller }) {
             </Banner>
           )}
           <ActionHost key={pageKey}>
-            <Page route={route} isLoaded={swarm.isLoaded} />
+            <Page route={route} />
           </ActionHost>
         </main>
       </div>
@@ -95,13 +108,28 @@ export function Shell({ caller }: { caller: Caller }) {
   );
 }
 
-function Page({ route, isLoaded }: { route: Route; isLoaded: boolean }) {
+function Page({ route }: { route: Route }) {
+  const swarm = useSwarm();
+  const isAdmin = useAllowed('admin');
   const section = SECTIONS.find(({ path }) => path === route.section);
   if (!section) return <NotFound noun="page" />;
+  if (section.isAdminOnly && !isAdmin) return <NotAllowed title={section.title} requires="admin" />;
   // The findings arrive first, and the overview shows them without waiting for the rows.
-  if (!isLoaded && section.List !== Overview) return <p aria-busy="true">Loading…</p>;
+  if (!swarm.isLoaded && section.List !== Overview) return <p aria-busy="true">Loading…</p>;
   if (section.List === Services && route.id === NEW_SERVICE) return <NewService />;
-  return route.id && section.Detail ? <section.Detail {...route} /> : <section.List />;
+  const table = tableOf(swarm, route.section);
+  if (table && lookUp(table, route.id).length > 1) {
+    return (
+      <>
+        <Banner tone="warn">
+          Several {section.path} are called {route.id}. Choose one.
+        </Banner>
+        <section.List {...route} />
+      </>
+    );
+  }
+  const View = (route.id && section.Detail) || section.List;
+  return <View {...route} />;
 }
 
 function Navigation({ caller, swarm, current }: { caller: Caller; swarm: Swarm; current: string }) {
@@ -121,24 +149,46 @@ function Navigation({ caller, swarm, current }: { caller: Caller; swarm: Swarm; 
   );
 }
 
-function watchOf({ section, id }: Route): Watch {
-  const isService =
-    id !== '' && id !== NEW_SERVICE && (section === 'services' || section === 'jobs');
-  return isService ? { serviceId: id } : { nodes: section === '' || section === 'nodes' };
+/** Only these sections have IDs in old links, or names that may be ambiguous. */
+function tableOf({ tables }: Swarm, section: string): NamedRows | undefined {
+  if (section === 'services' || section === 'jobs') return tables.services;
+  return section === 'nodes' || section === 'networks' ? tables[section] : undefined;
 }
 
-function useRoute(): Route {
-  const [hash, setHash] = useState(location.hash);
+/** `route` with the object's name, however the location refers to it. */
+function canonical(swarm: Swarm, route: Route): Route {
+  const table = tableOf(swarm, route.section);
+  const [object, other] = table ? lookUp(table, route.id) : [];
+  if (table && object && !other) return { ...route, id: refOf(table, object.id) };
+  // The form's location in earlier releases.
+  const isForm = swarm.isLoaded && route.section === 'services' && route.id === 'new';
+  return isForm ? { ...route, id: NEW_SERVICE } : route;
+}
+
+function watchOf(swarm: Swarm, { section, id, tab }: Route): Watch {
+  const isService = section === 'services' || section === 'jobs';
+  if (isService && id) return { serviceId: lookUp(swarm.tables.services, id)[0]?.id };
+  const memory = section === 'services' || (section === 'stacks' && id !== '' && tab === '');
+  return { nodes: memory || section === '' || section === 'nodes', memory };
+}
+
+function useRoute(swarm: Swarm): Route {
+  const [, setChanges] = useState(0);
   useLayoutEffect(() => {
-    const update = () => setHash(location.hash);
+    const update = () => setChanges((count) => count + 1);
     addEventListener('hashchange', update);
     return () => removeEventListener('hashchange', update);
   }, []);
-  return parseRoute(hash);
+  const given = parseRoute(location.hash);
+  const route = canonical(swarm, given);
+  useLayoutEffect(() => {
+    if (route.id !== given.id)
+      history.replaceState(null, '', href(route.section, route.id, route.tab));
+  });
+  return route;
 }
 
-function useLiveSwarm({ nodes, serviceId }: Watch): Swarm {
-  const [swarm] = useState(() => new Swarm());
+function useStateStream(swarm: Swarm, { nodes, memory, serviceId }: Watch): void {
   const [, setRenders] = useState(0);
   const stream = useRef<StateStream>();
   useLayoutEffect(() => {
@@ -167,10 +217,9 @@ function useLiveSwarm({ nodes, serviceId }: Watch): Swarm {
   useEffect(() => {
     swarm.usage.watchService(serviceId);
     // Nodes are not sampled for a tab that nobody sees.
-    const watch = () => stream.current?.watch(document.hidden ? {} : { nodes, serviceId });
+    const watch = () => stream.current?.watch(document.hidden ? {} : { nodes, memory, serviceId });
     watch();
     document.addEventListener('visibilitychange', watch);
     return () => document.removeEventListener('visibilitychange', watch);
-  }, [nodes, serviceId]);
-  return swarm;
+  }, [nodes, memory, serviceId]);
 }

@@ -95,7 +95,7 @@ function ServiceBox({ item: { name, vips, ports }, y, height }: Layout['services
       <path class="link tone-busy" d={`M${SERVICES.x + SERVICES.width},${lineY(0)}H${BUS.x}`} />
       <rect class="box tone-busy" {...SERVICES} y={y} height={height} rx="6" />
       <text class="box-title" x={SERVICES.x + INSET} y={lineY(0)}>
-        {elide(name, 21)}
+        {endOf(name, 19)}
       </text>
       {details.map((detail, line) => (
         <text key={detail} class="box-detail" x={SERVICES.x + INSET} y={lineY(line + 1)}>
@@ -135,7 +135,7 @@ function NodeBox({ item, y, height, marks }: Layout['nodes'][number] & Pick<Anno
             <title>{[endpoint.name, ...endpoint.addresses].join('\n')}</title>
             <circle class="dot" cx={left + 4} cy={lineY(row + 2)} r="3.5" />
             <text x={left + 14} y={lineY(row + 2)}>
-              {elide(endpoint.name, outcome ? 16 : 24)}{' '}
+              {endOf(endpoint.name, outcome ? 16 : 24)}{' '}
               <tspan class="box-note">{outcome?.label}</tspan>
             </text>
             <text class="box-detail" x={right} y={lineY(row + 2)} text-anchor="end">
@@ -151,4 +151,9 @@ function NodeBox({ item, y, height, marks }: Layout['nodes'][number] & Pick<Anno
       )}
     </g>
   );
+}
+
+/** The names in a stack differ only after its prefix. */
+function endOf(name: string, length: number): string {
+  return name.length <= length ? name : `…${name.slice(1 - length)}`;
 }

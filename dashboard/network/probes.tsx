@@ -57,13 +57,14 @@ export function Probes({ network, topology, onResult }: ProbesProps) {
       <div class="padded stack">
         <div class="toolbar">
           {mayTrace && (
-            <form class="toolbar" onSubmit={runTrace}>
+            <form class="toolbar trace" onSubmit={runTrace}>
               <label>
-                From{' '}
+                <span>From</span>
                 <input name="from" list="sources" required placeholder="task, node or outside" />
               </label>
               <label>
-                To <input name="to" list="targets" required placeholder="service:port" />
+                <span>To</span>
+                <input name="to" list="targets" required placeholder="service:port" />
               </label>
               <select name="protocol" aria-label="Protocol">
                 <option value="tcp">TCP</option>

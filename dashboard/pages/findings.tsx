@@ -112,7 +112,7 @@ function FindingCard({ finding }: { finding: Finding }) {
         {service && REMEDIES[kind]?.map((Remedy, i) => <Remedy key={i} service={service} />)}
         {node && <Activate node={node} />}
         {service && hasLogs && (
-          <a class="button" href={href('services', service.id, 'logs')}>
+          <a class="button" href={href('services', service.name, 'logs')}>
             View logs
           </a>
         )}

@@ -1,10 +1,10 @@
 import type { JobObject, JobRunObject } from '../../common/docker/api-jobs.ts';
 import { RunNow } from '../actions/services.tsx';
 import { shortDuration } from '../state/format.ts';
-import { href } from '../state/route.ts';
 import { type Status, stateStatus } from '../state/status.ts';
 import { Badge, Empty, PageHeader, Time } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
+import { ServiceLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
 
 export function Jobs() {
@@ -22,7 +22,7 @@ export function Jobs() {
         keyOf={({ ID }) => ID}
         textOf={(job) => `${job.Name} ${jobStatus(job).label} ${scheduleText(job)}`}
         columns={[
-          { title: 'Job', cell: ({ ID, Name }) => <a href={href('jobs', ID)}>{Name}</a> },
+          { title: 'Job', cell: ({ ID, Name }) => <ServiceLink id={ID} label={Name} /> },
           { title: 'Last run', cell: (job) => <Badge {...jobStatus(job)} /> },
           {
             title: 'Started',
@@ -30,7 +30,7 @@ export function Jobs() {
             cell: ({ Runs }) => <Time at={Runs[0]?.StartedAt} />,
           },
           { title: 'Schedule', isWideOnly: true, cell: (job) => <code>{scheduleText(job)}</code> },
-          { title: 'Next run', isWideOnly: true, cell: ({ Cron }) => <Time at={Cron?.NextRun} /> },
+          { title: 'Next run', cell: ({ Cron }) => <Time at={Cron?.NextRun} /> },
           { title: 'Actions', isTitleHidden: true, cell: action },
         ]}
         empty={

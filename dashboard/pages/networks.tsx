@@ -4,10 +4,11 @@ import { type Annotations, NO_ANNOTATIONS } from '../network/annotations.ts';
 import { Diagram } from '../network/diagram.tsx';
 import { Probes } from '../network/probes.tsx';
 import { topologyOf } from '../network/topology.ts';
-import { href, type Route } from '../state/route.ts';
-import { Card, Empty, NotFound, PageHeader } from '../ui/basics.tsx';
+import { lookUp } from '../state/names.ts';
+import type { Route } from '../state/route.ts';
+import { Card, Empty, NotFound, PageHeader, Wrapped } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
-import { NodeLink, StackLink } from '../ui/links.tsx';
+import { NetworkLink, NodeLink, StackLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
 
 export function Networks() {
@@ -26,8 +27,8 @@ export function Networks() {
         keyOf={({ id }) => id}
         textOf={(network) => [network.name, kindOf(network), ...network.subnets].join(' ')}
         columns={[
-          { title: 'Network', cell: ({ id, name }) => <a href={href('networks', id)}>{name}</a> },
-          { title: 'Type', isWideOnly: true, cell: kindOf },
+          { title: 'Network', cell: ({ id }) => <NetworkLink id={id} /> },
+          { title: 'Type', cell: kindOf },
           { title: 'Subnets', cell: ({ subnets }) => <code>{subnets.join(' ')}</code> },
           { title: 'Nodes', cell: ({ nodes }) => nodes.length },
           { title: 'Services', isWideOnly: true, cell: serviceCount },
@@ -46,7 +47,7 @@ export function Networks() {
 export function NetworkPage({ id }: Route) {
   const swarm = useSwarm();
   const [annotations, setAnnotations] = useState<Annotations>(NO_ANNOTATIONS);
-  const network = swarm.tables.networks.get(id);
+  const network = lookUp(swarm.tables.networks, id)[0];
   if (!network) return <NotFound noun="network" section="networks" />;
   const topology = topologyOf(swarm, network);
   const endpoints = topology.nodes.flatMap((node) =>
@@ -81,7 +82,7 @@ export function NetworkPage({ id }: Route) {
         keyOf={(endpoint) => endpoint.id}
         textOf={({ name, addresses, node }) => [name, node.name, ...addresses].join(' ')}
         columns={[
-          { title: 'Task', cell: ({ name }) => name },
+          { title: 'Task', cell: ({ name }) => <Wrapped text={name} /> },
           { title: 'Addresses', cell: ({ addresses }) => <code>{addresses.join(' ')}</code> },
           { title: 'Node', cell: ({ node }) => <NodeLink id={node.id} /> },
         ]}

@@ -3,6 +3,7 @@ import type { DrainStatus } from '../../common/docker/api-maintenance.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { Activate, Drain, DrainSteps } from '../actions/nodes.tsx';
 import { labelsText, percent, plural } from '../state/format.ts';
+import { lookUp } from '../state/names.ts';
 import type { Route } from '../state/route.ts';
 import { nodeStatus, type Status, utilizationTone } from '../state/status.ts';
 import type { Swarm } from '../state/swarm.ts';
@@ -58,7 +59,7 @@ export function NodeList({ title }: { title?: string }) {
       columns={[
         { title: 'Node', cell: ({ id }) => <NodeLink id={id} /> },
         { title: 'Status', cell: (node) => <Badge {...statusOf(swarm, node)} /> },
-        { title: 'Role', isWideOnly: true, cell: roleOf },
+        { title: 'Role', cell: roleOf },
         { title: 'Address', isWideOnly: true, cell: ({ address }) => <code>{address}</code> },
         { title: 'Tasks', cell: runningOn },
         {
@@ -67,14 +68,12 @@ export function NodeList({ title }: { title?: string }) {
         },
         {
           title: 'Memory',
-          isWideOnly: true,
           cell: (node) => (
             <Utilization used={sampleOf(node)?.memoryBytes} total={node.memoryBytes} />
           ),
         },
         {
           title: 'Disk',
-          isWideOnly: true,
           cell: (node) => (
             <Utilization
               used={sampleOf(node)?.diskUsedBytes}
@@ -88,10 +87,11 @@ export function NodeList({ title }: { title?: string }) {
   );
 }
 
-export function NodePage({ id }: Route) {
+export function NodePage({ id: ref }: Route) {
   const swarm = useSwarm();
-  const node = swarm.tables.nodes.get(id);
+  const [node] = lookUp(swarm.tables.nodes, ref);
   if (!node) return <NotFound noun="node" section="nodes" />;
+  const { id } = node;
   const { error, node: sample } = swarm.usage.latest(id) ?? {};
   return (
     <>

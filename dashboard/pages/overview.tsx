@@ -7,6 +7,7 @@ import { UsageCharts } from '../ui/charts.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { Findings } from './findings.tsx';
 import { NodeList } from './nodes.tsx';
+import { StackList } from './stacks/stacks.tsx';
 
 export function Overview() {
   const { diagnosis, isLoaded } = useSwarm();
@@ -56,7 +57,12 @@ function Summary() {
         <Tile
           section="services"
           label="Services fully up"
-          count={services.filter(({ running, desired }) => running >= desired).length}
+          count={
+            services.filter(
+              ({ id, running, desired }) =>
+                running >= desired && swarm.healthOf(id).verdict !== 'failing',
+            ).length
+          }
           of={services.length}
         />
         <Tile section="services" label="Tasks running" count={sum('running')} of={sum('desired')} />
@@ -71,6 +77,7 @@ function Summary() {
           </Empty>
         </Card>
       )}
+      {swarm.tables.stacks.size > 0 && <StackList title="Stacks" />}
       <UsageCharts
         series={swarm.usage.total}
         nodes={nodes.filter(({ state }) => state === 'ready')}

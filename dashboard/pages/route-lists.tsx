@@ -3,7 +3,7 @@ import type { ApiCertificate, ApiRoute } from '../../common/docker/api-routes.ts
 import { href } from '../state/route.ts';
 import { stateStatus } from '../state/status.ts';
 import { entryNodeRows, type Traffic, trafficOf } from '../state/traffic.ts';
-import { Badge, Empty, Time } from '../ui/basics.tsx';
+import { Badge, Empty, Note, Time } from '../ui/basics.tsx';
 import { NodeLink, ServiceLink } from '../ui/links.tsx';
 import { type Column, List } from '../ui/list.tsx';
 
@@ -147,8 +147,4 @@ function trafficColumns<T>(read: (row: T) => Traffic | undefined): Column<T>[] {
     isWideOnly: title !== 'Requests',
     cell: (row) => <span class="nowrap">{trafficFacts(read(row))[title]}</span>,
   }));
-}
-
-function Note({ text }: { text: string }) {
-  return text ? <span class="wrap muted small">{text}</span> : null;
 }

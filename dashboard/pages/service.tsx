@@ -11,7 +11,8 @@ import { Logs } from '../logs/index.ts';
 import { hasMetrics, Metrics } from '../metrics/service-metrics.tsx';
 import { previousSpecOf } from '../state/autoscale.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
-import { href, type Route } from '../state/route.ts';
+import { lookUp } from '../state/names.ts';
+import type { Route } from '../state/route.ts';
 import { commandLine, specDiff } from '../state/spec-diff.ts';
 import { rolloutStatus, serviceStatus } from '../state/status.ts';
 import { Terminal } from '../terminal/index.ts';
@@ -23,12 +24,13 @@ import {
   Facts,
   NotFound,
   PageHeader,
+  Tabs,
   Time,
 } from '../ui/basics.tsx';
 import { UsageCharts } from '../ui/charts.tsx';
 import { useAllowed, useSwarm } from '../ui/context.ts';
 import { FieldDiff } from '../ui/diff.tsx';
-import { StackLink } from '../ui/links.tsx';
+import { NetworkLink, StackLink } from '../ui/links.tsx';
 import { useResource } from '../ui/requests.ts';
 import { FindingsOf } from './findings.tsx';
 import { jobStatus, RunList, scheduleText } from './jobs.tsx';
@@ -40,8 +42,9 @@ interface Props {
   readonly service: ServiceRow;
 }
 
-export function ServicePage({ section, id, tab }: Route) {
+export function ServicePage({ section, id: ref, tab }: Route) {
   const swarm = useSwarm();
+  const id = lookUp(swarm.tables.services, ref)[0]?.id ?? '';
   const [service, job] = [swarm.tables.services.get(id), swarm.tables.jobs.get(id)];
   const tabs = [
     { path: '', title: 'Summary', View: Summary, isAllowed: true },
@@ -78,20 +81,8 @@ export function ServicePage({ section, id, tab }: Route) {
         <RollBack service={service} />
         <RunNow service={service} />
       </PageHeader>
-      {tabs.length > 1 && (
-        <nav class="tabs" aria-label="Views">
-          {tabs.map(({ path, title }) => (
-            <a
-              key={path}
-              href={href(section, id, path)}
-              aria-current={path === current.path ? 'page' : undefined}
-            >
-              {title}
-            </a>
-          ))}
-        </nav>
-      )}
-      <current.View service={service} />
+      {tabs.length > 1 && <Tabs tabs={tabs} route={{ section, id: ref, tab: current.path }} />}
+      <current.View key={id} service={service} />
     </>
   );
 }
@@ -136,7 +127,7 @@ function Summary({ service }: Props) {
                 networks.length > 0 &&
                 networks.map((network) => (
                   <div key={network.id}>
-                    <a href={href('networks', network.id)}>{network.name}</a>
+                    <NetworkLink id={network.id} />
                   </div>
                 )),
               ...(value && specFacts(value)),

@@ -1,8 +1,9 @@
 import type { ServiceRow } from '../../common/dashboard.ts';
+import { spacedBinarySize } from '../../common/docker/units.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';
-import { Badge, Empty, PageHeader, Time } from '../ui/basics.tsx';
+import { Badge, Empty, Lines, Note, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
 import { Meter } from '../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../ui/context.ts';
 import { ServiceLink, StackLink } from '../ui/links.tsx';
@@ -27,21 +28,30 @@ export function Services() {
         rows={swarm.longRunningServices().sort((a, b) => rank(b) - rank(a))}
         keyOf={({ id }) => id}
         textOf={(one) =>
-          [one.name, one.stack, withoutDigest(one.image), statusOf(one).label, portsOf(one)].join(
-            ' ',
-          )
+          [
+            one.name,
+            one.stack,
+            withoutDigest(one.image),
+            statusOf(one).label,
+            portsOf(one),
+            ...one.routes,
+          ].join(' ')
         }
         columns={[
-          { title: 'Service', cell: ({ id, name }) => <ServiceLink id={id} label={name} /> },
+          {
+            title: 'Service',
+            cell: ({ id, image }) => (
+              <>
+                <ServiceLink id={id} />
+                <Note text={withoutDigest(image)} />
+              </>
+            ),
+          },
           { title: 'Status', cell: (service) => <Badge {...statusOf(service)} /> },
           { title: 'Replicas', cell: (service) => <Replicas service={service} /> },
+          { title: 'Memory', cell: ({ id }) => <Memory id={id} /> },
+          { title: 'Routes and ports', cell: ({ id }) => <Endpoints id={id} /> },
           { title: 'Stack', isWideOnly: true, cell: ({ stack }) => <StackLink name={stack} /> },
-          {
-            title: 'Image',
-            isWideOnly: true,
-            cell: ({ image }) => <code class="wrap">{withoutDigest(image)}</code>,
-          },
-          { title: 'Ports', isWideOnly: true, cell: (service) => <code>{portsOf(service)}</code> },
           { title: 'Updated', isWideOnly: true, cell: ({ updatedAt }) => <Time at={updatedAt} /> },
         ]}
         empty={
@@ -52,6 +62,33 @@ export function Services() {
       />
     </>
   );
+}
+
+/** Of all its tasks. */
+export function Memory({ id }: { id: string }) {
+  const { usage, tables } = useSwarm();
+  const bytes = usage.memoryOf(id);
+  if (bytes === undefined) return null;
+  const isPartial = tables.tasks
+    .where('serviceId', id)
+    .some(({ state, nodeId }) => state === 'running' && usage.latest(nodeId)?.error);
+  return (
+    <span class="nowrap" title={isPartial ? 'A node with its tasks does not respond.' : undefined}>
+      {isPartial && '≥ '}
+      {spacedBinarySize(bytes)}
+    </span>
+  );
+}
+
+export function Endpoints({ id }: { id: string }) {
+  const { routes = [], ports = [] } = useSwarm().tables.services.get(id) ?? {};
+  const links = routes.map((name) => (
+    <a key={name} href={href('routes', name)}>
+      <Wrapped text={name} />
+    </a>
+  ));
+  const published = ports.map(portText).map((text) => <code key={text}>{text}</code>);
+  return <Lines items={[...links, ...published]} />;
 }
 
 /** Running replicas, or the updated ones during a rollout. */

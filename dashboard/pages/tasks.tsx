@@ -3,7 +3,7 @@ import type { TaskRow } from '../../common/dashboard.ts';
 import { spacedBinarySize } from '../../common/docker/units.ts';
 import { compareNames } from '../state/format.ts';
 import { hasEnded, taskStatus } from '../state/status.ts';
-import { Badge, Empty, Time } from '../ui/basics.tsx';
+import { Badge, Empty, Time, Wrapped } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { NodeLink, ServiceLink } from '../ui/links.tsx';
 import { type Column, List } from '../ui/list.tsx';
@@ -38,7 +38,11 @@ export function TaskList({ of, id }: { of: 'serviceId' | 'nodeId'; id: string })
     {
       title: 'Task',
       cell: ({ task, name }) =>
-        of === 'nodeId' ? <ServiceLink id={task.serviceId} label={name} /> : name,
+        of === 'nodeId' ? (
+          <ServiceLink id={task.serviceId} label={name} />
+        ) : (
+          <Wrapped text={name} />
+        ),
     },
     {
       title: 'ID',

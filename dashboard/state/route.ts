@@ -1,15 +1,15 @@
-// Locations in the dashboard, as URL fragments: `#/services/ID/logs`.
+// Locations in the dashboard, as URL fragments: `#/services/NAME/logs`.
 
 export interface Route {
   /** '' for the overview. */
   readonly section: string;
-  /** '' for the section's list. */
+  /** A name or an ID; '' for the section's list. */
   readonly id: string;
   readonly tab: string;
 }
 
-/** In place of an ID: the form that creates a service. */
-export const NEW_SERVICE = 'new';
+/** The form that creates a service. No service can have this name. */
+export const NEW_SERVICE = '_new';
 
 export function parseRoute(hash: string): Route {
   const [section = '', id = '', tab = ''] = hash.startsWith('#/')

@@ -1,5 +1,6 @@
 // The status of each kind of object, as a label and a tone.
 import type { NodeRow, ServiceRow, TaskRow } from '../../common/dashboard.ts';
+import type { StackObject } from '../../common/docker/api-stack.ts';
 import type { Finding, Severity, Verdict } from '../../common/findings.ts';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'busy' | 'idle';
@@ -139,6 +140,14 @@ export function serviceStatus(service: ServiceRow, health: Health): Status {
     : { tone: 'ok', label: 'healthy' };
 }
 
+/** The verdict. While nothing is wrong, a rollout or a stop says more. */
+export function stackStatus({ State }: Pick<StackObject, 'State'>, verdict: Verdict): Status {
+  const problem = problemStatus({ verdict, findings: [] });
+  if (problem) return problem;
+  const isSettled = State === 'deployed' || State === 'rolled-back' || State === 'unmanaged';
+  return isSettled ? { tone: VERDICT_TONES[verdict], label: verdict } : stateStatus(State);
+}
+
 export function hasEnded({ state }: TaskRow): boolean {
   return ENDED_TASK_STATES.includes(state);
 }
@@ -146,7 +155,9 @@ export function hasEnded({ state }: TaskRow): boolean {
 /** The last state that a lost node reported says nothing about the present. */
 export function taskStatus(task: TaskRow, node: NodeRow | undefined): Status {
   const isUnknown = node !== undefined && node.state !== 'ready' && !hasEnded(task);
-  return isUnknown ? { tone: 'warn', label: 'unknown' } : stateStatus(task.state);
+  if (isUnknown) return { tone: 'warn', label: 'unknown' };
+  // Unlike a ready node or service, such a task has yet to start.
+  return task.state === 'ready' ? { tone: 'busy', label: 'ready' } : stateStatus(task.state);
 }
 
 export function utilizationTone(fraction: number): Tone {

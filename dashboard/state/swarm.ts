@@ -85,9 +85,15 @@ export class Swarm {
   /** Both by object ID. */
   #verdicts = new Map<string, Verdict>();
   #findings = new Map<string, Finding[]>();
+  /** By name, since an unmanaged stack has no ID. */
+  #stackVerdicts = new Map<string, Verdict>();
 
   healthOf(id: string): Health {
     return { verdict: this.#verdicts.get(id) ?? 'healthy', findings: this.#findings.get(id) ?? [] };
+  }
+
+  stackVerdict(name: string): Verdict {
+    return this.#stackVerdicts.get(name) ?? 'healthy';
   }
 
   connected(): void {
@@ -103,6 +109,11 @@ export class Swarm {
       case 'findings':
         this.diagnosis = message.diagnosis;
         this.#verdicts = new Map(this.diagnosis.parts?.map((one) => [one.object.id, one.verdict]));
+        this.#stackVerdicts = new Map(
+          this.diagnosis.parts
+            ?.filter(({ object }) => object.type === 'stack')
+            .map(({ object, verdict }) => [object.name, verdict]),
+        );
         this.#findings = groupBy(this.diagnosis.findings, ({ object }) => object.id);
         break;
       case 'rows':

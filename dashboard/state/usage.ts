@@ -38,6 +38,12 @@ export class UsageHistory {
     return this.#latest.get(nodeId);
   }
 
+  /** Summed over the nodes' latest samples; undefined if none has the service. */
+  memoryOf(serviceId: string): number | undefined {
+    const parts = [...this.#latest.values()].flatMap(({ memory }) => memory?.[serviceId] ?? []);
+    return parts.length > 0 ? parts.reduce((sum, bytes) => sum + bytes) : undefined;
+  }
+
   ofNode(id: string): Series {
     return this.#nodes.get(id) ?? new Series();
   }

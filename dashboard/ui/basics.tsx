@@ -2,9 +2,10 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import type { Role } from '../../common/access.ts';
 import { withComposeKeys } from '../../common/plan/keys.ts';
 import { relativeTime } from '../state/format.ts';
-import { href } from '../state/route.ts';
+import { href, type Route } from '../state/route.ts';
 import type { Status, Tone } from '../state/status.ts';
 
 interface Parent {
@@ -12,6 +13,9 @@ interface Parent {
 }
 
 const CLOCK_TICK_MS = 5000;
+const UNFOLDED_LINES = 3;
+const UNWRAPPED_LENGTH = 16;
+const NAME_PART = /[^_./]{1,24}[_./]*|[_./]+/gu;
 
 export function Badge({ tone, label }: Status) {
   return <span class={`badge tone-${tone}`}>{label}</span>;
@@ -33,6 +37,58 @@ export function ErrorMessage({ error }: { error: string | undefined }) {
   ) : null;
 }
 
+/** Stands in for the result of a request. */
+export function Pending({ error, label }: { error: string | undefined; label?: string }) {
+  return error ? <ErrorMessage error={error} /> : <p aria-busy="true">{label ?? 'Loading…'}</p>;
+}
+
+/** A name. A long one wraps after its separators, so that its table needs no scrolling. */
+export function Wrapped({ text }: { text: string }) {
+  if (text.length <= UNWRAPPED_LENGTH) return <span class="nowrap">{text}</span>;
+  const parts = text.match(NAME_PART) ?? [];
+  return <span>{parts.flatMap((part, index) => [index > 0 && <wbr key={index} />, part])}</span>;
+}
+
+/** A remark below the main text of a table cell. */
+export function Note({ text }: { text: string | undefined }) {
+  return text ? <span class="wrap muted small">{text}</span> : null;
+}
+
+/** One item per line; more than a few are folded. */
+export function Lines({ items }: { items: readonly ComponentChildren[] }) {
+  const lines = items.map((item, index) => (
+    <div key={index}>{typeof item === 'string' ? <Wrapped text={item} /> : item}</div>
+  ));
+  if (lines.length === 0) return null;
+  if (lines.length <= UNFOLDED_LINES + 1) return <div class="lines">{lines}</div>;
+  return (
+    <div class="lines">
+      {lines.slice(0, UNFOLDED_LINES)}
+      <details>
+        <summary class="muted">{lines.length - UNFOLDED_LINES} more</summary>
+        {lines.slice(UNFOLDED_LINES)}
+      </details>
+    </div>
+  );
+}
+
+export function Tabs(props: { tabs: readonly { path: string; title: string }[]; route: Route }) {
+  const { section, id, tab } = props.route;
+  return (
+    <nav class="tabs" aria-label="Views">
+      {props.tabs.map(({ path, title }) => (
+        <a
+          key={path}
+          href={href(section, id, path)}
+          aria-current={path === tab ? 'page' : undefined}
+        >
+          {title}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 export function Card({ title, children }: Parent & { title?: string | undefined }) {
   return (
     <section class="card">
@@ -48,7 +104,13 @@ export function Empty(props: Parent & { title: string; command?: string }) {
     <div class="empty">
       <strong>{props.title}</strong>
       {props.children}
-      {props.command && <code>{props.command}</code>}
+      {props.command && (
+        <code>
+          {props.command
+            .split(' ')
+            .flatMap((word, index) => [index > 0 && ' ', <span key={index}>{word}</span>])}
+        </code>
+      )}
     </div>
   );
 }
@@ -66,7 +128,9 @@ export function PageHeader(props: Parent & { title: string; section?: string; st
           ‹ All {section}
         </a>
       )}
-      <h1>{title}</h1>
+      <h1>
+        <Wrapped text={title} />
+      </h1>
       {status && <Badge {...status} />}
       {children && <div class="toolbar push">{children}</div>}
     </div>
@@ -79,6 +143,17 @@ export function NotFound({ noun, section }: { noun: string; section?: string }) 
       <PageHeader title={`No such ${noun}`} section={section} />
       <Card>
         <Empty title={`This ${noun} does not exist`}>It may have been removed.</Empty>
+      </Card>
+    </>
+  );
+}
+
+export function NotAllowed(props: { title: string; section?: string; requires: Role }) {
+  return (
+    <>
+      <PageHeader title={props.title} section={props.section} />
+      <Card>
+        <Empty title="Not allowed">This page requires the role {props.requires}.</Empty>
       </Card>
     </>
   );

@@ -1,5 +1,8 @@
 // Links to objects. An object that no longer exists is plain text.
+import { refOf } from '../state/names.ts';
 import { href } from '../state/route.ts';
+import { stackStatus } from '../state/status.ts';
+import { Wrapped } from './basics.tsx';
 import { useSwarm } from './context.ts';
 
 export function NodeLink({ id }: { id: string }) {
@@ -7,17 +10,43 @@ export function NodeLink({ id }: { id: string }) {
   const name = swarm.nodeName(id);
   if (!swarm.tables.nodes.get(id)) return <span class="muted">{name || '–'}</span>;
   return (
-    <a class="nowrap" href={href('nodes', id)}>
-      {name}
+    <a href={href('nodes', refOf(swarm.tables.nodes, id))}>
+      <Wrapped text={name} />
     </a>
   );
 }
 
-export function ServiceLink({ id = '', label }: { id: string | undefined; label: string }) {
-  const exists = useSwarm().tables.services.get(id) !== undefined;
-  return exists ? <a href={href('services', id)}>{label}</a> : label;
+export function ServiceLink({ id = '', label }: { id: string | undefined; label?: string }) {
+  const { services, jobs } = useSwarm().tables;
+  const service = services.get(id);
+  if (!service) return label ?? id.slice(0, 12);
+  const section = jobs.get(id) ? 'jobs' : 'services';
+  return (
+    <a href={href(section, refOf(services, id))}>
+      <Wrapped text={label ?? service.name} />
+    </a>
+  );
 }
 
-export function StackLink({ name }: { name: string | undefined }) {
-  return name ? <a href={href('stacks', name)}>{name}</a> : null;
+export function NetworkLink({ id }: { id: string }) {
+  const { networks } = useSwarm().tables;
+  return (
+    <a href={href('networks', refOf(networks, id))}>
+      <Wrapped text={networks.get(id)?.name ?? ''} />
+    </a>
+  );
+}
+
+/** With a dot in the colour of its verdict. */
+export function StackLink({ name = '' }: { name: string | undefined }) {
+  const swarm = useSwarm();
+  const stack = swarm.tables.stacks.get(name);
+  if (!stack) return name;
+  const { tone, label } = stackStatus(stack, swarm.stackVerdict(name));
+  const title = `Stack ${name}: ${label}`;
+  return (
+    <a class={`dotted tone-${tone}`} href={href('stacks', name)} title={title} aria-label={title}>
+      <Wrapped text={name} />
+    </a>
+  );
 }

@@ -17,6 +17,8 @@ interface ListProps<T> {
   /** Plural: `services`. */
   readonly noun: string;
   readonly title?: string;
+  /** The filter's initial text. */
+  readonly filter?: string;
   readonly rows: readonly T[];
   readonly columns: readonly Column<T>[];
   readonly keyOf: (row: T) => string;
@@ -28,8 +30,9 @@ interface ListProps<T> {
 /** A titled list is part of a larger page, where a few rows need no filter. */
 const UNFILTERED_ROWS = 8;
 
-export function List<T>({ noun, title, rows, columns, keyOf, textOf, empty }: ListProps<T>) {
-  const [query, setQuery] = useState('');
+export function List<T>(props: ListProps<T>) {
+  const { noun, title, filter = '', rows, columns, keyOf, textOf, empty } = props;
+  const [query, setQuery] = useState(filter);
   const [index, setIndex] = useState(0);
   if (rows.length === 0) return <Card title={title}>{empty}</Card>;
   const matching = filterRows(rows, query, textOf);
@@ -58,7 +61,7 @@ export function List<T>({ noun, title, rows, columns, keyOf, textOf, empty }: Li
         <Empty title={`No ${noun} match the filter`} />
       ) : (
         <Scroller label={`Table of ${noun}`}>
-          <table>
+          <table class="list">
             <thead>
               <tr>
                 {columns.map((column) => (
@@ -72,7 +75,11 @@ export function List<T>({ noun, title, rows, columns, keyOf, textOf, empty }: Li
               {page.rows.map((row) => (
                 <tr key={keyOf(row)}>
                   {columns.map((column) => (
-                    <td key={column.title} class={classOf(column)}>
+                    <td
+                      key={column.title}
+                      class={classOf(column)}
+                      data-title={column.isTitleHidden ? undefined : column.title}
+                    >
                       {column.cell(row)}
                     </td>
                   ))}

@@ -4,12 +4,14 @@ import type { UsageMessage } from '../../common/dashboard.ts';
 import type { Finding } from '../../common/findings.ts';
 import { fieldLines } from '../../common/plan/changes.ts';
 import { elide } from '../../common/text.ts';
+import { backupSeries } from '../../dashboard/state/backups.ts';
 import { chartPaths } from '../../dashboard/state/chart-path.ts';
 import { relativeTime } from '../../dashboard/state/format.ts';
+import { lookUp, refOf } from '../../dashboard/state/names.ts';
 import { filterRows, pageOf } from '../../dashboard/state/paging.ts';
 import { href, parseRoute } from '../../dashboard/state/route.ts';
 import { specDiff } from '../../dashboard/state/spec-diff.ts';
-import { serviceStatus, taskStatus } from '../../dashboard/state/status.ts';
+import { serviceStatus, stackStatus, taskStatus } from '../../dashboard/state/status.ts';
 import { Swarm } from '../../dashboard/state/swarm.ts';
 import { HISTORY_MS } from '../../dashboard/state/usage.ts';
 import { nodeRow, serviceRow, taskRow, upsert } from './rows.ts';
@@ -119,8 +121,68 @@ test('a crash loop and a lost node override what the tasks report', () => {
     label: 'crash loop',
   });
   const down = nodeRow('a', { state: 'down' });
+  assert.equal(taskStatus(taskRow('t', { state: 'ready' }), nodeRow('a')).tone, 'busy');
   assert.equal(taskStatus(taskRow('t'), down).label, 'unknown');
   assert.equal(taskStatus(taskRow('t', { state: 'failed' }), down).label, 'failed');
+});
+
+test("a stack's status is its verdict, unless a rollout of a healthy stack says more", () => {
+  const swarm = new Swarm();
+  const parts = [{ object: { type: 'stack', id: 'x', name: 'shop' }, verdict: 'failing' }] as const;
+  const object = { type: 'swarm', id: '', name: '' } as const;
+  swarm.apply({
+    type: 'findings',
+    diagnosis: { object, status: '', findings: [], omitted: 0, parts },
+  });
+  const statuses = [
+    stackStatus({ State: 'deployed' }, swarm.stackVerdict('shop')),
+    stackStatus({ State: 'deploying' }, swarm.stackVerdict('shop')),
+    stackStatus({ State: 'deployed' }, 'changing'),
+    stackStatus({ State: 'unmanaged' }, swarm.stackVerdict('blog')),
+    stackStatus({ State: 'deploying' }, 'changing'),
+  ];
+  assert.deepEqual(
+    statuses.map(({ tone, label }) => `${tone} ${label}`),
+    ['bad failing', 'bad failing', 'busy changing', 'ok healthy', 'busy deploying'],
+  );
+});
+
+test('a link has the name, unless that would find another object', () => {
+  const swarm = new Swarm();
+  const { nodes } = swarm.tables;
+  const names = { '0123456789abcdef': 'web', b: 'twin', c: 'twin', d: 'b' };
+  swarm.apply(upsert('nodes', ...Object.entries(names).map(([id, name]) => nodeRow(id, { name }))));
+  assert.deepEqual(
+    Object.keys(names).map((id) => refOf(nodes, id)),
+    ['web', 'b', 'c', 'd'],
+  );
+  for (const ref of ['web', 'WEB', '0123456789abcdef', '0123456789ab'])
+    assert.deepEqual(ids(lookUp(nodes, ref)), ['0123456789abcdef']);
+  assert.deepEqual(ids(lookUp(nodes, 'twin')), ['b', 'c']);
+  assert.deepEqual([...lookUp(nodes, '01'), ...lookUp(nodes, '')], []);
+});
+
+test("a service's memory is the sum over the nodes", () => {
+  const swarm = new Swarm();
+  for (const node of ['a', 'b']) swarm.apply({ ...usage(node, 1), memory: { web: 5 } });
+  assert.deepEqual([swarm.usage.memoryOf('web'), swarm.usage.memoryOf('db')], [10, undefined]);
+});
+
+test("the next backup follows the policy's time zone, and failing ones come first", () => {
+  const Backup = { Target: 'nas', Schedule: '0 3 * * *', Timezone: 'Europe/Berlin', Keep: '' };
+  const volume = { Group: [], Assigned: [] };
+  const protections = [
+    { ...volume, Volume: 'db', Backup },
+    { ...volume, Volume: 'files', Backup: { ...Backup, Schedule: '', Error: 'access denied' } },
+  ];
+  const series = backupSeries([], protections, Date.parse('2026-07-01T12:00:00Z'));
+  assert.deepEqual(
+    series.map(({ volume, status, nextAt }) => [volume, status.label, nextAt]),
+    [
+      ['files', 'failing', undefined],
+      ['db', 'no backup yet', '2026-07-02T01:00:00.000Z'],
+    ],
+  );
 });
 
 test('a spec diff lists changed fields, and hides environment values', () => {

@@ -33,6 +33,7 @@ export function serviceRow(id: string, fields: Partial<ServiceRow> = {}): Servic
     networkIds: [],
     vips: [],
     ports: [],
+    routes: [],
     ...fields,
   };
 }

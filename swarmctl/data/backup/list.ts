@@ -1,11 +1,10 @@
 import { type Command, Option } from 'commander';
+import { noteOf, shortBackupId } from '../../../common/backups/text.ts';
 import type { BackupObject } from '../../../common/docker/api-backups.ts';
 import { humanSize } from '../../../common/docker/units.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName } from '../../context.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { shortBackupId } from '../runs/run-status.ts';
-import { noteOf } from './note.ts';
 import { allTargetNames } from './targets.ts';
 
 interface ListFlags extends ListOptions {

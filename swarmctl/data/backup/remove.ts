@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { noteOf, shortBackupId } from '../../../common/backups/text.ts';
 import type {
   BackupObject,
   BackupRemovalPlan,
@@ -9,8 +10,7 @@ import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { confirm } from '../../options/prompt.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';
-import { backupSubject, shortBackupId } from '../runs/run-status.ts';
-import { noteOf } from './note.ts';
+import { backupSubject } from '../runs/run-status.ts';
 
 interface RemoveFlags extends RunFlags {
   readonly target?: string;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import { volumeNames } from '../../../common/backups/text.ts';
 import type { BackupRunObject, StackVolumes } from '../../../common/docker/api-backups.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName } from '../../context.ts';
 import { collect } from '../../options/parse.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';
-import { volumeNames } from '../runs/run-status.ts';
 import { allTargetNames, targetPath } from './targets.ts';
 
 interface BackupFlags extends RunFlags {

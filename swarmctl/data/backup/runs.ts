@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
+import { runTitle, volumeNames } from '../../../common/backups/text.ts';
 import type { BackupRunObject } from '../../../common/docker/api-backups.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { awaitRuns, type RunFlags, runPath } from '../runs/await-runs.ts';
-import { runStatus, runTitle, volumeNames } from '../runs/run-status.ts';
+import { runStatus } from '../runs/run-status.ts';
 
 const COLUMNS: readonly Column<BackupRunObject>[] = [
   { key: 'ID', header: 'ID', value: ({ ID }) => ID, cell: ({ ID }) => ID.slice(0, 12) },

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
+import { runTitle } from '../../../common/backups/text.ts';
 import { type BackupRunObject, hasRunEnded } from '../../../common/docker/api-backups.ts';
 import { type Context, print } from '../../context.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { type ResumeOptions, waitUntilResumed } from '../follow/slots.ts';
-import { runOutcome, runStatus, runTitle } from './run-status.ts';
+import { runOutcome, runStatus } from './run-status.ts';
 
 export interface RunFlags extends ResumeOptions {
   readonly detach?: boolean;

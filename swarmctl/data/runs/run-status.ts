@@ -1,6 +1,6 @@
+import { shortBackupId } from '../../../common/backups/text.ts';
 import type { BackupRunObject, BackupRunType } from '../../../common/docker/api-backups.ts';
 import { humanSize } from '../../../common/docker/units.ts';
-import { plural } from '../../../common/text.ts';
 import { transferProgress } from '../../output/move-progress.ts';
 
 const TRANSFERS: Readonly<Record<BackupRunType, string>> = {
@@ -11,25 +11,8 @@ const TRANSFERS: Readonly<Record<BackupRunType, string>> = {
   removal: 'removing',
 };
 
-/** As short as restic prints it. */
-export function shortBackupId(id = ''): string {
-  return id.slice(0, 8);
-}
-
-export function volumeNames({ Volumes }: BackupRunObject): string[] {
-  return [...new Set(Volumes.map(({ Name }) => Name).filter(Boolean))];
-}
-
 export function backupSubject(volume: string): string {
   return volume || "the cluster's state";
-}
-
-export function runTitle(run: BackupRunObject): string {
-  if (run.Type === 'verify') return `verification of ${run.Target}`;
-  if (run.Type === 'removal')
-    return `removal of ${plural(run.Volumes.length, 'backup')} from ${run.Target}`;
-  if (run.Type === 'cluster-backup') return "backup of the cluster's state";
-  return `${run.Type} of ${volumeNames(run).join(', ')}`;
 }
 
 /** What a run is doing, in one line. */

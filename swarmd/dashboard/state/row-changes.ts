@@ -36,7 +36,10 @@ export class RowChanges {
   }
 
   note(change: StoreChange): void {
-    markAffected(change, (table, key) => this.#tables.get(table)?.dirty.add(key));
+    markAffected(change, (table, key) => {
+      const keys = key === undefined ? this.#source.manager.readLocal(TABLES[table].keys) : [key];
+      for (const one of keys) this.#tables.get(table)?.dirty.add(one);
+    });
   }
 
   /** Queues the rows that depend on the time or on Raft's state. */

@@ -10,6 +10,7 @@ import type {
 } from '../../../common/dashboard.ts';
 import { encryptionOf } from '../../../common/docker/network-options.ts';
 import { modeInEffect } from '../../../common/net/data-path.ts';
+import { routeName } from '../../../common/routes/route.ts';
 import {
   activeCanary,
   imageOf,
@@ -21,6 +22,7 @@ import {
   networksOf,
   ownerName,
   type ReadTx,
+  routesOf,
   stackOf,
 } from '../../../manager/index.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -101,6 +103,7 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
     networkIds: networks.map(({ target }) => target),
     vips: (endpoint?.virtualIps ?? []).map(({ networkId, addr }) => ({ networkId, address: addr })),
     ports: endpoint?.ports.map(portToApi) ?? [],
+    routes: routesOf(spec).map(routeName),
   };
 }
 

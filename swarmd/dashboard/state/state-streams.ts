@@ -75,9 +75,10 @@ export class StateStreams {
 }
 
 function parseWatch(text: string): Watch {
-  const { nodes, serviceId } = JSON.parse(text);
+  const { nodes, memory, serviceId } = JSON.parse(text);
   return {
     nodes: nodes === true,
+    memory: memory === true,
     serviceId: typeof serviceId === 'string' ? serviceId : undefined,
   };
 }

@@ -69,8 +69,11 @@ export const TABLES: { readonly [T in Table]: TableSource<Rows[T]> } = {
   tasks: ofKind('task', (_tx, task) => taskRow(task)),
 };
 
-/** Calls `mark` for each row that `change` may have altered. */
-export function markAffected(change: StoreChange, mark: (table: Table, key: string) => void): void {
+/** Calls `mark` for each row that `change` may have altered; without a key, for a whole table. */
+export function markAffected(
+  change: StoreChange,
+  mark: (table: Table, key?: string) => void,
+): void {
   const { id } = change.object;
   for (const object of change.type === 'update' ? [change.old, change.object] : [change.object]) {
     const stack = stackOf(change.kind, object);
@@ -92,6 +95,12 @@ export function markAffected(change: StoreChange, mark: (table: Table, key: stri
         for (const { network } of node.attachments) if (network) mark('networks', network.id);
       }
       break;
+    case 'cluster': {
+      const encryption = ({ dataPath }: typeof change.object) => dataPath?.mode?.encryption;
+      if (change.type === 'update' && encryption(change.old) !== encryption(change.object))
+        mark('networks');
+      break;
+    }
     case 'stack':
       mark('stacks', change.object.spec?.annotations?.name ?? '');
       break;

@@ -75,7 +75,7 @@ function watchedNodes(tx: ReadTx, watches: readonly Watch[]): ClusterNode[] {
 
 export function usageMessage(
   { nodeId, at, usage, previous, error = '' }: NodeReading,
-  { serviceId }: Watch,
+  { serviceId, memory }: Watch,
 ): UsageMessage {
   if (!usage) return { type: 'usage', nodeId, at, error, tasks: {} };
   const before = new Map(previous?.containers.map((container) => [container.id, container]));
@@ -87,7 +87,14 @@ export function usageMessage(
   }
   const { diskUsedBytes, diskSizeBytes } = usage;
   const node = { ...sampleOf(usage, previous), diskUsedBytes, diskSizeBytes };
-  return { type: 'usage', nodeId, at, node, tasks };
+  return { type: 'usage', nodeId, at, node, tasks, ...(memory && { memory: byService(usage) }) };
+}
+
+function byService({ containers }: NodeUsage): Record<string, number> {
+  const bytes: Record<string, number> = {};
+  for (const { task, memoryBytes } of containers)
+    if (task) bytes[task.serviceId] = (bytes[task.serviceId] ?? 0) + memoryBytes;
+  return bytes;
 }
 
 /** A task's usage includes its sidecars'. */

@@ -97,6 +97,11 @@ export class Tab {
     await this.shows('h1', name);
   }
 
+  /** Opens a location, as a bookmark would. */
+  async visit(hash: string): Promise<void> {
+    await this.evaluate(`location.hash = ${JSON.stringify(hash)}`);
+  }
+
   /** Presses an action's button, and waits for the preview in its dialog. */
   async begin(action: string, within = 'main'): Promise<void> {
     await this.press(action, within);
@@ -130,6 +135,10 @@ export class Tab {
       if (await this.evaluate('document.documentElement.scrollWidth > innerWidth')) {
         faults.push(`${name} is wider than ${viewport.width} px`);
       }
+      const cutOff = await this.evaluate<string[]>(
+        `${all('.scroll:has(.list)')}.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.ariaLabel)`,
+      );
+      faults.push(...cutOff.map((table) => `${name}: ${table} is cut off at ${viewport.width} px`));
       if (!SCREENSHOTS) continue;
       mkdirSync(SCREENSHOTS, { recursive: true });
       const path =

@@ -8,6 +8,7 @@ import type { Role } from '../../../common/access.ts';
 import { DASHBOARD_PATHS, SOCKET_PROTOCOL } from '../../../common/dashboard.ts';
 import type { ServiceObject } from '../../../common/docker/api-types.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
+import { deployPortal, PORTAL, PORTAL_ROUTE, PORTAL_VALUE } from '../dashboard/portal.ts';
 import { Tunnel } from '../dashboard/tunnel.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 
@@ -21,6 +22,9 @@ const SECTIONS = [
   'Routes',
   'Networks',
   'Volumes',
+  'Backups',
+  'Images',
+  'Secrets',
 ];
 const CANARY = '<b id=canary>bold</b>';
 const SERVE = 'i=0; while :; do i=$((i+1)); echo "GET /orders/$i 200"; sleep 1; done';
@@ -96,7 +100,7 @@ async function logInAs(t: TestContext, role: Role): Promise<Tab> {
 }
 
 async function inspectSections(state: string): Promise<void> {
-  for (const section of [...SECTIONS, 'Audit']) {
+  for (const section of [...SECTIONS, 'Users', 'Audit']) {
     await tab.go(section);
     await inspect(`${state}-${section.toLowerCase()}`);
   }
@@ -106,6 +110,14 @@ test('a one-time link logs in', { skip }, async () => {
   tab = await Tab.open(browser, tunnel.link.href);
   await tab.shows('main', 'No problems', 'Nothing is deployed yet', 'worker-2');
   await inspectSections('empty');
+  for (const [section, command] of [
+    ['Backups', 'swarmctl backup target add'],
+    ['Secrets', 'swarmctl secret create'],
+    ['Users', 'swarmctl user create'],
+  ] as const) {
+    await tab.go(section);
+    await tab.shows('.empty', command);
+  }
 
   const late = await Tab.open(browser, tunnel.link.href);
   await late.shows('h1', 'Log in');
@@ -117,7 +129,7 @@ test('a one-time link logs in', { skip }, async () => {
 test('a stack appears with its revisions, and rolls back', { skip }, async () => {
   await tab.go('Stacks');
   await deployShop(2);
-  await tab.shows('tbody', /shop\s+deployed\s+5\/5/);
+  await tab.shows('tbody', /shop\s+healthy\s+5\/5/);
   await deployShop(3);
   await tab.go('Stacks', 'shop');
   await tab.shows('.revision', /Revision 2\s*deployed/, 'deploy.replicas: 2 → 3');
@@ -194,8 +206,16 @@ test('the overview explains a crash loop, and rolls it back', { skip }, async ()
   await swarmctl('service update -d shop_api --args', `sh -c '${CRASH}'`);
   await tab.shows('.finding', 'shop_api', 'crash loop', 'exited with code 3');
   await tab.shows('.finding pre', 'fatal: DATABASE_URL is not set');
+  await tab.shows('[aria-label="Table of stacks"]', /shop\s+failing/);
   await inspect('broken-crash-loop');
+  await tab.go('Stacks');
+  await tab.shows('tbody .tone-bad', 'failing');
+  await tab.go('Stacks', 'shop');
+  await tab.shows('.page-header .tone-bad', 'failing');
+  assert.deepEqual(await tab.texts('.revision .badge.tone-ok'), []);
+  await inspect('broken-stack');
   await tab.go('Services', 'shop_api');
+  await tab.shows('.facts .tone-bad', 'shop');
   await inspect('broken-service');
 
   await tab.go('Overview');
@@ -296,7 +316,7 @@ test('markup stays text', { skip }, async () => {
 test('a viewer is offered no action, and the API refuses them', { skip }, async (t) => {
   const viewer = await logInAs(t, 'viewer');
   await viewer.shows('.finding', 'importer');
-  assert.doesNotMatch((await viewer.texts('.sidebar nav')).join(), /Audit/);
+  assert.doesNotMatch((await viewer.texts('.sidebar nav')).join(), /Audit|Users/);
   const pages = [
     ['Overview'],
     ['Services', 'shop_api'],
@@ -308,7 +328,10 @@ test('a viewer is offered no action, and the API refuses them', { skip }, async 
   ] as const;
   for (const [section, name] of pages) {
     await viewer.go(section, name);
-    assert.deepEqual(await viewer.texts('main :is([aria-haspopup], .button, .tabs, pre)'), []);
+    assert.deepEqual(
+      await viewer.texts('main :is([aria-haspopup], .button, [href$=logs], pre)'),
+      [],
+    );
   }
   await viewer.shows('main', /Certificate\s+ok/, /worker-2\s+serving/);
 
@@ -347,6 +370,127 @@ test("a deployer's token logs in, and is offered actions only in its stack", {
   await deployer.shows('main', 'Scale', 'Terminal');
   await deployer.go('Services', 'importer');
   assert.deepEqual(await deployer.texts('main :is([aria-haspopup], .tabs)'), []);
+});
+
+test('a stack shows its file, and compares its revisions', { skip }, async () => {
+  const addTarget = 'echo the password | swarmctl backup target add --password-file - nas "$0"';
+  await lab.exec(lab.manager, 'sh', '-c', addTarget, lab.file(lab.manager, 'backups'));
+  for (const release of [1, 2, 3]) await deployPortal(lab, release);
+  await tab.go('Stacks', PORTAL);
+  await tab.shows('tbody', /application\s+healthy\s+3\/3\s+[\d.]+ [KM]iB\s+customer-portal/);
+  await inspect('long-stack');
+
+  await tab.press('File');
+  await tab.shows('pre', 'DATABASE_URL: (hidden)', 'replicas: 3', `- ${PORTAL_ROUTE}:80`);
+  await inspect('long-stack-file');
+  await tab.press('Show values');
+  await tab.shows('pre', `portal:${PORTAL_VALUE}@`, 'release3');
+  await tab.page.select('select[name="file of"]', '1');
+  await tab.shows('pre', 'release1', 'replicas: 1');
+
+  await tab.press('Compare');
+  await tab.shows('main .diff', 'DJANGO_SETTINGS_MODULE');
+  assert.doesNotMatch((await tab.texts('main .diff')).join(), /depends_on/);
+  await tab.page.select('[name=from]', '1');
+  await tab.shows('main .diff', 'depends_on', 'postgres (started)');
+  await inspect('long-stack-compare');
+});
+
+test('objects open by name, and by the ID of an old link', { skip }, async () => {
+  const service = `${PORTAL}_django_gunicorn_application`;
+  await tab.go('Services');
+  await tab.shows('tbody', /application\n.*\s+healthy\s+3\/3\s+[\d.]+ [KM]iB\s+customer-portal/);
+  const objects = [
+    ['logs', 'service', service, '/logs'],
+    ['service', 'service', service, ''],
+    ['job', 'service', `${PORTAL}_clear_sessions`, ''],
+    ['network', 'network', `${PORTAL}_default`, ''],
+    ['node', 'node', 'manager', ''],
+  ] as const;
+  for (const [page, kind, name, view] of objects) {
+    const [{ ID, Id }] = JSON.parse(await swarmctl(`${kind} inspect ${name}`));
+    await tab.go('Audit');
+    await tab.visit(`#/${kind}s/${ID ?? Id}${view}`);
+    await tab.shows('h1', name);
+    assert.equal(await tab.evaluate('location.hash'), `#/${kind}s/${name}${view}`);
+    await inspect(`long-${page}`);
+  }
+  await tab.visit(`#/services/${service}`);
+  await tab.page.reload();
+  await tab.shows('main', service, /\d MiB\s+Last|\d KiB\s+Last/);
+  await tab.press('Edit');
+  await inspect('long-editor');
+  await tab.go('Routes', PORTAL_ROUTE);
+  await inspect('long-route');
+  await tab.visit('#/services/shop_nothing');
+  await tab.shows('h1', 'No such service');
+});
+
+test('secrets, images, backups and users have pages', { skip }, async () => {
+  await tab.go('Secrets');
+  await tab.shows(
+    '[aria-label="Table of secrets"]',
+    /\.v3\s+3\s+\S+(worker|application)/,
+    /key\s+1\s+no service/,
+  );
+  await tab.shows('[aria-label="Table of configs"]', /gunicorn\s+1\s+\S+application/);
+  await tab.go('Images');
+  await tab.shows('tbody', /whoami:latest.*iB.*application/s);
+
+  await swarmctl('backup target update nas --cluster-schedule @yearly');
+  await swarmctl(`backup run ${PORTAL}_database`);
+  await tab.go('Backups');
+  await tab.shows(
+    '[aria-label="Table of schedules"]',
+    /database\s+backed up\s+(just now|\d+ \w+ ago)\s+in \d/,
+    /documents\s+no backup yet\s+never/,
+  );
+  await tab.shows('[aria-label="Table of runs"]', /backup of \S+database\s+completed/);
+  await tab.press(`${PORTAL}_database`);
+  await tab.shows('[aria-label="Table of backups"]', /database\s+[0-9a-f]{8}\s/);
+  await inspect('long-backups-of-volume');
+
+  const name = 'alexandra.konstantinopoulos-support';
+  await swarmctl(
+    `user create ${name} --role viewer --stack ${PORTAL} --expires 90d --no-certificate`,
+  );
+  await swarmctl(`user token create ${name}`);
+  await tab.go('Users');
+  await tab.shows('tbody', /support\s+active\s+viewer\s+customer\S+\s+in 89 d\s+1 token/);
+  await tab.go('Users', name);
+  await tab.shows('[aria-label="Table of credentials"]', 'token');
+  await inspect('long-user');
+  await inspectSections('long');
+});
+
+test('a viewer reads no value, and is told what its role lacks', { skip }, async (t) => {
+  const viewer = await logInAs(t, 'viewer');
+  const pages = [
+    [`stacks/${PORTAL}/file`, 'DATABASE_URL: (hidden)'],
+    ['secrets', 'gunicorn'],
+    ['images', 'busybox'],
+    ['backups', 'Runs and stored backups require the role deployer.'],
+    ['backups/nas', 'This page requires the role deployer.'],
+    ['users', 'This page requires the role admin.'],
+    ['audit', 'This page requires the role admin.'],
+  ] as const;
+  await viewer.shows('h1', 'Overview');
+  for (const [path, text] of pages) {
+    await viewer.visit(`#/${path}`);
+    await viewer.shows('main', text);
+    faults.push(...(await viewer.inspect(`viewer-${path.replace(/\/.*\/|\//, '-')}`)));
+    assert.deepEqual(await viewer.texts('.error'), []);
+    assert.doesNotMatch((await viewer.texts('main')).join(), /value-canary|Show values/);
+  }
+});
+
+test('a failed backup shows its cause', { skip }, async () => {
+  const target = lab.file(lab.manager, 'backups');
+  await lab.exec(lab.manager, 'mv', target, `${target}.moved`);
+  await lab.trySwarmctl(lab.manager, 'backup', 'run', `${PORTAL}_user_uploaded_documents`);
+  await tab.go('Backups');
+  await tab.shows('[aria-label="Table of schedules"]', /documents\n.*repository.*failing/s);
+  await tab.shows('[aria-label="Table of runs"]', 'failed');
 });
 
 test("another origin's page is refused, even with the session's key", { skip }, async (t) => {
@@ -398,6 +542,8 @@ test('an unreachable node is marked, and every page still opens', { skip }, asyn
   await tab.go('Nodes');
   await tab.shows('tbody', /worker-2\s+down/);
   await inspectSections('broken');
+  await tab.go('Images');
+  await tab.shows('.banner', /incomplete.*worker-2/);
   await tab.go('Nodes', 'worker-2');
   await tab.shows('.finding', 'node down');
   await inspect('broken-node');

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Caller } from '../../../common/access.ts';
-import type { StateMessage, Table, UsageMessage } from '../../../common/dashboard.ts';
+import type { NetworkRow, StateMessage, Table, UsageMessage } from '../../../common/dashboard.ts';
 import { unhealthyText } from '../../../common/docker/task-errors.ts';
 import type { NodeUsage } from '../../../common/docker/usage.ts';
+import { DataPath, EncryptionStage } from '../../../proto/gen/swarm/data_path.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { watchFindings } from '../../../swarmd/dashboard/state/findings.ts';
@@ -169,4 +170,32 @@ test('a closed page leaves no timer, also after further commits', async (t) => {
   await putTask('t2', TaskState.RUNNING);
   await clock.advance(0);
   assert.equal(clock.pending, 0);
+});
+
+test("a page that lists services gets each one's memory", async (t) => {
+  const { clock, messages, page, serviceId } = await streamBench(t);
+  const memory = () => messages.findLast((one) => one.type === 'usage')?.memory;
+  page.setWatch({ nodes: true });
+  await clock.advance(500);
+  assert.equal(memory(), undefined);
+  page.setWatch({ nodes: true, memory: true });
+  await clock.advance(2000);
+  assert.deepEqual(memory(), { [serviceId]: 7, other: 7 });
+});
+
+test('an open page sees the networks become encrypted with the data path', async (t) => {
+  const { bench, clock, rows } = await streamBench(t);
+  const { json } = await bench.call('POST', '/networks/create', { Name: 'app', Driver: 'overlay' });
+  const isEncrypted = async () => {
+    await clock.advance(1000);
+    const row = rows('networks').findLast((some) => some[json.Id])?.[json.Id];
+    return (row as NetworkRow).isEncrypted;
+  };
+  assert.equal(await isEncrypted(), false);
+  await bench.control.store.update((tx) => {
+    const [cluster] = tx.all('cluster');
+    const dataPath = DataPath.fromPartial({ mode: { encryption: EncryptionStage.ON } });
+    tx.update('cluster', { ...cluster!, dataPath });
+  });
+  assert.equal(await isEncrypted(), true);
 });

@@ -14,7 +14,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
     'id name role availability state isDraining address manager version cpus memoryBytes labels',
   services: {
     $: `id name stack image mode running desired completed upToDate isStopped canRollBack updatedAt
-      networkIds isSleeping`,
+      networkIds isSleeping routes`,
     autoscale: 'min max',
     canary: 'id share awaitsPromotion',
     update: { $: 'state', message },
@@ -37,7 +37,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
     addresses: address,
   },
   other: {
-    $: 'type nodeId at',
+    $: 'type nodeId at memory',
     diagnosis: CLUSTER_FIELDS.diagnosis,
     node: 'cpu memoryBytes diskUsedBytes diskSizeBytes',
     error: message,

@@ -3,21 +3,31 @@ import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
   type VolumeCopyObject,
-} from '../../common/docker/api-cluster-volumes.ts';
-import { hasMoveEnded, type VolumeMoveObject } from '../../common/docker/api-volume-move.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
-import { percent } from '../state/format.ts';
-import { stateStatus } from '../state/status.ts';
-import type { Swarm } from '../state/swarm.ts';
-import { Badge, Banner, Empty, ErrorMessage, PageHeader, Time } from '../ui/basics.tsx';
-import { Meter } from '../ui/charts.tsx';
-import { useSwarm } from '../ui/context.ts';
-import { NodeLink } from '../ui/links.tsx';
-import { List } from '../ui/list.tsx';
-import { useResource } from '../ui/requests.ts';
+} from '../../../common/docker/api-cluster-volumes.ts';
+import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
+import { spacedBinarySize } from '../../../common/docker/units.ts';
+import { percent } from '../../state/format.ts';
+import type { Route } from '../../state/route.ts';
+import { stateStatus } from '../../state/status.ts';
+import type { Swarm } from '../../state/swarm.ts';
+import {
+  Badge,
+  Banner,
+  Empty,
+  ErrorMessage,
+  Lines,
+  PageHeader,
+  Time,
+  Wrapped,
+} from '../../ui/basics.tsx';
+import { Meter } from '../../ui/charts.tsx';
+import { useSwarm } from '../../ui/context.ts';
+import { NodeLink } from '../../ui/links.tsx';
+import { List } from '../../ui/list.tsx';
+import { useResource } from '../../ui/requests.ts';
 import { Protections } from './volume-protections.tsx';
 
-export function Volumes() {
+export function Volumes({ id }: Route) {
   const swarm = useSwarm();
   const { claims, moves, protections } = swarm.tables;
   // Sizes are measured on request, since each node walks all its files.
@@ -42,13 +52,21 @@ export function Volumes() {
       {value?.Warnings.length ? <Banner tone="warn">{value.Warnings.join('\n')}</Banner> : null}
       <List
         noun="volumes"
+        filter={id}
         rows={value?.Volumes ?? claimedVolumes(swarm)}
         keyOf={({ Node, Name }) => `${Node.ID}/${Name}`}
         textOf={({ Name, Node, State, Owners, Users = [] }) =>
           [Name, Node.Name, State, ...Owners, ...Users].join(' ')
         }
         columns={[
-          { title: 'Volume', cell: ({ Name }) => <span class="wrap">{Name}</span> },
+          {
+            title: 'Volume',
+            cell: ({ Name }) => (
+              <span class="name">
+                <Wrapped text={Name} />
+              </span>
+            ),
+          },
           { title: 'Node', cell: ({ Node }) => <NodeLink id={Node.ID} /> },
           { title: 'State', cell: stateOf },
           { title: 'Home', isWideOnly: true, cell: ({ Home }) => Home ?? '–' },
@@ -57,9 +75,13 @@ export function Volumes() {
             title: 'Data of',
             isWideOnly: true,
             cell: ({ Owners, Current }) =>
-              Current ? `${Current.Owner} now uses the copy on ${Current.Node}` : Owners.join(', '),
+              Current ? (
+                <Wrapped text={`${Current.Owner} now uses the copy on ${Current.Node}`} />
+              ) : (
+                <Lines items={Owners} />
+              ),
           },
-          { title: 'Users', isWideOnly: true, cell: ({ Users = [] }) => Users.join(', ') },
+          { title: 'Users', isWideOnly: true, cell: ({ Users = [] }) => <Lines items={Users} /> },
           {
             title: 'Size',
             cell: ({ Size }) => (
@@ -114,7 +136,7 @@ function Moves({ moves }: { moves: readonly VolumeMoveObject[] }) {
       keyOf={({ ID }) => ID}
       textOf={({ Volumes, From, To, Phase }) => [...Volumes, From.Name, To.Name, Phase].join(' ')}
       columns={[
-        { title: 'Volumes', cell: (move) => move.Volumes.join(', ') },
+        { title: 'Volumes', cell: (move) => <Lines items={move.Volumes} /> },
         { title: 'Nodes', cell: ({ From, To }) => `${From.Name} → ${To.Name}` },
         { title: 'Phase', cell: ({ Phase }) => <Badge {...stateStatus(Phase)} /> },
         { title: 'Progress', cell: progressOf },

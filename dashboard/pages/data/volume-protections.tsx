@@ -1,7 +1,7 @@
-import type { VolumeProtectionObject } from '../../common/docker/api-volume-policies.ts';
-import { formatDuration } from '../../common/docker/duration.ts';
-import { Badge, Time } from '../ui/basics.tsx';
-import { List } from '../ui/list.tsx';
+import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
+import { formatDuration } from '../../../common/docker/duration.ts';
+import { Badge, Time, Wrapped } from '../../ui/basics.tsx';
+import { List } from '../../ui/list.tsx';
 
 export function Protections({ rows }: { rows: readonly VolumeProtectionObject[] }) {
   return (
@@ -14,7 +14,14 @@ export function Protections({ rows }: { rows: readonly VolumeProtectionObject[] 
         [Volume, Standby?.Copy?.Node, Backup?.Target].join(' ')
       }
       columns={[
-        { title: 'Volume', cell: ({ Volume }) => <span class="wrap">{Volume}</span> },
+        {
+          title: 'Volume',
+          cell: ({ Volume }) => (
+            <span class="name">
+              <Wrapped text={Volume} />
+            </span>
+          ),
+        },
         { title: 'Standby copy', cell: standbyOf },
         { title: 'Last backup', cell: backupOf },
       ]}

@@ -1,0 +1,67 @@
+import type { StackObject } from '../../../common/docker/api-stack.ts';
+import { href } from '../../state/route.ts';
+import { stackStatus } from '../../state/status.ts';
+import { Badge, Empty, PageHeader, Time, Wrapped } from '../../ui/basics.tsx';
+import { Meter } from '../../ui/charts.tsx';
+import { useSwarm } from '../../ui/context.ts';
+import { List } from '../../ui/list.tsx';
+
+export function Stacks() {
+  return (
+    <>
+      <PageHeader title="Stacks" />
+      <StackList />
+    </>
+  );
+}
+
+export function StackList({ title }: { title?: string }) {
+  const swarm = useSwarm();
+  const { stacks, services } = swarm.tables;
+  const statusOf = (stack: StackObject) => stackStatus(stack, swarm.stackVerdict(stack.Name));
+  const rank = (stack: StackObject) => ['warn', 'bad'].indexOf(statusOf(stack).tone);
+  const tasksOf = ({ Name }: StackObject) => {
+    const own = services.where('stack', Name).filter(({ mode }) => !mode.endsWith('job'));
+    const running = own.reduce((sum, service) => sum + service.running, 0);
+    return <Progress count={running} of={own.reduce((sum, service) => sum + service.desired, 0)} />;
+  };
+  return (
+    <List
+      noun="stacks"
+      title={title}
+      rows={stacks.sorted().toSorted((a, b) => rank(b) - rank(a))}
+      keyOf={({ Name }) => Name}
+      textOf={(stack) => `${stack.Name} ${statusOf(stack).label} ${stack.State}`}
+      columns={[
+        {
+          title: 'Stack',
+          cell: ({ Name }) => (
+            <a href={href('stacks', Name)}>
+              <Wrapped text={Name} />
+            </a>
+          ),
+        },
+        { title: 'Status', cell: (stack) => <Badge {...statusOf(stack)} /> },
+        { title: 'Tasks', cell: tasksOf },
+        { title: 'Services', isWideOnly: true, cell: ({ Services }) => Services.length },
+        { title: 'Revision', cell: revisionOf },
+        { title: 'Updated', isWideOnly: true, cell: ({ UpdatedAt }) => <Time at={UpdatedAt} /> },
+      ]}
+      empty={
+        <Empty title="No stacks" command="swarmctl stack deploy -f compose.yaml NAME">
+          A stack is a Compose file, deployed with revisions that you can compare and roll back.
+        </Empty>
+      }
+    />
+  );
+}
+
+function revisionOf({ Revision, State }: StackObject): string {
+  if (State === 'unmanaged') return 'unmanaged';
+  if (State === 'rolled-back') return `${Revision} (a rollback)`;
+  return State === 'failed' ? `${Revision} (failed)` : `${Revision}`;
+}
+
+export function Progress({ count, of }: { count: number; of: number }) {
+  return <Meter fraction={count / of} tone={count < of ? 'warn' : 'ok'} label={`${count}/${of}`} />;
+}
