@@ -25,8 +25,8 @@
 # private key of the server certificate
 #tlskey: /etc/swarm/key.pem
 
-# while this node is a manager, serve the API to users on this TLS address, with a certificate from
-# the swarm's CA
+# while this node is a manager, serve the API to users on this TLS address, whatever swarmctl user
+# config sets
 #user-api-addr: 0.0.0.0:2378
 
 # additional DNS name or IP address in that certificate; new Docker contexts connect to the first

@@ -124,6 +124,7 @@ const PROGRAM: Table = {
     description: 'Manage users and their credentials',
     commands: {
       'create ls list inspect update rm remove': () => import('./commands/user/user.ts'),
+      config: () => import('./commands/user/config.ts'),
       'renew certificate token': () => import('./commands/user/credentials.ts'),
     },
   },

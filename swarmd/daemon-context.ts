@@ -15,7 +15,7 @@ import type { SwarmNode } from './membership/swarm-node.ts';
 import { EventLoopWatch, Metrics, NodeLoopProbe, processFacts } from './metrics/index.ts';
 import type { DaemonOptions } from './options/options.ts';
 import { TurnQueue } from './turn-queue.ts';
-import type { UserApi } from './user-api/user-api.ts';
+import type { UserPort } from './user-api/user-port.ts';
 
 interface BaseComponents {
   readonly clock: Clock;
@@ -32,7 +32,7 @@ interface DaemonParts {
   /** Both APIs are set only once they serve. */
   api?: ApiServer;
   clusterApi?: ClusterApi | undefined;
-  userApi?: UserApi | undefined;
+  userApi?: UserPort | undefined;
   dashboard?: Dashboard;
   imageCopies?: Startable | undefined;
   metricsListener?: Startable | undefined;

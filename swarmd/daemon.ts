@@ -86,7 +86,7 @@ export class Daemon implements Startable {
     );
 
     parts.userApi = createUserApi(context, node, (parts.clusterApi ?? api).route);
-    await parts.userApi?.start();
+    await parts.userApi.start();
 
     await parts.dashboard.start();
 

@@ -20,7 +20,11 @@ export const USER_LIMITS = {
     unit: 'seconds',
   },
   csr: { subject: 'certificate signing request', max: 16 * KIB, unit: 'characters' },
-  serverNames: { subject: 'values of `--user-api-san`', max: 64 },
+  serverNames: { subject: 'values of `--user-api-san`, or names of `user config`', max: 64 },
+  nodeHosts: {
+    subject: "SSH names and addresses in a manager's certificate; the oldest is dropped",
+    max: 8,
+  },
   headerBytes: {
     subject: 'URL and headers of a request to the user API, and the body of an upgrade request',
     max: 256 * KIB,

@@ -130,6 +130,10 @@ export const FEATURES: readonly Feature[] = [
   feature(3, 'nodes', 'service', 'a one-off job', ({ oneOff }) => Boolean(oneOff)),
   feature(3, 'managers', 'stackLimits', 'a stack limit', () => true),
   feature(2, 'managers', 'user', 'a user', () => true),
+  feature(4, 'managers', 'user', 'a grant', ({ spec }) => Boolean(spec?.grants.length)),
+  feature(4, 'managers', 'cluster', 'serving users without user-api-addr', ({ userPort }) =>
+    Boolean(userPort),
+  ),
   feature(2, 'managers', 'move', 'a volume move', () => true),
   feature(2, 'managers', 'webhook', 'a webhook', () => true),
   feature(3, 'managers', 'webhook', 'a webhook format', ({ spec }) => spec?.format !== undefined),

@@ -1,4 +1,5 @@
 // The daemons' own listeners. A published port would take their traffic, because DNAT comes first.
+import { USER_LISTENER } from '../../common/docker/api-users.ts';
 import { append } from '../../common/group-by.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
@@ -21,12 +22,18 @@ const NAME_MAX = 32;
 export type ReservedPorts = (port: PortConfig) => string | undefined;
 
 export function reservedPorts(tx: ReadTx, nodes: Iterable<Node> = tx.all('node')): ReservedPorts {
-  const byNumber = new Map<number, { listener: NodeListener; nodeId?: string }[]>();
+  const byNumber = new Map<number, { listener: NodeListener; nodeId?: string; where?: string }[]>();
   for (const listener of dataPathListeners(tx)) append(byNumber, listener.port, { listener });
   // A node that is down needs its ports when it returns.
   for (const node of nodes) {
     for (const listener of listenersOf(node))
       append(byNumber, listener.port, { listener, nodeId: node.id });
+  }
+  const [cluster] = tx.all('cluster');
+  if (cluster?.userPort?.isEnabled) {
+    const { port } = cluster.userPort;
+    const listener = { name: USER_LISTENER, protocol: Protocol.TCP, port, ip: '' };
+    append(byNumber, port, { listener, where: 'the managers' });
   }
   byNumber.delete(0);
   return (port) => {
@@ -34,7 +41,9 @@ export function reservedPorts(tx: ReadTx, nodes: Iterable<Node> = tx.all('node')
       .get(port.publishedPort)
       ?.find(({ listener }) => captures(port, listener));
     if (!found) return undefined;
-    const where = found.nodeId ? `node ${nodeName(tx, found.nodeId)}` : 'every node';
+    const where = found.nodeId
+      ? `node ${nodeName(tx, found.nodeId)}`
+      : (found.where ?? 'every node');
     return `the ${elide(found.listener.name, NAME_MAX)} listener of ${where}`;
   };
 }

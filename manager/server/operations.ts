@@ -39,6 +39,7 @@ import * as stacks from '../stacks/operations.ts';
 import { planServiceWrite } from '../stacks/plan/single-service.ts';
 import type { Store } from '../store/types.ts';
 import * as users from '../users/operations.ts';
+import { updateUserPort } from '../users/port.ts';
 import { authorizeForwarded, runAuthorized } from './control/authorization.ts';
 import * as guards from './control/guards.ts';
 import type { OperationName, Request } from './policies.ts';
@@ -110,6 +111,7 @@ const OPERATIONS = {
   removeUser: { handler: users.removeUser, guard: guards.since(2) },
   addCredential: { handler: users.addCredential, guard: guards.since(2) },
   revokeCredential: { handler: users.revokeCredential, guard: guards.since(2) },
+  updateUserPort: { handler: updateUserPort, guard: guards.since(4) },
   deployStack: { handler: stacks.deployStack, guard: guards.deploy },
   rollbackStack: { handler: stacks.rollbackStack, guard: guards.since(2) },
   removeStack: { handler: stacks.removeStack, guard: guards.since(2) },

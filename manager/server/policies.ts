@@ -117,6 +117,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   removeUser: adminOnly,
   addCredential: adminOnly,
   revokeCredential: adminOnly,
+  updateUserPort: adminOnly,
   releaseVolume: adminOnly,
   updateVolumePolicies: adminOnly,
   adoptVolume: adminOnly,

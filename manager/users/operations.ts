@@ -1,4 +1,4 @@
-import { ROLES } from '../../common/access.ts';
+import { GRANTS, ROLES } from '../../common/access.ts';
 import { invalid, SwarmError } from '../../common/errors.ts';
 import { newId } from '../../common/ids.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
@@ -119,10 +119,13 @@ function validateUser(spec: UserSpec | undefined): asserts spec is UserSpec {
     throw invalid(`invalid role "${spec.role}": use one of ${ROLES.join(', ')}`);
   }
   checkLimit(LIMITS.stacks, 'Stacks', spec.stacks.length);
-  if (spec.stacks.length > 0 && (spec.role === 'admin' || spec.role === 'viewer')) {
+  const unknown = spec.grants.find((name) => !GRANTS.some((grant) => grant === name));
+  if (unknown !== undefined) throw invalid(`invalid grant "${unknown}": use ${GRANTS.join(', ')}`);
+  const isSwarmWide = spec.role === 'admin' || (spec.role === 'viewer' && spec.grants.length === 0);
+  if (spec.stacks.length > 0 && isSwarmWide) {
     throw invalid(
       `the role ${spec.role} applies to the whole swarm and cannot be limited to stacks`,
-      'Leave out the stacks, or use the role operator or deployer.',
+      'Leave out the stacks, or use the role operator or deployer, or a viewer with the grant logs.',
     );
   }
   for (const name of spec.stacks) validateStackName(name);

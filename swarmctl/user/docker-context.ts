@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { CliError } from '../cli-error.ts';
 import { packContext } from '../contexts/archive.ts';
+import { MANAGERS_FIELD, type StoredManagers } from '../contexts/failover/endpoints.ts';
 import {
   checkContextName,
   contextHost,
@@ -15,16 +16,23 @@ import {
 export interface DockerContext {
   readonly name: string;
   readonly user: string;
-  readonly host: string;
+  /** The first is the context's own, and the only one that `docker` uses. */
+  readonly hosts: readonly string[];
+  /** Unknown to releases before 0.4.0. */
+  readonly clusterId: string | undefined;
 }
 
-/** Throws CliError unless the context is new, or an earlier one for the same user and host. */
+/** Throws CliError unless the context is new, or an earlier one for the same user and cluster. */
 export function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): void {
   const { name } = context;
   checkContextName(name);
   const old = readContext(env, name);
   const isSameUser = old?.Metadata?.Description === metaOf(context).Metadata?.Description;
-  if (!old || (isSameUser && contextHost(old) === context.host)) return;
+  if (!old) return;
+  const oldId = (old.Metadata?.[MANAGERS_FIELD] as StoredManagers | undefined)?.ClusterID;
+  const isSameCluster =
+    contextHost(old) === context.hosts[0] || (oldId && oldId === context.clusterId);
+  if (isSameUser && isSameCluster) return;
   throw new CliError(
     `Docker context "${name}" exists for another user or host: use --context NAME, or run "swarmctl context rm ${name}"`,
   );
@@ -52,6 +60,10 @@ export async function exportContext(
   await writeFile(path, packContext(metaOf(context), tls), { flag: 'wx', mode: 0o600 });
 }
 
-function metaOf({ name, user, host }: DockerContext): StoredContext {
-  return newContext(name, host, { Description: `swarm user ${user}` });
+function metaOf({ name, user, hosts, clusterId }: DockerContext): StoredContext {
+  const managers = clusterId && { ClusterID: clusterId, Hosts: hosts };
+  return newContext(name, hosts[0] ?? '', {
+    Description: `swarm user ${user}`,
+    ...(managers && { [MANAGERS_FIELD]: managers satisfies StoredManagers }),
+  });
 }

@@ -9,8 +9,10 @@ import {
   exportContext,
   saveContext,
 } from './docker-context.ts';
+import { prepareEndpoints } from './endpoints.ts';
 import { describeExpiry } from './expiry.ts';
 import { createKeyRequest } from './key-request.ts';
+import { USER_API_PATH } from './port.ts';
 
 export interface ContextFlags {
   readonly context?: string;
@@ -19,8 +21,12 @@ export interface ContextFlags {
 }
 
 /** Where a new certificate will go. */
-export interface ContextPlan extends DockerContext {
-  readonly ca: string;
+export interface ContextPlan {
+  readonly name: string;
+  readonly user: string;
+  readonly served: UserEndpoint;
+  /** `--endpoint`, as a URL. */
+  readonly endpoint: string | undefined;
   readonly isSaved: boolean;
   readonly output: string | undefined;
 }
@@ -31,7 +37,7 @@ export function addContextFlags(command: Command): Command {
     .option('-o, --output <file>', 'write the context to a file for "context import" instead')
     .option(
       '--endpoint <host:port>',
-      "address that the context connects to (default: this manager's)",
+      "address that the context tries first, such as a load balancer's (default: this manager's)",
     );
 }
 
@@ -39,50 +45,49 @@ export function addContextFlags(command: Command): Command {
 export async function planContext(
   { api, env }: Context,
   user: string,
-  { context: name, output, endpoint }: ContextFlags,
+  { context: name, output, endpoint: address }: ContextFlags,
 ): Promise<ContextPlan> {
-  const served = await api.get<UserEndpoint>('/user-api');
-  const host = endpoint === undefined ? served.Host : hostOf(endpoint);
-  if (!host) {
+  const endpoint = address === undefined ? undefined : hostOf(address);
+  const served = await api.get<UserEndpoint>(USER_API_PATH);
+  const host = endpoint ?? served.Host;
+  if (!host && !served.Cluster) {
     throw new CliError(
-      'this manager does not serve users: set "user-api-addr: 0.0.0.0:2378" in /etc/swarm/swarmd.yaml and restart swarmd, or name a manager that does with --endpoint',
+      'this manager does not serve users: set "user-api-addr: 0.0.0.0:2378" in /etc/swarm/swarmd.yaml and restart swarmd, or upgrade the cluster to 0.4.0',
     );
   }
   const isSaved = output === undefined || name !== undefined;
-  const plan = {
-    name: name ?? `swarm-${user}`,
-    user,
-    host,
-    ca: served.CACertificate,
-    isSaved,
-    output,
-  };
-  if (isSaved) checkContext(env, plan);
+  const plan = { name: name ?? `swarm-${user}`, user, served, endpoint, isSaved, output };
+  if (isSaved) checkContext(env, { ...plan, hosts: [host ?? ''], clusterId: served.Cluster?.ID });
   if (output !== undefined) checkExportPath(output);
   return plan;
 }
 
 /** Makes a key, has it certified, and writes the context. Only the CSR is sent. Returns the credential's ID. */
 export async function issueContext(
-  { api, env, err }: Context,
+  context: Context,
   userId: string,
   plan: ContextPlan,
   fields: { readonly Description?: string; readonly ExpiresAt?: string } = {},
 ): Promise<string> {
+  const { api, env, err } = context;
+  const { name, user, served, output } = plan;
+  const hosts = await prepareEndpoints(context, served, plan.endpoint);
+  const stored: DockerContext = { name, user, hosts, clusterId: served.Cluster?.ID };
   const { key, csr } = createKeyRequest();
   const issued = await api.post<IssuedCertificate>(`/users/${userId}/certificates`, {
     body: { ...fields, CSR: csr },
   });
-  const tls = { ca: plan.ca, cert: issued.Certificate, key };
-  const { name, host, output } = plan;
+  const tls = { ca: served.CACertificate, cert: issued.Certificate, key };
   try {
-    if (output !== undefined) await exportContext(output, plan, tls);
-    if (plan.isSaved) await saveContext(env, plan, tls);
+    if (output !== undefined) await exportContext(output, stored, tls);
+    if (plan.isSaved) await saveContext(env, stored, tls);
   } catch (error) {
     await api.delete(`/users/${userId}/credentials/${issued.ID}`).catch(() => undefined);
     throw new CliError(`cannot write the Docker context: ${(error as Error).message}`);
   }
-  err.write(`Issued a certificate for ${host} that expires ${describeExpiry(issued.ExpiresAt)}.\n`);
+  err.write(
+    `Issued a certificate for ${hosts.join(', ')} that expires ${describeExpiry(issued.ExpiresAt)}.\n`,
+  );
   if (plan.isSaved) err.write(`To use it: swarmctl context use ${name}\n`);
   if (output !== undefined) {
     err.write(
@@ -94,6 +99,7 @@ export async function issueContext(
 
 function hostOf(endpoint: string): string {
   const address = /^(?:tcp:\/\/)?((?:\[[\da-f:.]+\]|[\w.-]+):\d{1,5})$/i.exec(endpoint)?.[1];
-  if (address) return `tcp://${address}`;
+  const port = Number(address?.slice(address.lastIndexOf(':') + 1));
+  if (port >= 1 && port <= 65_535) return `tcp://${address}`;
   throw new CliError(`invalid --endpoint ${endpoint}: use host:port`);
 }

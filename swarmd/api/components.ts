@@ -36,7 +36,7 @@ export interface ApiComponents extends Pacing {
     | undefined;
   /** The daemon's own warnings, for `info`. */
   readonly warnings?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
-  /** Where this node serves users, as `tcp://host:port`. Undefined if it does not. */
+  /** Where this node serves users by its own option, as `tcp://host:port`. */
   readonly userApiHost?: (() => string | undefined) | undefined;
   /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */
   readonly findHostListeners?:

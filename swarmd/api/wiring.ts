@@ -42,7 +42,7 @@ export function createApi(
         ...(parts.userApi?.warnings() ?? []),
       ],
       openRecovery: recoveryOpener(context),
-      userApiHost: () => parts.userApi?.host,
+      userApiHost: () => parts.userApi?.optionHost,
       findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),
       entryProxies: (request) => parts.clusterApi?.entryProxies(request),
       clusterVolumes: (request) => parts.clusterApi?.volumes(request),

@@ -1,6 +1,6 @@
 import { readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type Caller, ROLES } from '../../common/access.ts';
+import { type Caller, GRANTS, ROLES } from '../../common/access.ts';
 import { Mutex } from '../../common/async/semaphore.ts';
 import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
@@ -35,6 +35,7 @@ export interface StoredLogin {
 const caller = object<Caller>({
   Name: string,
   Role: oneOf(...ROLES),
+  Grants: optional(listOf(oneOf(...GRANTS))),
   Stacks: optional(listOf(string)),
   Via: string as Shape<Caller['Via']>,
 });

@@ -63,7 +63,10 @@ function withRole(caller: Caller, name: string): Caller {
   if (name === '') return caller;
   const Role = ROLES.find((role) => role === name);
   if (!Role) throw invalid(`invalid role "${name}": expected ${ROLES.join(', ')}`);
-  if (ROLES.indexOf(Role) <= ROLES.indexOf(caller.Role)) return { ...caller, Role };
+  if (Role === caller.Role) return caller;
+  // A lower role is asked for to give less, so no grant adds to it.
+  const { Grants: _dropped, ...rest } = caller;
+  if (ROLES.indexOf(Role) < ROLES.indexOf(caller.Role)) return { ...rest, Role };
   throw forbidden(`${caller.Name} has the role ${caller.Role}, and cannot log in as ${Role}`);
 }
 

@@ -211,8 +211,3 @@ export function dialable(listenAddr: string): string {
 export function hostOf(addr: string): string {
   return splitHostPort(addr, 0)?.host ?? addr;
 }
-
-/** A name that can be a certificate's SAN. A numeric last label is a mistyped address or a port. */
-export function isDnsName(text: string): boolean {
-  return text.length <= 253 && /^([\w-]{1,63}\.)*(?!\d+$)[\w-]{1,63}$/.test(text);
-}

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { invalid } from '../../common/errors.ts';
-import { type HostPort, isDnsName, splitHostPort } from '../machine/addresses.ts';
+import { isDnsName } from '../../common/net/certificate-names.ts';
+import { type HostPort, splitHostPort } from '../machine/addresses.ts';
 import { DaemonOption } from './daemon-option.ts';
 
 const DEFAULT_PORT = 8443;

@@ -1,3 +1,4 @@
+import { USER_LISTENER } from '../../common/docker/api-users.ts';
 import type { ListenAddress } from '../api/index.ts';
 import type { HostPort, TcpListener } from '../machine/addresses.ts';
 import { type DashboardOptions, dashboardEndpoint } from './dashboard-options.ts';
@@ -13,7 +14,7 @@ export function configuredListeners(
     address?.kind === 'tcp' ? address : undefined;
   const byName: Record<string, (HostPort | undefined)[]> = {
     dashboard: [dashboardEndpoint(options)],
-    'user API': options.userApiAddr ? [userApiAddress(options.userApiAddr)] : [],
+    [USER_LISTENER]: options.userApiAddr ? [userApiAddress(options.userApiAddr)] : [],
     metrics: [tcp(metrics)],
     API: api.map(tcp),
     'cluster API': cluster.map(tcp),

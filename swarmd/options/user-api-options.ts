@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
+import { DEFAULT_USER_PORT } from '../../common/docker/api-users.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
-import { type HostPort, isDnsName, splitHostPort } from '../machine/addresses.ts';
+import { isDnsName } from '../../common/net/certificate-names.ts';
+import { type HostPort, splitHostPort } from '../machine/addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 
-const DEFAULT_PORT = 2378;
-
 export interface UserApiOptions {
-  /** host:port; without it, users cannot connect to this node. */
+  /** host:port; without it, the cluster's setting applies. */
   readonly userApiAddr?: string;
   readonly userApiSan: readonly string[];
 }
@@ -16,8 +16,8 @@ export interface UserApiOptions {
 export const userApiOptions: readonly DaemonOption[] = [
   new DaemonOption(
     '--user-api-addr <host:port>',
-    "while this node is a manager, serve the API to users on this TLS address, with a certificate from the swarm's CA",
-    { check: (value) => void userApiAddress(value), example: `0.0.0.0:${DEFAULT_PORT}` },
+    'while this node is a manager, serve the API to users on this TLS address, whatever swarmctl user config sets',
+    { check: (value) => void userApiAddress(value), example: `0.0.0.0:${DEFAULT_USER_PORT}` },
   ),
   new DaemonOption(
     '--user-api-san <name>',
@@ -28,10 +28,10 @@ export const userApiOptions: readonly DaemonOption[] = [
 
 /** An empty host, as in `:2378`, is every address. */
 export function userApiAddress(text: string): HostPort {
-  const address = splitHostPort(text, DEFAULT_PORT);
+  const address = splitHostPort(text, DEFAULT_USER_PORT);
   if (address && (address.host ? isHost(address.host) : text.includes(':'))) return address;
   throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid address ${text}: expected host:port`, {
-    hint: `Use, for example, --user-api-addr 0.0.0.0:${DEFAULT_PORT}.`,
+    hint: `Use, for example, --user-api-addr 0.0.0.0:${DEFAULT_USER_PORT}.`,
   });
 }
 

@@ -6,10 +6,10 @@ import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { checkWallClock } from '../../common/async/wall-clock-check.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { Logger } from '../../common/logger.ts';
+import { isDnsName } from '../../common/net/certificate-names.ts';
 import { createCertificateRequest, type ManagerApi, trustBundleOf } from '../../manager/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { clusterOf } from '../api/lookup.ts';
-import { isDnsName } from '../machine/addresses.ts';
 
 const RETRY_MS = 5_000;
 /** Keeps the certificate small on a host with many bridges. */
@@ -28,7 +28,7 @@ export interface ServerCertificateComponents {
 }
 
 export interface ServerCertificateInit {
-  /** SANs besides the host's own names and addresses. */
+  /** SANs besides the host's own names and addresses. Read again when the cluster object changes. */
   readonly names: readonly string[];
   /** Gets undefined when the node stops being a manager. Calls do not overlap; a failed one is retried. */
   readonly onChange: (tls: ServerTls | undefined) => Promise<void>;

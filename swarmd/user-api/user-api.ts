@@ -30,6 +30,8 @@ export interface UserApiComponents extends ServerCertificateComponents {
 export interface UserApiInit {
   readonly address: HostPort;
   readonly sans: readonly string[];
+  /** More SANs, from the cluster's setting. */
+  readonly storedNames?: () => readonly string[];
 }
 
 /** The TLS port for users. It is open exactly while this node is a manager. */
@@ -40,12 +42,15 @@ export class UserApi implements Startable {
   readonly #certificate: ServerCertificate;
   #open: { readonly server: Server; readonly listener: Listener } | undefined;
 
-  constructor(components: UserApiComponents, { address, sans }: UserApiInit) {
+  constructor(components: UserApiComponents, { address, sans, storedNames }: UserApiInit) {
     this.#components = components;
     this.#address = address;
     this.#names = WILDCARDS.includes(address.host) ? sans : [...sans, address.host];
+    const own = this.#names;
     this.#certificate = new ServerCertificate(components, {
-      names: this.#names,
+      get names() {
+        return [...own, ...(storedNames?.() ?? [])];
+      },
       onChange: (tls) => (tls ? this.#serve(tls) : this.#close()),
     });
   }

@@ -51,6 +51,7 @@ export const OTHER_ROUTES = {
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],
   'refuse unknown fields, and have their limits tested in test/swarmd/user-api': [
+    '/user-api',
     '/users/create',
     '/users/:id/update',
     '/users/:id/tokens',

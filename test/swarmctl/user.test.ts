@@ -35,7 +35,7 @@ testCases('user', [
   {
     args: ['user', 'ls'],
     routes: { 'GET /users': { json: [ann] } },
-    stdout: /\nu1 +ann +deployer +shop +2999-01-01 00:00 UTC +0 +1\n$/,
+    stdout: /\nu1 +ann +deployer +shop +2999-01-01 00:00 UTC +0 +1 *\n$/,
   },
   {
     args: ['user', 'update', 'ann', '--role', 'operator', '--expires', 'never'],
@@ -49,6 +49,22 @@ testCases('user', [
     stderr: /use --stack NAME or --all-stacks/,
     code: 1,
   },
+  {
+    args: ['user', 'update', 'ann', '--role', 'viewer', '--grant-add', 'logs'],
+    routes: updating,
+    sent: { [UPDATE]: { ...Spec, Role: 'viewer', Grants: ['logs'] } },
+    stdout: ['ann'],
+  },
+  {
+    args: ['user', 'update', 'ann', '--grant-rm', 'logs'],
+    routes: {
+      ...updating,
+      'GET /users/ann': { json: { ...ann, Spec: { ...Spec, Role: 'viewer', Grants: ['logs'] } } },
+    },
+    sent: { [UPDATE]: { ...Spec, Role: 'viewer', Stacks: [] } },
+    stdout: ['ann'],
+  },
+  { args: [...CREATE, '--grant', 'exec'], stderr: /Allowed choices are logs/, code: 125 },
   {
     args: ['whoami'],
     env: { SWARM_USER_TOKEN: 'SWMUSR-1-x' },

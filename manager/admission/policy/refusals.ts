@@ -1,6 +1,14 @@
 // The errors of the policy. `what` follows "may not".
 
-import { type Caller, isAllowed, type Right, ROLES, roleHas } from '../../../common/access.ts';
+import {
+  type Caller,
+  GRANTS,
+  hasRight,
+  isAllowed,
+  type Right,
+  ROLES,
+  roleHas,
+} from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
 
 const VIOLATIONS_SHOWN = 5;
@@ -25,10 +33,16 @@ export function requireRight(
 
 /** The error for a caller who lacks `right`, or lacks it in the object's stack. */
 export function lacksRight(caller: Caller, right: Right, what: string): SwarmError {
-  const hint = roleHas(caller.Role, right)
-    ? `The role applies only to what these stacks own: ${caller.Stacks?.join(', ') || 'none'}.`
-    : `That needs the role ${ROLES.find((role) => roleHas(role, right))}.`;
-  return denied(caller, what, hint);
+  if (hasRight(caller, right)) {
+    const source = roleHas(caller.Role, right) ? 'role' : `grant ${right}`;
+    const stacks = caller.Stacks?.join(', ') || 'none';
+    return denied(caller, what, `The ${source} applies only to what these stacks own: ${stacks}.`);
+  }
+  const role = `That needs the role ${ROLES.find((each) => roleHas(each, right))}`;
+  const isUser = caller.Via !== 'service' && caller.Name !== 'root';
+  if (!isUser || !GRANTS.some((grant) => grant === right)) return denied(caller, what, `${role}.`);
+  const remedy = `swarmctl user update ${caller.Name} --grant-add ${right}`;
+  return denied(caller, what, `${role}, or the grant ${right}. An admin adds it with "${remedy}".`);
 }
 
 function denied({ Name, Role }: Caller, what: string, hint: string): SwarmError {

@@ -1,5 +1,5 @@
-import { type Command, Option } from 'commander';
-import { ROLES, type Role } from '../../../common/access.ts';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { GRANTS, type Grant, ROLES, type Role } from '../../../common/access.ts';
 import type { UserObject } from '../../../common/docker/api-users.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, forEachName, print } from '../../context.ts';
@@ -18,6 +18,9 @@ import {
 
 interface SpecFlags {
   readonly role?: Role;
+  readonly grant?: readonly Grant[];
+  readonly grantAdd?: readonly Grant[];
+  readonly grantRm?: readonly Grant[];
   readonly stack?: readonly string[];
   readonly allStacks?: boolean;
   readonly expires?: string;
@@ -31,14 +34,22 @@ const COLUMNS: readonly Column<UserObject>[] = [
   { key: 'Expires', header: 'EXPIRES', value: ({ Spec }) => describeExpiry(Spec.ExpiresAt) },
   { key: 'Certificates', header: 'CERTIFICATES', value: (user) => count(user, 'certificate') },
   { key: 'Tokens', header: 'TOKENS', value: (user) => count(user, 'token') },
+  { key: 'Grants', header: 'GRANTS', value: ({ Spec }) => Spec.Grants?.join(',') ?? '' },
 ];
 
 export function register(user: Command, context: Context): void {
   const create = user
     .command('create')
-    .description('Create a user with a client certificate, and write a Docker context for it')
+    .description(
+      "Create a user with a client certificate and its Docker context; opens the managers' user port",
+    )
     .argument('<user>')
-    .addOption(roleOption().makeOptionMandatory());
+    .addOption(roleOption().makeOptionMandatory())
+    .option(
+      '--grant <right>',
+      `give a right besides the role's: ${GRANTS.join(', ')}`,
+      collectGrant,
+    );
   addContextFlags(addScopeFlags(create))
     .addOption(
       new Option('--no-certificate', 'create only the user, for use with tokens').conflicts([
@@ -66,9 +77,11 @@ export function register(user: Command, context: Context): void {
   });
   const update = user
     .command('update')
-    .description("Change a user's role, stacks or expiry; --stack replaces the list")
+    .description("Change a user's role, grants, stacks or expiry; --stack replaces the list")
     .argument('<user>')
-    .addOption(roleOption());
+    .addOption(roleOption())
+    .option('--grant-add <right>', `add a grant: ${GRANTS.join(', ')}`, collectGrant)
+    .option('--grant-rm <right>', 'remove a grant, and end the streams that used it', collectGrant);
   addScopeFlags(update)
     .addOption(new Option('--all-stacks', 'apply the role to all stacks').conflicts('stack'))
     .action((name: string, flags: SpecFlags) => updateUser(context, name, flags));
@@ -89,9 +102,19 @@ function roleOption(): Option {
   return new Option('--role <role>', 'role of the user').choices(ROLES);
 }
 
+function collectGrant(value: string, before: readonly Grant[] = []): Grant[] {
+  const grant = GRANTS.find((each) => each === value);
+  if (grant) return [...before, grant];
+  throw new InvalidArgumentError(`Allowed choices are ${GRANTS.join(', ')}.`);
+}
+
 function addScopeFlags(command: Command): Command {
   return command
-    .option('--stack <name>', 'limit an operator or deployer to this stack (repeatable)', collect)
+    .option(
+      '--stack <name>',
+      "limit an operator, a deployer or a viewer's grants to this stack (repeatable)",
+      collect,
+    )
     .option('--expires <duration>', 'time until the user expires: 90d, 12h or never', parseExpiry);
 }
 
@@ -101,7 +124,13 @@ async function createUser(
   flags: SpecFlags & ContextFlags & { readonly certificate: boolean },
 ): Promise<void> {
   const plan = flags.certificate ? await planContext(context, name, flags) : undefined;
-  const body = { Name: name, Role: flags.role, Stacks: flags.stack, ExpiresAt: flags.expires };
+  const body = {
+    Name: name,
+    Role: flags.role,
+    Grants: flags.grant,
+    Stacks: flags.stack,
+    ExpiresAt: flags.expires,
+  };
   const { ID } = await context.api.post<{ ID: string }>('/users/create', { body });
   try {
     if (plan) await issueContext(context, ID, plan);
@@ -115,18 +144,24 @@ async function createUser(
 
 async function updateUser(context: Context, name: string, flags: SpecFlags): Promise<void> {
   if (Object.keys(flags).length === 0) {
-    throw new CliError('nothing to update: use --role, --stack, --all-stacks or --expires');
+    throw new CliError(
+      'nothing to update: use --role, --grant-add, --grant-rm, --stack, --all-stacks or --expires',
+    );
   }
   const { ID, Version, Spec } = await fetchUser(context, name);
   const Role = flags.role ?? Spec.Role;
-  const isSwarmWide = flags.allStacks || Role === 'admin' || Role === 'viewer';
-  if (Spec.Role === 'viewer' && !isSwarmWide && !flags.stack) {
+  const kept = (Spec.Grants ?? []).filter((grant) => !flags.grantRm?.includes(grant));
+  const grants = [...kept, ...(flags.grantAdd ?? [])];
+  // Releases before 0.4.0 refuse the field.
+  const Grants = grants.length > 0 ? grants : undefined;
+  const isSwarmWide = flags.allStacks || Role === 'admin' || (Role === 'viewer' && !Grants);
+  if (Spec.Role === 'viewer' && Role !== 'viewer' && !isSwarmWide && !flags.stack) {
     throw new CliError(`say where ${name} becomes ${Role}: use --stack NAME or --all-stacks`);
   }
   const Stacks = flags.stack ?? (isSwarmWide ? [] : Spec.Stacks);
   await context.api.post(`${userPath(ID)}/update`, {
     query: { version: Version.Index },
-    body: { ...Spec, Role, Stacks, ExpiresAt: flags.expires ?? Spec.ExpiresAt },
+    body: { ...Spec, Role, Grants, Stacks, ExpiresAt: flags.expires ?? Spec.ExpiresAt },
   });
   print(context, name);
 }

@@ -6,7 +6,7 @@ import { compile, render } from '../../output/list.ts';
 export function register(program: Command, context: Context): void {
   program
     .command('whoami')
-    .description('Show the name, role and stacks with which the daemon sees this client')
+    .description('Show the name, role, grants and stacks with which the daemon sees this client')
     .option('-f, --format <template>', 'output format: a Go template or "json"')
     .action(async ({ format }: { format?: string }) => {
       const caller = await context.api.get<Caller>('/whoami');
@@ -15,7 +15,8 @@ export function register(program: Command, context: Context): void {
     });
 }
 
-function describe({ Name, Role, Stacks, Via }: Caller): string {
+function describe({ Name, Role, Grants, Stacks, Via }: Caller): string {
   const stacks = Stacks?.join(', ') ?? 'all';
-  return `Name:    ${Name}\nRole:    ${Role}\nStacks:  ${stacks}\nVia:     ${Via}`;
+  const grants = Grants ? `Grants:  ${Grants.join(', ')}\n` : '';
+  return `Name:    ${Name}\nRole:    ${Role}\n${grants}Stacks:  ${stacks}\nVia:     ${Via}`;
 }

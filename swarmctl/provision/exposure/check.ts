@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
 import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import type { UserEndpoint } from '../../../common/docker/api-users.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { ApiError } from '../../client.ts';
@@ -66,14 +67,25 @@ export async function checkExposure(
   surveyor.problems.push(...exposureWarnings(ports));
 }
 
-async function readPublished(api: ManagerApi): Promise<Pick<NodeState, 'services' | 'routePorts'>> {
+async function readPublished(
+  api: ManagerApi,
+): Promise<Pick<NodeState, 'services' | 'routePorts' | 'userPort'>> {
   const services = await api.get<ServiceObject[]>('/services');
   const routes = await api.get<ApiRouteConfig>('/routes/config').catch((error: unknown) => {
     // Early releases have no routes.
     if (error instanceof ApiError && error.status === 404) return undefined;
     throw error;
   });
-  return { services, routePorts: routes ? [routes.HTTPPort, routes.HTTPSPort] : [] };
+  const users = await api.get<UserEndpoint>('/user-api').catch((error: unknown) => {
+    // Early releases lack the route, and it is for admins.
+    if (error instanceof ApiError && error.status < 500) return undefined;
+    throw error;
+  });
+  return {
+    services,
+    routePorts: routes ? [routes.HTTPPort, routes.HTTPSPort] : [],
+    userPort: users?.Cluster?.Enabled ? users.Cluster.Port : undefined,
+  };
 }
 
 function isClientMember({ nodes }: Cluster): boolean {

@@ -1,4 +1,5 @@
 import type { EndpointPort, NodeObject, ServiceObject } from '../../../common/docker/api-types.ts';
+import { USER_LISTENER } from '../../../common/docker/api-users.ts';
 import { groupBy } from '../../../common/group-by.ts';
 import { outerPort } from '../../../common/net/data-path-ports.ts';
 import { consecutiveRanges } from '../../../common/ranges.ts';
@@ -19,7 +20,7 @@ const SERVICE_ID_LABEL = 'com.docker.swarm.service.id';
 const DAEMON_ACCESS = new Map([
   ['Raft', 'mutual TLS, or a join token'],
   ['gossip', 'mutual TLS'],
-  ['user API', "a user's certificate or token"],
+  [USER_LISTENER, "a user's certificate or token"],
   ['dashboard', 'a login, over TLS'],
   ['API', 'a client certificate'],
   ['cluster API', 'a client certificate'],
@@ -60,6 +61,8 @@ export interface NodeState {
   readonly cluster: Cluster;
   readonly services: readonly ServiceObject[];
   readonly routePorts: readonly number[];
+  /** Set while the cluster's setting makes managers serve users. */
+  readonly userPort?: number | undefined;
   readonly node: NodeObject;
   readonly facts: Facts;
   readonly containers: readonly ContainerSummary[];
@@ -120,7 +123,8 @@ function useOf(listener: Listener, state: NodeState): Use | undefined {
     if (port === state.facts.sshPort || process === 'sshd') {
       return { owner: 'sshd', access: `${ANYONE}: SSH is never filtered`, isSsh: true };
     }
-    const own = state.node.Description.Listeners ?? DEFAULT_LISTENERS;
+    const reported = state.node.Description.Listeners ?? DEFAULT_LISTENERS;
+    const own = [...reported, { Name: USER_LISTENER, Port: state.userPort }];
     const name = isDaemon ? own.find(({ Port }) => Port === port)?.Name : undefined;
     if (name) {
       const risk = name === 'metrics' ? metricsRisk() : undefined;

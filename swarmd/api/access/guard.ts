@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { isAllowed, roleHas } from '../../../common/access.ts';
+import { hasRight, isAllowed } from '../../../common/access.ts';
 import { invalid, SwarmError } from '../../../common/errors.ts';
 import { lacksRight, refuseViolations } from '../../../manager/index.ts';
 import { responseFilter, setResponseFilter } from '../http/response-filter.ts';
@@ -38,7 +38,7 @@ async function authorize(access: Access): Promise<void> {
   }
   const { action, ref, right, redact } = operation;
   const what = `run ${action}${ref && ` on ${ref}`}`;
-  if (!roleHas(caller.Role, right)) throw lacksRight(caller, right, what);
+  if (!hasRight(caller, right)) throw lacksRight(caller, right, what);
   refuseAmbiguousUrl(request.url, operation);
   const filter = redact && redactor(redact, access, ref);
   if (filter) setResponseFilter(request, filter);

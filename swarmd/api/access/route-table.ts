@@ -32,6 +32,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /distribution/{id}/json': ['deploy', 'registry.inspect', { anyStack: true }],
 
   'GET /user-api': ['admin', 'user.endpoint'],
+  'POST /user-api': ['admin', 'user.configure'],
   'GET /users': ['admin', 'user.list'],
   'GET /users/{id}': ['admin', 'user.inspect'],
   'POST /users/create': ['admin', 'user.create'],

@@ -1,3 +1,4 @@
+import type { Grant } from '../../../common/access.ts';
 import type * as Api from '../../../common/docker/api-users.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
@@ -20,6 +21,7 @@ export function userToApi({ id, meta, spec, credentials }: User): Api.UserObject
     Spec: {
       Name: spec?.annotations?.name ?? '',
       Role: spec?.role as Api.UserSpec['Role'],
+      ...nonEmptyList('Grants', (spec?.grants ?? []) as Grant[]),
       ...nonEmptyList('Stacks', spec?.stacks ?? []),
       ...expiryToApi(spec?.expiresAt),
     },
@@ -38,10 +40,11 @@ export function credentialToApi(credential: UserCredential): Api.UserCredential 
 }
 
 export function userSpecFromApi(json: JsonReader): UserSpec {
-  refuseOtherFields(json, ['Name', 'Role', 'Stacks', 'ExpiresAt']);
+  refuseOtherFields(json, ['Name', 'Role', 'Grants', 'Stacks', 'ExpiresAt']);
   return {
     annotations: Annotations.fromPartial({ name: json.string('Name') }),
     role: json.string('Role'),
+    grants: [...new Set(json.strings('Grants'))],
     stacks: [...new Set(json.strings('Stacks'))],
     expiresAt: expiryFromApi(json),
   };

@@ -27,6 +27,7 @@ import type { ById } from '../http/params.ts';
 import { Query } from '../http/query.ts';
 import { clusterOf, lookUp } from '../lookup.ts';
 import { digestOf, newToken } from '../users/login.ts';
+import { userPortStatus, userPortUpdateFromApi } from '../users/port.ts';
 
 const DEFAULT_CERTIFICATE_VALIDITY_MS = 365 * 86_400_000;
 
@@ -52,9 +53,18 @@ export const userRoutes: RouteGroup = (app, components) => {
     return credentialToApi(user?.credentials.find(({ id }) => id === credential.id) ?? credential);
   };
 
-  app.get('/user-api', async (): Promise<Api.UserEndpoint> => {
-    const { rootCa } = await requireManager(node).read(clusterOf);
-    return { Host: components.userApiHost?.(), CACertificate: trustBundleOf(rootCa).toString() };
+  app.get('/user-api', () =>
+    requireManager(node).read((tx): Api.UserEndpoint => {
+      const Cluster = userPortStatus(tx, node.state().nodeId, components.userApiHost?.());
+      const CACertificate = trustBundleOf(clusterOf(tx).rootCa).toString();
+      return { Host: Cluster.Managers[0]?.Host, CACertificate, Cluster };
+    }),
+  );
+
+  app.post('/user-api', async (request, reply) => {
+    const control = controlFor(requireManager(node), request);
+    await control.updateUserPort(userPortUpdateFromApi(await readJson(request)));
+    return reply.send();
   });
 
   app.get('/users', async (_request, reply) => {

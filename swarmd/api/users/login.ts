@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type Caller, ROLES } from '../../../common/access.ts';
+import { type Caller, GRANTS, hasRight, ROLES } from '../../../common/access.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import { newHexId } from '../../../common/ids.ts';
 import type { Random } from '../../../common/random.ts';
@@ -63,15 +63,18 @@ export function logIn(tx: ReadTx, { userId, kind, digest }: Proof, now: number):
     requireUnexpired(`the ${via} of user ${name}`, credential.expiresAt, now),
   );
   const stacks = spec.stacks.length > 0 ? { Stacks: spec.stacks } : {};
-  const caller: Caller = { Name: name, Role: role, ...stacks, Via: via };
+  const Grants = GRANTS.filter((grant) => spec.grants.includes(grant));
+  const grants = Grants.length > 0 ? { Grants } : {};
+  const caller: Caller = { Name: name, Role: role, ...grants, ...stacks, Via: via };
   return { userId, kind, digest, caller, credentialId: credential.id, expiresAt };
 }
 
 /** Whether `after` lacks a right that `before` has. */
 export function isNarrowed(before: Caller, after: Caller): boolean {
   if (ROLES.indexOf(after.Role) < ROLES.indexOf(before.Role)) return true;
+  if (before.Grants?.some((grant) => !hasRight(after, grant))) return true;
   const { Stacks: allowed } = after;
-  if (!allowed || before.Role === 'viewer') return false;
+  if (!allowed || (before.Role === 'viewer' && !before.Grants)) return false;
   return !before.Stacks?.every((stack) => allowed.includes(stack));
 }
 

@@ -6,6 +6,7 @@ import { get, type RequestOptions } from 'node:https';
 import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { MANAGER_OF_HEADER } from '../../../common/docker/manager-precondition.ts';
 import { USER_LIMITS } from '../../../common/limits/users.ts';
 import { silentLogger } from '../../../common/logger.ts';
 import { identityOfCertificate } from '../../../manager/ca/identity.ts';
@@ -17,11 +18,12 @@ import { callerOf } from '../../../swarmd/api/access/caller.ts';
 import { Listener, type RequestListener } from '../../../swarmd/api/index.ts';
 import { clusterOf } from '../../../swarmd/api/lookup.ts';
 import { UserApi } from '../../../swarmd/user-api/user-api.ts';
+import { UserPort } from '../../../swarmd/user-api/user-port.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 import { apiBench } from '../api/bench.ts';
-import { addCertificate, addUser, HOUR_MS } from './fixture.ts';
+import { addCertificate, addUser, HOUR_MS, updateUser } from './fixture.ts';
 
 const echo: RequestListener = (request, response) => {
   if (request.url === '/stream') response.flushHeaders();
@@ -143,4 +145,100 @@ test('the port follows a root rotation, demotion and promotion', async (t) => {
   await eventually(() => assert.rejects(status(rotated), { code: 'ECONNREFUSED' }));
   bench.node.become({ role: 'manager' }, bench.manager);
   assert.equal(await eventually(() => status(rotated)), 200);
+});
+
+test("the cluster's setting opens, moves and closes the port; users alone open nothing", async (t) => {
+  const { bench, root, clock } = await world(t);
+  await addUser(bench, 'ann');
+  const tls = { ...(await addCertificate(bench, 'ann')), ca: root.certificatePem };
+  const components = { node: bench.node, clock, logger: silentLogger, route: echo };
+  const [first, second, own] = [await freePort(), await freePort(), await freePort()];
+  for (const address of [undefined, { host: LOOPBACK, port: own }]) {
+    const port = new UserPort(components, { address, sans: [] });
+    await port.start();
+    t.after(() => port.stop());
+  }
+  const set = async (body: object) => {
+    const { status, text } = await bench.call('POST', '/user-api', body);
+    assert.equal(status, 200, text);
+  };
+  const serves = (port: number, servername = 'localhost') =>
+    eventually(async () =>
+      assert.equal((await send({ ...tls, port, servername })).resume().statusCode, 200),
+    );
+  const isClosed = (port: number) =>
+    eventually(() => assert.rejects(send({ ...tls, port }), { code: 'ECONNREFUSED' }));
+
+  await set({ Port: first });
+  await isClosed(first);
+  await set({ Enabled: true });
+  await serves(first);
+  const stream = (
+    await send({ ...tls, port: first, servername: 'localhost', path: '/stream' })
+  ).resume();
+  await set({ Names: ['lb.example'] });
+  await serves(first, 'lb.example');
+  assert.equal(stream.destroyed, false);
+  await Promise.all([once(stream, 'error'), set({ Port: second })]);
+  await serves(second, 'lb.example');
+  await isClosed(first);
+  await set({ Enabled: false });
+  await isClosed(second);
+  await serves(own);
+});
+
+test('the setting refuses bad values, and shares no port with a service or routes', async () => {
+  const bench = await apiBench();
+  const publish = (Name: string, PublishedPort: number) =>
+    bench.call('POST', '/services/create', {
+      Name,
+      TaskTemplate: { ContainerSpec: { Image: 'web' } },
+      EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort }] },
+    });
+  assert.equal((await publish('web', 8080)).status, 201);
+  const refusals: [object, RegExp][] = [
+    [{ Port: 0 }, /invalid port 0/],
+    [{ Port: 2 ** 32 + 80 }, /invalid port/],
+    [{ Names: ['a b'] }, /neither a DNS name nor an IP address/],
+    [{ Names: Array.from({ length: 65 }, (_, index) => `n${index}`) }, /64/],
+    [{ NodeHosts: { nobody: 'vm1.example' } }, /node nobody not found/],
+    [{ Enable: true }, /unknown field/],
+    [{ Enabled: true, Port: 443 }, /a port of routes/],
+    [{ Enabled: true, Port: 8080 }, /published by service web/],
+  ];
+  for (const [body, message] of refusals) {
+    assert.match((await bench.call('POST', '/user-api', body)).text, message);
+  }
+  assert.equal((await bench.call('GET', '/user-api')).json.Cluster.Enabled, false);
+  await bench.call('POST', '/user-api', { Enabled: true, Port: 8378 });
+  assert.match((await publish('late', 8378)).text, /user API listener of the managers/);
+});
+
+test('a stream ends when its grant is removed or limited to fewer stacks', async (t) => {
+  const { bench, ask } = await world(t);
+  await addUser(bench, 'ann', { Role: 'viewer', Grants: ['logs'] });
+  const tls = await addCertificate(bench, 'ann');
+  assert.deepEqual(((await json(await ask(tls))) as { Grants: unknown }).Grants, ['logs']);
+  for (const change of [{ Stacks: ['shop'] }, { Grants: [], Stacks: [] }]) {
+    const stream = (await ask({ ...tls, path: '/stream' })).resume();
+    await Promise.all([once(stream, 'error'), updateUser(bench, 'ann', change)]);
+  }
+  assert.match((await updateUser(bench, 'ann', { Grants: ['exec'] })).text, /invalid grant/);
+});
+
+test('a request for a manager of a cluster runs nowhere else', async (t) => {
+  const { bench, status } = await world(t);
+  const { ID } = (await bench.call('GET', '/swarm')).json;
+  const create = (Name: string, id: string) =>
+    bench.call('POST', '/users/create', { Name, Role: 'viewer' }, { [MANAGER_OF_HEADER]: id });
+  assert.equal((await create('ann', 'other')).status, 421);
+  assert.equal((await create('ann', ID)).status, 201);
+  const tls = await addCertificate(bench, 'ann');
+  assert.equal(await status({ ...tls, headers: { [MANAGER_OF_HEADER]: 'other' } }), 421);
+  assert.equal(await status({ ...tls, headers: { [MANAGER_OF_HEADER]: ID } }), 200);
+  bench.node.become({ role: 'worker' }, undefined);
+  const { status: code, json: body } = await bench.call('GET', '/whoami', undefined, {
+    [MANAGER_OF_HEADER]: ID,
+  });
+  assert.deepEqual([code, body.code], [421, 'SWM_NOT_MANAGER']);
 });

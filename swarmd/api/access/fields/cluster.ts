@@ -41,7 +41,7 @@ const cluster = {
 } as const;
 
 export const CLUSTER_FIELDS = {
-  caller: fieldsOf<Caller>()('Name Role Stacks Via'),
+  caller: fieldsOf<Caller>()('Name Role Grants Stacks Via'),
   login: fieldsOf<DashboardLogin>()('Code URL'),
   version: fieldsOf<ReturnType<typeof versionToApi>>()({
     $: `Version ${build}`,

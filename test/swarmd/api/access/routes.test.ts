@@ -67,6 +67,24 @@ for (const api of APIS) {
   });
 }
 
+for (const api of APIS) {
+  test(`the grant logs opens the log routes of its stacks and no other, on the ${api} socket`, async (t) => {
+    const { actAs, objects, send } = await world(t);
+    actAs({ ...user('viewer'), Grants: ['logs'], Stacks: ['a'] });
+    const wrong: string[] = [];
+    for (const stack of ['a', 'b'] as const) {
+      for (const { route, right, options, method, url } of requests(objects[stack])) {
+        if (right === 'read' || (stack === 'b' && right !== 'logs')) continue;
+        const isAllowed = right === 'logs' && (stack === 'a' || Boolean(options?.anyStack));
+        const { status, text } = await send(api, method, url);
+        if ((status === 403) === isAllowed && !isMissing(text))
+          wrong.push(`${stack}: ${route}: ${status} ${text}`);
+      }
+    }
+    assert.deepEqual(wrong, []);
+  });
+}
+
 test('a request without a caller is refused, and so is an undeclared action', async (t) => {
   const { actAs, send } = await world(t);
   assert.equal((await send('cluster', 'GET', '/_ping')).status, 401);
