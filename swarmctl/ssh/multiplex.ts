@@ -34,6 +34,11 @@ export async function closeSharedConnection(destination: SshDestination): Promis
   await control(destination, 'stop');
 }
 
+/** Also ends its open sessions. */
+export async function killSharedConnection(destination: SshDestination): Promise<void> {
+  await control(destination, 'exit');
+}
+
 /** Whether another command needs no login, and so prompts for nothing. */
 export function hasSharedConnection(destination: SshDestination): Promise<boolean> {
   return control(destination, 'check');

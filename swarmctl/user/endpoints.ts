@@ -1,7 +1,10 @@
 import type { UserEndpoint } from '../../common/docker/api-users.ts';
 import { CliError } from '../cli-error.ts';
+import { ApiError } from '../client.ts';
 import type { Context } from '../context.ts';
 import { checkHosts, describeProblems, hostsOf, nameOf, type Served, updatePort } from './port.ts';
+
+const BELOW_LEVEL = ['SWM_FAILED_PRECONDITION', 'SWM_NOT_IMPLEMENTED'];
 
 /**
  * The hosts of a new context, of which the first is its own. Turns the user port on if no manager serves
@@ -44,8 +47,13 @@ async function openPort(
   // The certificate of whichever manager the endpoint leads to must have its name.
   const names = name && !isCovered ? [...Names, name] : undefined;
   const update = { Enabled: Enabled ? undefined : true, Names: names };
-  const result = await updatePort(context, served, update);
-  if (!Enabled) {
+  const result = await updatePort(context, served, update).catch((error: unknown) => {
+    // Below feature level 4, the endpoint may be an older manager, whose options are unknown.
+    const isTooOld = error instanceof ApiError && BELOW_LEVEL.includes(error.code ?? '');
+    if (endpoint && isTooOld) return { served, isChanged: false };
+    throw error;
+  });
+  if (!Enabled && result.isChanged) {
     context.err.write(
       `Opened port ${result.served.Cluster.Port}/tcp on the managers. It admits only users; to close it: swarmctl user config --disable\n`,
     );

@@ -10,7 +10,7 @@ import type { Choice, Recovery } from './recovery.ts';
 import { scopeOf } from './scope.ts';
 
 export const CONNECT_TIMEOUT_MS = 5_000;
-/** A read that takes longer prompts a check of its manager. */
+/** A request that takes longer prompts a check of its manager. */
 const STALL_MS = 3_000;
 const KEEPALIVE_MS = 10_000;
 
@@ -51,7 +51,9 @@ export class Failover implements Router {
       try {
         const result = await call.attempt(choice.host, headers, (request) => {
           watchConnection(request, choice.host);
-          if (call.kind === 'read') this.#watchStall(request, choice);
+          const isRead = call.kind === 'read';
+          const isSshWrite = call.kind === 'write' && choice.host.startsWith('ssh:');
+          if (isRead || isSshWrite) this.#watchStall(request, choice, isRead);
         });
         this.#answered(choice);
         return result;
@@ -87,11 +89,11 @@ export class Failover implements Router {
   }
 
   /** A shared SSH login to a dead host, or a frozen daemon, accepts a request and never answers. */
-  #watchStall(request: ClientRequest, choice: Choice): void {
+  #watchStall(request: ClientRequest, choice: Choice, isRead: boolean): void {
     let check: AbortController | undefined;
     const timer = setTimeout(async () => {
       check = new AbortController();
-      const error = await (await this.#load()).checkStall(choice, check.signal);
+      const error = await (await this.#load()).checkStall(choice, isRead, check.signal);
       if (error && !check.signal.aborted) request.destroy(error);
     }, STALL_MS);
     const end = () => {

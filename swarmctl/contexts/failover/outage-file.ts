@@ -1,10 +1,8 @@
 // Remembers that a context's own host timed out, so that the next commands do not wait for it again.
 import { readFile, rm } from 'node:fs/promises';
-import { connect } from 'node:net';
 import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
-import { parseDestination } from '../../ssh/destination.ts';
-import { directTarget } from '../../ssh/multiplex.ts';
 import type { FailoverInit } from './endpoints.ts';
+import { isPortOpen } from './probes.ts';
 
 const FORMAT_VERSION = 1;
 const LIFETIME_MS = 10 * 60_000;
@@ -28,7 +26,7 @@ export async function rememberOutage(
   host: string,
   reason: string,
 ): Promise<void> {
-  const wasPortClosed = !(await isPortOpen(primary));
+  const wasPortClosed = !(await isPortOpen(primary, PORT_TIMEOUT_MS));
   const since = Date.now();
   const outage: Outage = { version: FORMAT_VERSION, primary, host, reason, since, wasPortClosed };
   await writeFileAtomic(outageFile, JSON.stringify(outage)).catch(() => {});
@@ -48,21 +46,8 @@ export async function recallOutage(init: FailoverInit): Promise<Outage | undefin
     outage.primary === init.primary &&
     init.alternates.includes(outage.host) &&
     Math.abs(Date.now() - outage.since) < LIFETIME_MS &&
-    !(outage.wasPortClosed && (await isPortOpen(init.primary)));
+    !(outage.wasPortClosed && (await isPortOpen(init.primary, PORT_TIMEOUT_MS)));
   if (holds) return outage;
   await forgetOutage(init);
   return undefined;
-}
-
-/** False where that cannot be seen from here, as behind a jump host. */
-async function isPortOpen(host: string): Promise<boolean> {
-  const [, v6, name = v6, port] = /^tcp:\/\/(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(host) ?? [];
-  const tcp = name && { host: name, port: Number(port) };
-  const target = host.startsWith('ssh:') ? directTarget(parseDestination(host)) : tcp;
-  if (!target || target.port > 65_535) return false;
-  const socket = connect({ ...target, timeout: PORT_TIMEOUT_MS });
-  return new Promise<boolean>((resolve) => {
-    socket.once('connect', () => resolve(true));
-    socket.once('timeout', () => resolve(false)).on('error', () => resolve(false));
-  }).finally(() => socket.destroy());
 }

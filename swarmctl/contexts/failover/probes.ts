@@ -1,9 +1,10 @@
+import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { MANAGER_OF_HEADER, MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
 import { CliError, ConnectionError } from '../../cli-error.ts';
 import { ApiClient, ApiError } from '../../client.ts';
 import { parseDestination } from '../../ssh/destination.ts';
-import { hasSharedConnection } from '../../ssh/multiplex.ts';
+import { directTarget, hasSharedConnection, killSharedConnection } from '../../ssh/multiplex.ts';
 import type { FailoverInit } from './endpoints.ts';
 
 /** A login, and the election that follows the loss of a leader. */
@@ -11,6 +12,7 @@ const PROBE_TIMEOUT_MS = 20_000;
 /** The next host is probed this much later, so that several dead ones cost one timeout. */
 const STAGGER_MS = 1_500;
 const PING_TIMEOUT_MS = 4_000;
+const PORT_TIMEOUT_MS = 3_000;
 
 export interface Search {
   /** A manager of the cluster that has a leader. */
@@ -75,6 +77,35 @@ export async function isStalled(
     () => false,
     () => !signal.aborted,
   );
+}
+
+/**
+ * Ends the shared login to a dead host, which ssh would take 40 seconds to notice. An `ssh` whose session
+ * never opened then connects by itself, and its error shows that the request was not sent.
+ */
+export async function dropDeadLogin(
+  init: FailoverInit,
+  host: string,
+  signal: AbortSignal,
+): Promise<void> {
+  // A slow manager must keep its write, so the network has to fail too.
+  if (!(await isStalled(init, host, signal))) return;
+  if ((await isPortOpen(host, PORT_TIMEOUT_MS)) !== false || signal.aborted) return;
+  const { connectTimeoutMs } = init.options;
+  await killSharedConnection({ ...parseDestination(host), connectTimeoutMs });
+}
+
+/** Undefined where that cannot be seen from here, as behind a jump host. */
+export async function isPortOpen(host: string, timeoutMs: number): Promise<boolean | undefined> {
+  const [, v6, name = v6, port] = /^tcp:\/\/(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(host) ?? [];
+  const tcp = name && { host: name, port: Number(port) };
+  const target = host.startsWith('ssh:') ? directTarget(parseDestination(host)) : tcp;
+  if (!target || target.port > 65_535) return undefined;
+  const socket = connect({ ...target, timeout: timeoutMs });
+  return new Promise<boolean>((resolve) => {
+    socket.once('connect', () => resolve(true));
+    socket.once('timeout', () => resolve(false)).on('error', () => resolve(false));
+  }).finally(() => socket.destroy());
 }
 
 /** `GET /swarm` needs a leader and returns the cluster's ID, so it also verifies a 0.3.0 manager. */

@@ -5,7 +5,7 @@ import { ApiError, type Call } from '../../client.ts';
 import { describeError } from '../../context.ts';
 import type { FailoverInit } from './endpoints.ts';
 import { forgetOutage, recallOutage, rememberOutage } from './outage-file.ts';
-import { findManager, isLeaderless, isStalled, type Search } from './probes.ts';
+import { dropDeadLogin, findManager, isLeaderless, isStalled, type Search } from './probes.ts';
 
 /** A failure that is quicker is cheap to repeat, and then commands return to the first manager at once. */
 const SLOW_FAILURE_MS = 2_000;
@@ -77,9 +77,10 @@ export class Recovery {
     this.#choose(host, reasonOf(error), false);
   }
 
-  /** Resolves with the error for a request that waits for a dead manager, once another has been found. */
-  async checkStall(choice: Choice, signal: AbortSignal): Promise<Error | undefined> {
-    if (!choice.hasPrecondition || !(await isStalled(this.#init, choice.host, signal))) return;
+  /** Resolves with the error for a read that waits for a dead manager, once another has been found. */
+  async checkStall(choice: Choice, isRead: boolean, signal: AbortSignal): Promise<Error | undefined> {
+    if (!isRead) await dropDeadLogin(this.#init, choice.host, signal);
+    if (!isRead || !choice.hasPrecondition || !(await isStalled(this.#init, choice.host, signal))) return;
     const error = new ConnectionError(`${choice.host} does not respond`, 'no response', false);
     if (this.#state.choice === choice && !signal.aborted) {
       await this.#replace(choice, { error, tookMs: Infinity }, [choice.host], signal);

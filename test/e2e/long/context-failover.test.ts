@@ -127,7 +127,13 @@ describe("a laptop's and a colleague's contexts", { skip: noLab }, () => {
       t.diagnostic(`after ${Math.round(performance.now() - began)} ms`);
       assert.doesNotMatch(await failsOver(user, '--debug stack ls'), /DEBUG.*(vm1|77\.101)/);
     }
-    await failsOver(ADMIN, 'secret create dropped shop/Dockerfile');
+    await firewall(vm1);
+    await recovers();
+    // The write is handed to a shared login that is dead by now.
+    await firewall(vm1, `ip saddr ${LAPTOP} drop`);
+    const began = performance.now();
+    t.diagnostic(await failsOver(ADMIN, 'secret create dropped shop/Dockerfile'));
+    t.diagnostic(`after ${Math.round(performance.now() - began)} ms`);
     await firewall(vm1);
     await recovers();
   });

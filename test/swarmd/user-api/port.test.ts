@@ -22,7 +22,7 @@ import { UserPort } from '../../../swarmd/user-api/user-port.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
-import { apiBench } from '../api/bench.ts';
+import { apiBench, setLevel } from '../api/bench.ts';
 import { addCertificate, addUser, HOUR_MS, updateUser } from './fixture.ts';
 
 const echo: RequestListener = (request, response) => {
@@ -37,6 +37,7 @@ async function send(options: RequestOptions): Promise<IncomingMessage> {
 
 async function world(t: TestContext) {
   const bench = await apiBench();
+  await setLevel(bench, 4);
   const { store } = bench.control;
   const setRoot = (change: Partial<RootCA>) =>
     store.update((tx) => {
@@ -195,6 +196,9 @@ test('the setting refuses bad values, and shares no port with a service or route
       TaskTemplate: { ContainerSpec: { Image: 'web' } },
       EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort }] },
     });
+  await setLevel(bench, 3);
+  assert.match((await bench.call('POST', '/user-api', { Enabled: true })).text, /feature level 4/);
+  await setLevel(bench, 4);
   assert.equal((await publish('web', 8080)).status, 201);
   const refusals: [object, RegExp][] = [
     [{ Port: 0 }, /invalid port 0/],
