@@ -74,6 +74,12 @@ export function deploy(tx: ReadTx, request: DeployStackRequest): void {
   for (const { spec } of request.model?.services ?? []) checkLabels(tx, spec);
 }
 
+/** An older leader would drop the grants. */
+export function userSpec(tx: ReadTx, request: WithSpec & { readonly userId?: string }): void {
+  since(2)(tx, request);
+  checkSpec(tx, 'user', request.userId ?? '', request);
+}
+
 export function changedNode(tx: ReadTx, request: UpdateNodeRequest): void {
   checkSpec(tx, 'node', request.nodeId, request);
   const node = tx.get('node', request.nodeId);
