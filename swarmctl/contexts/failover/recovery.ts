@@ -78,9 +78,14 @@ export class Recovery {
   }
 
   /** Resolves with the error for a read that waits for a dead manager, once another has been found. */
-  async checkStall(choice: Choice, isRead: boolean, signal: AbortSignal): Promise<Error | undefined> {
+  async checkStall(
+    choice: Choice,
+    isRead: boolean,
+    signal: AbortSignal,
+  ): Promise<Error | undefined> {
     if (!isRead) await dropDeadLogin(this.#init, choice.host, signal);
-    if (!isRead || !choice.hasPrecondition || !(await isStalled(this.#init, choice.host, signal))) return;
+    if (!isRead || !choice.hasPrecondition || !(await isStalled(this.#init, choice.host, signal)))
+      return;
     const error = new ConnectionError(`${choice.host} does not respond`, 'no response', false);
     if (this.#state.choice === choice && !signal.aborted) {
       await this.#replace(choice, { error, tookMs: Infinity }, [choice.host], signal);

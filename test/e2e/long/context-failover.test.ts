@@ -47,7 +47,10 @@ describe("a laptop's and a colleague's contexts", { skip: noLab }, () => {
   before(async () => {
     ({ lab, laptop, machines } = await provisioningLab(3));
     vm1 = machines[0] as Machine;
-    await cluster(laptop, 'create root@vm1 root@vm2 root@vm3');
+    // In the background, since three installations can exceed a command's timeout.
+    const create = 'swarmctl cluster create root@vm1 root@vm2 root@vm3'.split(' ');
+    const { code, output } = await start(laptop, create).ended;
+    assert.equal(code, 0, output);
     laptop.write('shop/compose.yaml', compose('one'));
     await must(ADMIN, 'stack deploy -c shop/compose.yaml shop');
   });
