@@ -79,5 +79,7 @@ function defaultCredentials(options: GlobalOptions, env: NodeJS.ProcessEnv): Cre
 
 async function contextTarget(env: NodeJS.ProcessEnv, name: string): Promise<ContextTarget> {
   // Loaded on demand: commands on a node use the local socket.
-  return (await import('./contexts/target.ts')).contextTarget(env, name);
+  const { contextTarget: read } = await import('./contexts/target.ts');
+  // Imported here, because the bundle splits only the core's dynamic imports into chunks.
+  return read(env, name, () => import('./contexts/failover/recovery.ts'));
 }

@@ -144,7 +144,7 @@ function statusOf(user: UserObject): Status {
 }
 
 function grantsOf({ Spec }: UserObject): string {
-  return (Spec as { Grants?: readonly string[] }).Grants?.join(', ') ?? '';
+  return Spec.Grants?.join(', ') ?? '';
 }
 
 function stacksOf({ Spec: { Stacks = [] } }: UserObject) {

@@ -4,7 +4,7 @@ import { CliError } from '../cli-error.ts';
 import type { ApiOptions } from '../client.ts';
 import { type Credentials, filesIn } from '../connection.ts';
 import { endpointsOf } from './failover/endpoints.ts';
-import { CONNECT_TIMEOUT_MS, Failover } from './failover/failover.ts';
+import { CONNECT_TIMEOUT_MS, Failover, type RecoveryLoader } from './failover/failover.ts';
 import { contextHost, contextPaths, readContext } from './store.ts';
 
 export interface ContextTarget extends Credentials {
@@ -14,7 +14,11 @@ export interface ContextTarget extends Credentials {
 }
 
 /** Throws CliError for a context that is missing or unusable. */
-export function contextTarget(env: NodeJS.ProcessEnv, name: string): ContextTarget {
+export function contextTarget(
+  env: NodeJS.ProcessEnv,
+  name: string,
+  loadRecovery: RecoveryLoader,
+): ContextTarget {
   const { meta: path, tls: certificates } = contextPaths(env, name);
   const context = readContext(env, name);
   const host = context && contextHost(context);
@@ -36,6 +40,6 @@ export function contextTarget(env: NodeJS.ProcessEnv, name: string): ContextTarg
   return {
     ...target,
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
-    createFailover: (options) => new Failover({ ...endpoints, outageFile, options }),
+    createFailover: (options) => new Failover({ ...endpoints, outageFile, options }, loadRecovery),
   };
 }

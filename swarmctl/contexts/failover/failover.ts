@@ -14,15 +14,19 @@ export const CONNECT_TIMEOUT_MS = 5_000;
 const STALL_MS = 3_000;
 const KEEPALIVE_MS = 10_000;
 
+export type RecoveryLoader = () => Promise<{ readonly Recovery: typeof Recovery }>;
+
 /** Sends a context's cluster-wide requests to a manager that works, and all others to its own host. */
 export class Failover implements Router {
   readonly #init: FailoverInit;
+  readonly #loadRecovery: RecoveryLoader;
   readonly #state: { choice: Choice };
   #recovery: Promise<Recovery> | undefined;
   #recalled: Promise<void> | undefined;
   #isClusterWide = false;
 
-  constructor(init: FailoverInit) {
+  constructor(init: FailoverInit, loadRecovery: RecoveryLoader) {
+    this.#loadRecovery = loadRecovery;
     this.#init = init;
     this.#state = { choice: { host: init.primary, hasPrecondition: true } };
   }
@@ -104,7 +108,7 @@ export class Failover implements Router {
   }
 
   #load(): Promise<Recovery> {
-    this.#recovery ??= import('./recovery.ts').then(
+    this.#recovery ??= this.#loadRecovery().then(
       ({ Recovery }) => new Recovery(this.#init, this.#state),
     );
     return this.#recovery;

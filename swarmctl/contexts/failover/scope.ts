@@ -28,7 +28,7 @@ const RULES: readonly (readonly [Rule, string])[] = [
   ['node', 'backup recover, container, image, builder, system, context, info, events, version'],
   ['node', 'run, create, attach, start, stop, restart, kill, pause, unpause, rm, rename, wait'],
   ['node', 'commit, diff, export, update, inspect, pull, push, rmi, tag, logout, build, history'],
-  ['node', 'load, save, import, volume create, volume rm, volume prune, network ls'],
+  ['node', 'options, load, save, import, volume create, volume rm, volume prune, network ls'],
   ['node', 'network inspect, network rm, network prune, network connect, network disconnect'],
 ];
 
