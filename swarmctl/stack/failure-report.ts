@@ -20,7 +20,7 @@ export interface Failure {
 
 const LOG_LINES = 10;
 
-/** Call this at once: a rollback removes the failed task and its logs. Never rejects. */
+/** Call this at once: a rollback removes the failed task. Never rejects. */
 export async function examine(context: Context, service: StackServiceStatus): Promise<Failure> {
   const { FailedTask, ID } = service;
   const explain = async (type: string, object: string | undefined) => {

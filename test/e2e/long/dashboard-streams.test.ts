@@ -104,6 +104,31 @@ test('logs of all tasks are merged as text, searched and followed', { skip }, as
   await tab.shows('.logs [role=status]', 'Reconnect');
 });
 
+test('a crash is a boundary in the logs, also once its task is gone', { skip }, async (t) => {
+  const { tab } = await openOverSsh(t);
+  await tab.press('Logs');
+  await tab.shows('.log-task', `talk.${WORKER}`);
+  const container = await lab.swarmctl(WORKER, 'ps', '-q');
+  const [task = ''] = (await swarmctl(`service ps -q -f node=${WORKER} talk`)).split('\n');
+  await lab.exec(
+    WORKER,
+    'kill',
+    '-9',
+    await lab.swarmctl(WORKER, 'inspect', '-f', '{{.State.Pid}}', container),
+  );
+  const boundary = new RegExp(`talk.${WORKER}.${task.slice(0, 6)}\\s+exited \\(exit code 137\\)`);
+  await tab.shows('.log-exit.failed', boundary);
+  await converges(async () => assert.equal(new Set(await tab.texts('.log-task')).size, 3));
+  assert.deepEqual(await tab.inspect('logs-crash'), []);
+
+  await lab.swarmctl(WORKER, 'rm', container);
+  await tab.type('input[type=search]', 'LINE 1<');
+  await tab.press('Search older lines too');
+  await tab.shows('.log-exit.failed', boundary);
+  await converges(async () => assert.equal((await tab.texts('.log-line mark')).length, 3));
+  assert.deepEqual(tab.violations, []);
+});
+
 test('a terminal on another node resizes, survives a flood, and ends', { skip }, async (t) => {
   const { tab } = await openOverSsh(t);
   const run = (line: string) => tab.page.keyboard.type(`${line}\n`);
