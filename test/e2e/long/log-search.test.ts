@@ -33,7 +33,7 @@ before(async () => {
   process.env['SWARMD_FLAGS'] = '--task-log-max-size 2g --task-log-service-size 2g';
   lab = await Lab.up({ workers: 0 });
   await swarmctl(
-    `service create --name big --stop-signal KILL --log-opt max-size=-1 ${image('busybox')} sleep 1d`,
+    `service create --name big --stop-signal KILL ${image('busybox')} sleep 1d`,
   );
   const id = await swarmctl('ps -q --no-trunc');
   const file = await open(lab.stateFile(MANAGER, `containers/${id}/${id}-json.log`), 'a');

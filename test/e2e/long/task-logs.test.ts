@@ -178,7 +178,7 @@ test('what has expired or was rotated is named, if the request reaches it', { sk
   assert.equal((await quiet('stack logs --grep start shop')).length, 3);
 
   await must(
-    `${create} --name chatty --log-opt max-size=2k --log-opt max-file=2 ${BUSYBOX} sh -c 'seq 500; sleep 1d'`,
+    `${create} --name chatty --log-driver local --log-opt max-size=2k --log-opt max-file=2 ${BUSYBOX} sh -c 'seq 500; sleep 1d'`,
   );
   await converges(async () =>
     assert.deepEqual(await quiet('service logs --raw --tail 1 chatty'), ['500']),
