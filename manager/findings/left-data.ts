@@ -1,4 +1,5 @@
 // Tasks that run without data that exists elsewhere. The records decide, so a restart changes nothing.
+import { MANY_WRITERS } from '../../common/docker/volume-policy.ts';
 import { isBindName } from '../../common/volume-stamp.ts';
 import {
   VolumeMove_Phase as Phase,
@@ -113,8 +114,7 @@ function separateCopy(tx: ReadTx, task: Task): SlotProblem | undefined {
     since: createdAt(task),
     text,
     details,
-    advice:
-      'Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them.',
+    advice: `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, use a named volume with ${MANY_WRITERS}.`,
   };
 }
 

@@ -10,7 +10,7 @@ import { hasStableVersion } from './canary.ts';
 import { replicasOf } from './modes.ts';
 import { isRunnable } from './tasks.ts';
 import { oneWriterVolumes, servicePolicy } from './volumes/local-volumes.ts';
-import { manyWritersRemedy } from './volumes/many-writers.ts';
+import { endedManyWriters, manyWritersRemedy } from './volumes/many-writers.ts';
 import { describeData } from './volumes/obstacles.ts';
 
 export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
@@ -58,6 +58,16 @@ export function awake(spec: ServiceSpec): ServiceSpec {
 
 /** The spec that a rollback to `previous` stores. The count in `previous` was for an earlier load. */
 export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSpec {
+  const spec = withRollbackCount(service, previous);
+  // `previous` may have inherited a count that only many writers allowed.
+  const ended = endedManyWriters(service.spec?.task, spec.task).map(({ source }) => source);
+  const isSplit = oneWriterVolumes({ ...service, spec }).some(
+    ({ name, policy, isPerNode }) => ended.includes(name) && policy === 'pin' && isPerNode,
+  );
+  return isSplit && !spec.autoscale ? withReplicas(spec, 1) : spec;
+}
+
+function withRollbackCount(service: Service, previous: ServiceSpec): ServiceSpec {
   if (hasStableVersion(service)) return awake(withKeptCount(previous, service.previousSpec));
   if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
   if (!service.spec?.autoscale || pinnedDataProblem({ ...service, spec: previous }))

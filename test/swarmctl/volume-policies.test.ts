@@ -19,6 +19,44 @@ const routes = {
 };
 const args = (line: string) => `volume ${line}`.split(' ');
 
+const SERVICE_UPDATE = 'POST /services/s1/update';
+const mounting = (Labels: Record<string, string>, level = 4) => {
+  const Mounts = [{ Type: 'volume', Source: 'data', Target: '/data' }];
+  const Spec = { Name: 'web', Labels, TaskTemplate: { ContainerSpec: { Mounts } } };
+  return {
+    'GET /services': { json: [{ ID: 's1', Version: { Index: 1 }, Spec }] },
+    'GET /info': { json: { Swarm: { FeatureLevel: level, NodeFeatureLevel: 4 } } },
+    [SERVICE_UPDATE]: { json: {} },
+  };
+};
+
+testCases('volume update --writers', [
+  {
+    args: args('update --writers many data'),
+    routes: mounting({}),
+    stdout: ['data'],
+    stderr: /Updated service web/,
+  },
+  {
+    args: args('update --writers many data'),
+    routes: mounting({}, 3),
+    code: 1,
+    stderr: /requires feature level 4/,
+  },
+  {
+    args: args('update --writers many data'),
+    routes: mounting({ 'com.docker.stack.namespace': 'app' }),
+    code: 1,
+    stderr: /set "x-writers: many" on the volume/,
+  },
+  {
+    args: args('update --writers many other'),
+    routes: mounting({}),
+    code: 1,
+    stderr: /no service mounts volume other/,
+  },
+]);
+
 testCases('standby and backup policies', [
   {
     args: args('ls'),

@@ -147,9 +147,18 @@ export function oneWriterVolumes(service: Service): LocalVolume[] {
 
 /** The data that start-first would give to a slot's old and new task, although it is meant for one. */
 export function stopFirstVolume(service: Service): LocalVolume | undefined {
-  return oneWriterVolumes(service).find(
-    ({ name, policy, isWritable, target }) =>
-      target || (isWritable && (policy === 'pin' || isBindName(name))),
+  return serviceVolumes(service).find(forbidsOverlap);
+}
+
+export function forbidsOverlap({
+  name,
+  policy,
+  isWritable,
+  target,
+  hasManyWriters,
+}: LocalVolume): boolean {
+  return (
+    Boolean(target) || (isWritable && !hasManyWriters && (policy === 'pin' || isBindName(name)))
   );
 }
 

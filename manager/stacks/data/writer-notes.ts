@@ -5,9 +5,9 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { changesTasks } from '../../model/dirty.ts';
 import { replicasOf } from '../../model/modes.ts';
 import {
+  forbidsOverlap,
   type LocalVolume,
   serviceVolumes,
-  stopFirstVolume,
 } from '../../model/volumes/local-volumes.ts';
 import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
 
@@ -24,8 +24,15 @@ export function writerNote(
     return wasMany ? undefined : 'x-writers: many, so all tasks run on its node and may write it';
   }
   const { spec } = service;
-  const isSingle = isRouted(spec?.endpoint) && (replicasOf(spec) ?? 0) <= 1;
-  if (!isSingle || !changesTasks(stored?.spec, spec)) return undefined;
-  if (stopFirstVolume(service)?.name !== volume.name) return undefined;
-  return `it has one writer, so updates stop the old task first, and routed requests fail meanwhile. ${manyWritersRemedy(service, volume)}`;
+  if (!isRouted(spec?.endpoint)) return undefined;
+  const [replicas = 0, before = 0] = [replicasOf(spec), replicasOf(stored?.spec)];
+  const remedy = manyWritersRemedy(service, volume);
+  if (replicas > 1) {
+    return volume.isPerNode && volume.isWritable && before <= 1
+      ? `replicas on different nodes do not see each other's files. ${remedy}`
+      : undefined;
+  }
+  return forbidsOverlap(volume) && changesTasks(stored?.spec, spec)
+    ? `it has one writer, so updates stop the old task first, and routed requests fail meanwhile. ${remedy}`
+    : undefined;
 }

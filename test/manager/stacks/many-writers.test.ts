@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { VOLUME_POLICY_LABEL, WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
-import { AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
 import { serviceWarnings } from '../../../manager/admission/stored-problems.ts';
 import { withReplicas } from '../../../manager/model/autoscale.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
@@ -11,7 +11,7 @@ import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts'
 import { CreateOneOffRequest } from '../../../proto/gen/swarm/control.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
-import { CanaryBench, type WebInit, web } from '../canary/bench.ts';
+import { CanaryBench, MANUAL, type WebInit, web } from '../canary/bench.ts';
 import { StackBench } from './bench.ts';
 import { type MountInit, mount, NFS, type ServiceInit, service } from './models.ts';
 
@@ -148,6 +148,27 @@ test('a canary runs beside the stable version, on its node', async (t) => {
   assert.equal(new Set(bench.stack.started.map(({ nodeId }) => nodeId)).size, 1);
 });
 
+test('a failed canary that turned it on leaves one writer, whatever the count by then', async (t) => {
+  const bench = await CanaryBench.start(t, { ...ONE, policy: '', replicas: 1 });
+  await bench.stack.update('web', (spec) => ({
+    ...withContainer(spec, {
+      image: 'v2',
+      mounts: MANY.mounts.map((one) => Mount.fromPartial(one)),
+    }),
+    annotations: {
+      name: 'app_web',
+      indices: [],
+      labels: { ...spec.annotations?.labels, [CANARY_LABEL]: MANUAL },
+    },
+  }));
+  await bench.reach(Phase.MEASURING);
+  await bench.scale(3);
+  await bench.untilRunning('v1 v1 v1 v2*');
+  await bench.fail();
+  await bench.plane.run(20_000);
+  assert.equal(bench.running, 'v1');
+});
+
 test('a renamed service starts before the old one is pruned', async (t) => {
   const { bench, range } = await deployed(t, service('old', MANY));
   assert.equal((await range(() => bench.deploy([service('new', MANY)], { prune: true }))).min, 1);
@@ -231,6 +252,11 @@ test('the plan names the setting, or why a routed service stops first', async (t
   assert.match(await noteOf({ ...ONE, image: 'v2' }), /stop the old task first/);
   assert.match(await noteOf({ ...ONE, image: 'v2' }), REMEDY);
   assert.match(await noteOf(MANY), /^x-writers: many/);
+  const { data } = await bench.submit([routed({ ...ONE, replicas: 2 })], DRY_RUN);
+  assert.match(
+    data.map(({ note }) => note).join(),
+    /do not see each other's files.*x-writers: many/,
+  );
 });
 
 test('it requires feature level 4 on all nodes', async (t) => {

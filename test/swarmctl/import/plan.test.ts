@@ -252,3 +252,15 @@ test('a choice that names nothing is refused', () => {
   for (const key of ['stack', 'service', 'exclude', 'volume', 'skipData', 'node'])
     assert.throws(() => plan(SHOP, {}, { [key]: ['typo'] }), /the source has no .*"typo"/);
 });
+
+test('replicas with many writers follow their one copy, and separate copies block them', () => {
+  const many = { ...mount('data'), VolumeOptions: { Labels: { 'swarm.volume.writers': 'many' } } };
+  const shop = (data: typeof many | ReturnType<typeof mount>, second: string) => ({
+    ...SHOP,
+    services: [service('shop_db', [data], replicas(2))],
+    tasks: [task('shop_db', 'old-2'), task('shop_db', second, 2)],
+  });
+  assert.match(plan(shop(mount('data'), 'old-2')).text, /is constrained to.*x-writers: many/s);
+  assert.doesNotMatch(plan(shop(many, 'old-2')).text, /is constrained to|BLOCKED/);
+  assert.match(plan(shop(many, 'old-1')).text, /BLOCKED: volume data .* separate copies/);
+});
