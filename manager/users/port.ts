@@ -1,10 +1,9 @@
-import { isIP } from 'node:net';
 import { DEFAULT_USER_PORT, USER_LISTENER } from '../../common/docker/api-users.ts';
 import { conflict, invalid } from '../../common/errors.ts';
 import { groupBy } from '../../common/group-by.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits/users.ts';
-import { isDnsName } from '../../common/net/certificate-names.ts';
+import { isCertificateHost } from '../../common/net/certificate-names.ts';
 import { PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
 import type { NodeHost, UpdateUserPortRequest, UserPort } from '../../proto/gen/swarm/users.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
@@ -43,9 +42,8 @@ function patched(tx: ReadTx, old: UserPort | undefined, request: UpdateUserPortR
   if (port < 1 || port > PORT_MAX) throw invalid(`invalid port ${port}: use 1 to ${PORT_MAX}`);
   checkLimit(LIMITS.serverNames, 'Names', request.names.length);
   for (const host of [...request.names, ...request.nodeHosts.map((each) => each.host)]) {
-    // A certificate cannot hold the zone of an IPv6 address.
-    const isValid = isDnsName(host) || (isIP(host) !== 0 && !host.includes('%'));
-    if (!isValid) throw invalid(`"${host}" is neither a DNS name nor an IP address`);
+    if (!isCertificateHost(host))
+      throw invalid(`"${host}" is neither a DNS name nor an IP address`);
   }
   for (const { nodeId } of request.nodeHosts) requireObject(tx, 'node', nodeId);
   return {

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import type { Target } from '../target.ts';
 
 /** By verb, so that a new `rm` or `prune` needs no entry. */
 const VERBS =
@@ -25,7 +24,13 @@ export function isUnsafeGuess(command: Command): boolean {
 }
 
 /** Undefined for this machine's own daemon, whose output stays the same as Docker's. */
-export function clusterName({ context, host }: Target): string | undefined {
+export function clusterName({
+  context,
+  host,
+}: {
+  readonly context?: string | undefined;
+  readonly host: string;
+}): string | undefined {
   if (context) return `${context} (${host})`;
   return LOCAL_HOST.test(host) && !host.startsWith('ssh:') ? undefined : host;
 }
