@@ -26,6 +26,7 @@ const { positionals: filters, values } = parseArgs({
 
 /** These start first, so that none of them is left alone at the end. */
 const SLOWEST = [
+  'cluster-maintenance',
   'mishaps-hosts',
   'mishaps-deploys',
   'upgrade',

@@ -23,6 +23,7 @@ import {
   type RebootStage,
   rebootOrder,
 } from '../../provision/maintenance/reboot-plan.ts';
+import { faultWarnings } from '../../provision/maintenance/services.ts';
 import { rememberHosts, surveyCluster } from '../../provision/maintenance/survey.ts';
 import { type Cluster, nodeName } from '../../provision/plan/membership.ts';
 import { isManager } from '../../provision/plan/plan.ts';
@@ -83,7 +84,7 @@ async function reboot(
     tasks: await operator.get(RUNNING_TASKS),
     copies: await operator.volumeCopies(),
   });
-  reportProblems(context, problems);
+  reportProblems(context, [...faultWarnings(await operator.faults()), ...problems]);
   printPlan(context, cluster, nodes);
   if (flags.dryRun) return print(context, 'Dry run: nothing was changed.');
   await confirm(context, flags);
@@ -104,7 +105,9 @@ async function reboot(
   await operator.managers.updateSpec((spec) => withJournal(spec, new Map()));
   report('done');
   const back = moved > 0 ? `, and moved ${plural(moved, 'task')} back` : '';
-  print(context, `\nRebooted ${plural(nodes.length, 'machine')}${back}.`);
+  const earlier = nodes.filter(({ stage }) => stage === 'done' || stage === 'verify').length;
+  print(context, `\nRebooted ${plural(nodes.length - earlier, 'machine')}${back}.`);
+  if (earlier > 0) print(context, `An interrupted run had rebooted ${plural(earlier, 'machine')}.`);
 }
 
 interface Turns {

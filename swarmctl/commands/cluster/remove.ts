@@ -31,6 +31,7 @@ import {
   type RemovalStep,
   type RemovalSurvey,
 } from '../../provision/maintenance/remove-plan.ts';
+import { faultWarnings } from '../../provision/maintenance/services.ts';
 import {
   type ClusterSurvey,
   rememberHosts,
@@ -95,7 +96,7 @@ async function remove(run: Run, target: Host): Promise<void> {
   const responding = facts?.info ? machine : undefined;
   const removal = await surveyRemoval(operatorVia(hosts), { target, hosts }, responding);
   const plan = planRemoval(removal, flags);
-  reportProblems(context, plan.problems);
+  reportProblems(context, [...faultWarnings(await operatorVia(hosts).faults()), ...plan.problems]);
   printPlan(context, removal, plan);
   const { successor } = plan;
   for (const { Name } of successor ? await contextsOn(run, target) : [])

@@ -7,7 +7,7 @@ const LABEL = 'swarmctl.reboot';
 const FORMAT = '1';
 
 export interface JournalEntry {
-  /** The start of the machine's boot ID before its reboot. */
+  /** The start of the machine's boot ID before its reboot. Empty once the entry has expired. */
   readonly bootId: string;
   /** The availability to restore. Present from the start of the node's turn until it has recovered. */
   readonly availability?: string | undefined;
@@ -18,7 +18,7 @@ export interface JournalEntry {
 /** By node ID. It has the nodes whose turn has begun. */
 export type Journal = ReadonlyMap<string, JournalEntry>;
 
-/** A finished entry expires, or a forgotten run would exempt its machines from the next one. */
+/** Entries expire, or a forgotten run would exempt its machines from the next one. */
 export function readJournal({ Labels }: ClusterSpec, nowMs: number): Journal {
   const [format, ...entries] = Labels?.[LABEL]?.split(' ') ?? [FORMAT];
   if (format !== FORMAT) {
@@ -31,8 +31,9 @@ export function readJournal({ Labels }: ClusterSpec, nowMs: number): Journal {
     return [id, { bootId, startedAt: Number(startedAt), availability }];
   });
   const lastAt = Math.max(...parsed.map(([, { startedAt }]) => startedAt));
-  const isRecent = nowMs / 1000 - lastAt <= PROVISION_LIMITS.rebootResume.max;
-  return new Map(parsed.filter(([, { availability }]) => isRecent || availability));
+  if (nowMs / 1000 - lastAt <= PROVISION_LIMITS.rebootResume.max) return new Map(parsed);
+  const unfinished = parsed.filter(([, { availability }]) => availability);
+  return new Map(unfinished.map(([id, entry]) => [id, { ...entry, bootId: '' }]));
 }
 
 export function withJournal(spec: ClusterSpec, journal: Journal): ClusterSpec {

@@ -53,7 +53,10 @@ export function planReboot(survey: RebootSurvey): RebootPlan {
     .sort(rebootOrder);
   const pending = nodes.filter(({ stage }) => stage !== 'done');
   const problems = [
-    ...pending.flatMap((one) => [...nodeProblems(one), ...dataWarnings(one, survey)]),
+    ...pending.flatMap((one) => [
+      ...nodeProblems(one, survey.journal),
+      ...dataWarnings(one, survey),
+    ]),
     ...clusterProblems(survey, pending),
   ];
   return { nodes, problems };
@@ -80,7 +83,7 @@ export function rebootOrder(a: NodeReboot, b: NodeReboot): number {
 
 function stageOf({ node, facts }: Host, journal: Journal): RebootStage {
   const entry = journal.get(node.ID);
-  if (!entry) return 'reboot';
+  if (!entry?.bootId) return 'reboot';
   if (!entry.availability) return 'done';
   return facts && bootIdOf(facts) !== entry.bootId ? 'verify' : 'resume';
 }
@@ -111,7 +114,7 @@ function outage({ ID }: NodeObject, { drains, services, tasks }: RebootSurvey) {
   return { moves: moving.size, down: down.sort(), reduced: reduced.sort() };
 }
 
-function* nodeProblems(host: NodeReboot): Iterable<Problem> {
+function* nodeProblems(host: NodeReboot, journal: Journal): Iterable<Problem> {
   const { node, state, stage, facts } = host;
   const name = nodeName(node);
   // The machine of an interrupted turn may be booting.
@@ -125,7 +128,7 @@ function* nodeProblems(host: NodeReboot): Iterable<Problem> {
       'swarmd would not start after a reboot',
       'Run `systemctl enable swarmd` there.',
     );
-  } else if (node.Drain && stage === 'reboot') {
+  } else if (node.Drain && !journal.has(node.ID)) {
     const remedy = `Wait for it with \`swarmctl node drain --wait ${name}\`, or cancel it with \`swarmctl node update --availability active ${name}\`.`;
     yield error(name, 'a drain is in progress', remedy);
   }
@@ -155,8 +158,9 @@ function* clusterProblems(
   pending: readonly NodeReboot[],
 ): Iterable<Problem> {
   for (const node of nodes) {
-    if (!journal.get(node.ID)?.availability || targets.some((one) => one.node.ID === node.ID))
-      continue;
+    const original = journal.get(node.ID)?.availability;
+    const isRestored = !original || (isUp(node) && node.Spec.Availability === original);
+    if (isRestored || targets.some((one) => one.node.ID === node.ID)) continue;
     const remedy = `Name it too: \`swarmctl cluster reboot ${nodeName(node)} ...\`.`;
     yield error(nodeName(node), 'an interrupted reboot has not finished with this node', remedy);
   }

@@ -43,14 +43,15 @@ export async function rebootNode(operator: ClusterOperator, turn: Turn): Promise
   const node = await operator.get<NodeObject>(`/nodes/${host.node.ID}`);
   const faults = await operator.faults();
   const before = turn.entry ? unrelatedFaults(faults, await operator.tasksOn(node)) : faults;
-  const entry = turn.entry ?? {
-    bootId: bootIdOf(host.facts),
-    availability: node.Spec.Availability,
+  const entry = {
+    bootId: turn.entry?.bootId || bootIdOf(host.facts),
+    availability: turn.entry?.availability ?? node.Spec.Availability,
     startedAt: Math.floor(Date.now() / 1000),
   };
+  if (!entry.bootId) throw new CliError('the machine has no boot ID to prove a reboot');
   // With fewer than three managers, the key cannot be read once this one is down.
   const key = isManager(node) ? await eventually(() => managers.unlockKey()) : undefined;
-  if (!turn.entry) await record(operator, node.ID, entry);
+  await record(operator, node.ID, entry);
   if (host.stage !== 'verify') {
     if (isUp(node) && host.state === 'member') await moveTasks(operator, turn, before);
     await operator.waitFor(async () => {
@@ -63,7 +64,7 @@ export async function rebootNode(operator: ClusterOperator, turn: Turn): Promise
   report('waiting for the node');
   await operator.waitFor(() => checkNode(operator, { node, machine, key }));
   // A paused node would not start the tasks that are pinned to it.
-  const Availability = entry.availability ?? 'active';
+  const Availability = entry.availability;
   await managers.updateNode(node.ID, {
     Availability: Availability === 'drain' ? 'drain' : 'active',
   });

@@ -1,6 +1,7 @@
 // The health gate between the steps of a removal or a reboot.
 import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
 import { type Finding, type FindingKind, SERVING_FAULTS } from '../../../common/findings.ts';
+import { type Problem, warning } from '../plan/problem.ts';
 
 const UNREADY: readonly FindingKind[] = [...SERVING_FAULTS, 'awaiting-port', 'task-state-unknown'];
 
@@ -50,6 +51,11 @@ export function unrelatedFaults(
 ): ServiceFault[] {
   const related = new Set(taskHistory.map(({ ServiceID }) => ServiceID));
   return faults.filter(({ serviceId }) => !related.has(serviceId));
+}
+
+/** The gate does not wait for these, so the plan names them. */
+export function faultWarnings(faults: readonly ServiceFault[]): Problem[] {
+  return faults.map(({ service, text }) => warning('', `${service} is not healthy now: ${text}`));
 }
 
 /** The service of a slot, as drain steps and volume owners name it: `SERVICE.SLOT` or `SERVICE`. */

@@ -129,6 +129,7 @@ test('a node that is ready is removed by force only', async () => {
   await assert.rejects(bench.control.removeNode({ nodeId: 'w1', force: false }), {
     code: 'SWM_FAILED_PRECONDITION',
     message: "node w1 is not down and can't be removed",
+    hint: /"swarmctl cluster remove w1".*"swarmctl leave"/,
   });
   await bench.control.removeNode({ nodeId: 'w1', force: true });
   assert.equal(
@@ -145,6 +146,7 @@ test('a manager is never removed', async () => {
     code: 'SWM_FAILED_PRECONDITION',
     message:
       'node m1 is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal',
+    hint: /"swarmctl cluster remove m1".*"swarmctl node demote m1"/,
   });
 });
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
-import { leaveWarning } from '../../../swarmd/api/leave-warning.ts';
+import { leaveHint, leaveWarning } from '../../../swarmd/api/leave-warning.ts';
 import type { InitRequest } from '../../../swarmd/api/node-api.ts';
 import { member } from '../../manager/control-fixture.ts';
 import { addNode, apiBench, NODE_ID } from './bench.ts';
@@ -261,6 +261,11 @@ test('the warning counts the managers that stay', () => {
   const healthy = [1, 2, 3, 4, 5].map((id) => member(id, `${id}`));
   assert.doesNotMatch(leaveWarning(healthy), /Removing/);
   assert.match(leaveWarning(undefined), /Doing so may lose the consensus of your cluster/);
+});
+
+test('the refusal of a manager to leave names the next step', () => {
+  assert.match(leaveHint('a', [member(1, 'a'), member(2, 'b')]), /cluster remove a.*node demote a/);
+  assert.match(leaveHint('a', [member(1, 'a')]), /node promote.*cluster destroy/);
 });
 
 test('info tells of the swarm', async () => {
