@@ -38,6 +38,6 @@ export interface RebalancePlan {
 export interface RemovalPreview {
   /** One for each volume that the swarm would lose with the node, with the remedy. */
   readonly Warnings: readonly string[];
-  /** Only for `GET /swarm/leave?images=1`: the IDs of the node's images that no registry has. */
+  /** Only for `GET /swarm/leave?images=1`: the IDs of the node's images that came from no registry. */
   readonly LocalOnlyImages?: readonly string[];
 }

@@ -16,11 +16,15 @@ import { type JournalEntry, readJournal, withJournal } from './reboot-journal.ts
 import { bootIdOf, movesTask, type NodeReboot } from './reboot-plan.ts';
 import { type ServiceFault, serviceOfSlot, unrelatedFaults } from './services.ts';
 
-/** Reboots only the boot whose ID starts with `$1`, so it is safe to repeat. */
+/**
+ * Reboots only the boot whose ID starts with `$1`, and only while `$2` is true. Late in a shutdown,
+ * systemd no longer tells its state.
+ */
 const REBOOT = `
 case $(cat /proc/sys/kernel/random/boot_id) in "$1"*) ;; *) echo rebooted; exit ;; esac
-stopping() { [ "$(systemctl is-system-running)" = stopping ]; }
-stopping || errors=$(systemctl reboot 2>&1) || stopping || echo "refused $errors"
+is_up() { systemctl is-system-running | grep -Eqx 'initializing|starting|running|degraded|maintenance'; }
+$2 && is_up || exit 0
+if errors=$(systemctl reboot 2>&1) || ! is_up; then echo accepted; else echo "$errors"; fi
 `;
 export const RUNNING_TASKS = '/tasks?filters={"desired-state":["running"]}';
 
@@ -125,15 +129,20 @@ async function moveTasks(
 }
 
 async function awaitNewBoot(operator: ClusterOperator, machine: Machine, bootId: string) {
+  // An inhibitor can delay an accepted reboot, and a second request would then be refused.
+  let isAccepted = false;
   const output = await operator.waitFor(async () => {
-    const text = await machine.run(REBOOT, { args: [bootId] }).catch((error: unknown) => {
+    const args = [bootId, `${!isAccepted}`];
+    const text = await machine.run(REBOOT, { args }).catch((error: unknown) => {
       const reason = error instanceof RemoteError ? error.reason : errorMessage(error);
       throw new CliError(`the machine has not come back: ${reason}\nCheck its console.`);
     });
-    if (text.trim() === '') throw new CliError('the machine is still shutting down');
-    return text.trim();
+    const word = text.trim();
+    isAccepted ||= word === 'accepted';
+    if (word === '' || word === 'accepted') throw new CliError('the machine is still shutting down');
+    return word;
   });
-  if (output !== 'rebooted') throw new CliError(`systemctl reboot was ${output}`);
+  if (output !== 'rebooted') throw new CliError(`systemctl refused the reboot: ${output}`);
 }
 
 /** Throws until the new daemon has registered and, on a manager, has caught up with Raft. */

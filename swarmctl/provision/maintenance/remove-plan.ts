@@ -33,6 +33,8 @@ export interface RemovalSurvey {
   /** Of all nodes. */
   readonly copies: readonly VolumeCopyObject[];
   readonly services: readonly string[];
+  /** The global services that run on a single node. */
+  readonly soleGlobals: readonly string[];
   /** Empty without routes. */
   readonly entryNodeIds: readonly string[];
   readonly routedHosts: readonly string[];
@@ -181,14 +183,14 @@ function* entryProblems({ target, hosts, entryNodeIds }: RemovalSurvey): Iterabl
   );
 }
 
-function* taskProblems(
-  { target, drain }: RemovalSurvey,
-  { force }: RemovalOptions,
-): Iterable<Problem> {
-  const name = nodeName(target.node);
-  for (const { Name, Message, Hint = '' } of drain.filter(
-    (one) => isBlocked(one) && !isData(one),
-  )) {
+function* taskProblems(survey: RemovalSurvey, { force }: RemovalOptions): Iterable<Problem> {
+  const name = nodeName(survey.target.node);
+  const sole = { Message: 'no other node runs this global service', Hint: 'Change its constraints.' };
+  const stuck = survey.drain.flatMap((step) => {
+    if (step.Action === 'stop' && survey.soleGlobals.includes(step.Name)) return { ...step, ...sole };
+    return isBlocked(step) && !isData(step) ? step : [];
+  });
+  for (const { Name, Message, Hint = '' } of stuck) {
     if (force) yield warning(name, `${Name} stops without a replacement: ${Message}`);
     else yield error(name, `${Name} cannot move: ${Message}`, `${Hint} To stop it, add --force.`);
   }
@@ -221,6 +223,11 @@ function* strandedData(survey: RemovalSurvey): Iterable<[string, string]> {
   for (const copy of copies) {
     const { Name, Node, Protection, State } = copy;
     const users = usersOf(copy, survey).join(', ');
+    const globals = Node.ID === target.node.ID ? globalUsersOf(copy, survey).join(', ') : '';
+    if (globals && !copies.some((one) => one.Name === Name && one.Node.ID !== Node.ID)) {
+      const remedy = 'No drain moves it: see `swarmctl volume export`.';
+      yield [`it has the only copy of ${Name}, the data of the global service ${globals}`, remedy];
+    }
     if (!users) continue;
     const promote = `\`swarmctl volume promote ${Name}\``;
     if (Node.ID !== target.node.ID) {
@@ -244,6 +251,12 @@ function usersOf({ Owners }: VolumeCopyObject, { services }: RemovalSurvey): str
   return [...new Set(Owners.map(serviceOfSlot))].filter((name) => services.includes(name));
 }
 
+/** A global service has a copy on each of its nodes, and owns none. Its stamp has no slot. */
+function globalUsersOf(copy: VolumeCopyObject, { services }: RemovalSurvey): string[] {
+  if (copy.Owners.length > 0 || ['stale', 'released'].includes(copy.State)) return [];
+  return (copy.Users ?? []).filter((name) => services.includes(name));
+}
+
 function* leftovers(survey: RemovalSurvey, options: RemovalOptions): Iterable<[string, string]> {
   const { target, drain, copies, contents, images } = survey;
   const fate = options.deleteVolumes ? 'deleted' : 'kept';
@@ -257,8 +270,8 @@ function* leftovers(survey: RemovalSurvey, options: RemovalOptions): Iterable<[s
     const copy = own.find(({ Name }) => Name === name);
     const container = contents && containerUsing(contents, name);
     const moves = drain.some((step) => step.Name === `volume ${name}` && !isBlocked(step));
-    const users = copy ? usersOf(copy, survey) : [];
-    let role = users.length > 0 ? `the data of ${users.join(', ')}` : 'no service uses it';
+    const users = copy ? [...usersOf(copy, survey), ...globalUsersOf(copy, survey)] : [];
+    let role = users.length > 0 ? `this node's data of ${users.join(', ')}` : 'no service uses it';
     if (moves) role = 'a stale copy after its move';
     else if (copy?.State === 'stale') role = 'a stale copy';
     if (copy?.MayHaveUniqueWrites) role += ', which may have unique writes';
@@ -276,7 +289,7 @@ function* leftovers(survey: RemovalSurvey, options: RemovalOptions): Iterable<[s
     const copied = `copied to another node for ${services.join(', ')}`;
     yield [
       `image ${name}`,
-      services.length > 0 ? copied : 'kept: no registry or other node has it',
+      services.length > 0 ? copied : 'kept: it is local-only, and no other node has it',
     ];
   }
   for (const { name } of contents?.containers ?? [])

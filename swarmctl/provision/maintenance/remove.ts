@@ -28,7 +28,7 @@ export async function surveyRemoval(
   { target, hosts }: Pick<RemovalSurvey, 'target' | 'hosts'>,
   machine: Machine | undefined,
 ): Promise<RemovalSurvey> {
-  const services = await operator.get<ServiceObject[]>('/services');
+  const services = await operator.get<ServiceObject[]>('/services?status=1');
   const routedHosts = [...new Set((await operator.get<ApiRoute[]>('/routes')).map((r) => r.Host))];
   // All routes have the same entry nodes.
   const filters = JSON.stringify({ host: routedHosts.slice(0, 1) });
@@ -39,6 +39,9 @@ export async function surveyRemoval(
     drain: isLive(target) ? await operator.previewDrain(target.node, true) : [],
     copies: await operator.volumeCopies(),
     services: services.map(({ Spec }) => Spec.Name),
+    soleGlobals: services
+      .filter(({ Spec, ServiceStatus }) => Spec.Mode?.Global && ServiceStatus?.DesiredTasks === 1)
+      .map(({ Spec }) => Spec.Name),
     entryNodeIds: route?.Nodes?.map(({ NodeID }) => NodeID) ?? [],
     routedHosts,
     contents: machine && (await readContents(machine)),

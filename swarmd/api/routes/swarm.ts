@@ -130,10 +130,9 @@ async function leave(node: SwarmNodeApi, force: boolean): Promise<void> {
 
 async function localOnlyImageIds({ engine: { images } }: SwarmNodeApi): Promise<string[]> {
   const ids: string[] = [];
-  for (const { id, repoDigests, repoTags } of await images.list()) {
-    const name = repoDigests[0] ?? repoTags[0];
-    // The image may have been removed meanwhile.
-    if (name && (await images.localOnlyBytes(name).catch(() => 0)) > 0) ids.push(id);
+  for (const { id, isPulled } of await images.list()) {
+    // A pull from another node leaves a label. The image may have been removed meanwhile.
+    if (!isPulled || (await images.localOnlyBytes(id).catch(() => 0)) > 0) ids.push(id);
   }
   return ids;
 }

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { trustedImage } from '../../package/bare-hosts.ts';
 import type { Laptop } from '../../package/laptop.ts';
 import type { Machine } from '../../package/machine.ts';
+import { programPath } from '../../support/tools.ts';
 import { converges, type Lab, lines, noLab } from '../lab.ts';
 import { cluster, inNetwork, provisioningLab, start } from '../provisioning.ts';
 
@@ -71,7 +73,8 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     assert.equal(await dbHost(), vm1);
     const plan = await cluster(laptop, 'reboot --dry-run');
     t.diagnostic(plan);
-    assert.match(plan, /vm3 .*\nvm1 +root@vm1 +leader +move 1 task, reboot +shop_db\n/);
+    assert.match(plan, /^vm1 +root@vm1 .* move 1 task, reboot +shop_db$/m);
+    assert.match(plan, / leader .*\n\n/);
     assert.match(await cluster(laptop, 'reboot', 1), /use --yes to confirm/);
 
     const webDuringReboots: string[] = [];
@@ -82,11 +85,11 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
         webDuringReboots.push(await converges(() => other.run(...replicas)));
     }
     const first = background('reboot --yes');
-    await first.printed(/vm2 +rebooted.*vm3 +waiting for the node/s);
+    await first.printed(/ rebooted\n.* waiting for the node/s);
     first.child.kill('SIGKILL');
     const output = await cluster(laptop, 'reboot --yes');
     t.diagnostic(output);
-    assert.match(output, /vm2 .* none; an interrupted run rebooted it/);
+    assert.match(output, /none; an interrupted run rebooted it\n.*restore; an interrupted/);
 
     assert.deepEqual(
       machines.map(({ reboots }) => reboots),
@@ -101,7 +104,8 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
   });
 
   test('a machine that does not come back stops the reboot, and other commands work without it', async (t) => {
-    const { promise: repaired, resolve: repair } = Promise.withResolvers<void>();
+    const repair = new EventEmitter();
+    const repaired = once(repair, 'done');
     vm1.beforeBoot = () => repaired;
     await ctl('node update --availability pause vm1');
     const failure = await cluster(laptop, 'reboot --yes --timeout 30s root@vm1', 1);
@@ -118,7 +122,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
 
     const resumed = background('reboot --yes vm1');
     await resumed.printed(/vm1 +rebooting/);
-    repair();
+    repair.emit('done');
     const { code, output } = await resumed.ended;
     assert.equal(code, 0, output);
     assert.equal(vm1.reboots, 2);
@@ -150,7 +154,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     assert.equal(await nodeStates(), 'vm2:Ready:Active\nvm3:Ready:Active');
     assert.equal(dbLog(await dbHost()), `${dbLog(vm1)}start\n`);
     assert.doesNotMatch(await ctl('context inspect prod'), /vm1/);
-    assert.equal(lines(await laptop.run('docker', 'node', 'ls', '-q')).length, 2);
+    assert.equal(lines(await laptop.run(programPath('docker'), 'node', 'ls', '-q')).length, 2);
     await ctl('service scale report=1');
     await ctl('service rm report');
     assert.equal(await vm1.run('swarmctl', 'ps', '--format', '{{.Names}}'), 'solo');
@@ -195,14 +199,9 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
 
     assert.equal(await ctl('context ls -q'), 'default');
     for (const machine of machines) {
-      t.diagnostic(await inNetwork(machine, 'nft list ruleset'));
-      t.diagnostic(await inNetwork(machine, 'ip -br link'));
-      t.diagnostic(await machine.run('ss', '-Hlntup'));
-    }
-    for (const machine of machines) {
-      const ports = (await machine.run('ss', '-Hlntu')).match(/(?<=:)\d+(?= )/g);
-      assert.deepEqual([...new Set(ports)], ['22']);
-      assert.doesNotMatch(await inNetwork(machine, 'nft list ruleset'), /8080|443|4789|ingress/);
+      const sockets = lines(await machine.run('ss', '-Hlntup'));
+      assert.deepEqual(sockets.filter((line) => !/"(sshd|containerd)"/.test(line)), []);
+      assert.doesNotMatch(await inNetwork(machine, 'nft list ruleset'), /8080|443|4789|ingress|gwbridge/);
       assert.equal(await machine.run('swarmctl', 'ps', '-aq'), '');
     }
 

@@ -122,7 +122,7 @@ describe('the plan of a removal', () => {
     const result = planRemoval(
       {
         ...{ target: hosts[0] as Host, hosts, drain: [], copies: [], services: ['db'] },
-        ...{ entryNodeIds: [], routedHosts: [], contents: undefined, images: [] },
+        ...{ soleGlobals: [], entryNodeIds: [], routedHosts: [], contents: undefined, images: [] },
         ...survey,
       },
       options,
@@ -186,6 +186,14 @@ describe('the plan of a removal', () => {
     );
   });
 
+  test('a global service that runs nowhere else has its only task and data here', () => {
+    const own = copy('data', 'vm1', { State: 'unclaimed', Users: ['db'] });
+    const survey = { drain: [step('db', 'stop')], copies: [own], soleGlobals: ['db'] };
+    assert.match(plan('worker leader', survey).text, /^error .*--force.*\nerror .*--abandon-data/);
+    const copies = [own, copy('data', 'vm2', {})];
+    assert.equal(plan('worker leader', { ...survey, copies, soleGlobals: [] }).text, '');
+  });
+
   test('everything that stays is named', () => {
     const survey = {
       drain: [step('volume data', 'move-volume')],
@@ -213,7 +221,7 @@ describe('the plan of a removal', () => {
       'volume own': 'kept: container solo uses it',
       'standby copy of other': 'deleted; an eligible node gets a new one',
       'image job:1': 'copied to another node for job',
-      'image test:1': 'kept: no registry or other node has it',
+      'image test:1': 'kept: it is local-only, and no other node has it',
       'container solo': 'kept, without its overlay networks',
     });
   });
