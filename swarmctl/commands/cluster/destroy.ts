@@ -3,6 +3,7 @@ import type { ServiceObject } from '../../../common/docker/api-types.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { plural, truncatedList } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
+import { ApiError } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { configuredContext, DEFAULT_CONTEXT } from '../../contexts/selection.ts';
 import {
@@ -157,6 +158,12 @@ async function stopTasks(
   const nodes = [...machines, ...unreachable].flatMap(({ node }) => node ?? []);
   for (const { ID } of nodes.filter(({ Spec }) => Spec.Availability === 'active'))
     await operator.managers.updateNode(ID, { Availability: 'pause' });
+  for (const { ID } of await operator.get<ServiceObject[]>('/services')) {
+    // The drain stops the tasks of a service that refuses, such as a job.
+    await operator.post(`/services/${ID}/stop`).catch((failure: unknown) => {
+      if (!(failure instanceof ApiError) || failure.status >= 500) throw failure;
+    });
+  }
   for (const { ID } of nodes) await operator.managers.updateNode(ID, { Availability: 'drain' });
   for (const { node, name, state } of machines) {
     if (!node || !isUp(node) || state !== 'member') continue;

@@ -106,11 +106,15 @@ export class ClusterOperator {
     });
   }
 
-  /** Waits until the node's tasks have exited, each within its grace period. */
+  /**
+   * Waits until the tasks that are told to stop have exited. A start-first task without a replacement
+   * outlasts even a forced drain, and stops when its node leaves.
+   */
   awaitStopped(node: NodeObject): Promise<void> {
     return this.waitFor(async () => {
       const running = (await this.tasksOn(node)).filter(
-        ({ ServiceID, Status }) => ServiceID && ['starting', 'running'].includes(Status.State),
+        ({ DesiredState, Status }) =>
+          DesiredState !== 'running' && ['starting', 'running'].includes(Status.State),
       );
       if (running.length > 0) throw new CliError(`${plural(running.length, 'task')} did not stop`);
     });

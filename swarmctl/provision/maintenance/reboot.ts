@@ -139,7 +139,8 @@ async function awaitNewBoot(operator: ClusterOperator, machine: Machine, bootId:
     });
     const word = text.trim();
     isAccepted ||= word === 'accepted';
-    if (word === '' || word === 'accepted') throw new CliError('the machine is still shutting down');
+    if (word === '' || word === 'accepted')
+      throw new CliError('the machine is still shutting down');
     return word;
   });
   if (output !== 'rebooted') throw new CliError(`systemctl refused the reboot: ${output}`);

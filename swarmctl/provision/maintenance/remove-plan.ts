@@ -185,9 +185,13 @@ function* entryProblems({ target, hosts, entryNodeIds }: RemovalSurvey): Iterabl
 
 function* taskProblems(survey: RemovalSurvey, { force }: RemovalOptions): Iterable<Problem> {
   const name = nodeName(survey.target.node);
-  const sole = { Message: 'no other node runs this global service', Hint: 'Change its constraints.' };
+  const sole = {
+    Message: 'no other node runs this global service',
+    Hint: 'Change its constraints.',
+  };
   const stuck = survey.drain.flatMap((step) => {
-    if (step.Action === 'stop' && survey.soleGlobals.includes(step.Name)) return { ...step, ...sole };
+    if (step.Action === 'stop' && survey.soleGlobals.includes(step.Name))
+      return { ...step, ...sole };
     return isBlocked(step) && !isData(step) ? step : [];
   });
   for (const { Name, Message, Hint = '' } of stuck) {

@@ -200,8 +200,14 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     assert.equal(await ctl('context ls -q'), 'default');
     for (const machine of machines) {
       const sockets = lines(await machine.run('ss', '-Hlntup'));
-      assert.deepEqual(sockets.filter((line) => !/"(sshd|containerd)"/.test(line)), []);
-      assert.doesNotMatch(await inNetwork(machine, 'nft list ruleset'), /8080|443|4789|ingress|gwbridge/);
+      assert.deepEqual(
+        sockets.filter((line) => !/"(sshd|containerd)"/.test(line)),
+        [],
+      );
+      assert.doesNotMatch(
+        await inNetwork(machine, 'nft list ruleset'),
+        /8080|443|4789|ingress|gwbridge/,
+      );
       assert.equal(await machine.run('swarmctl', 'ps', '-aq'), '');
     }
 
