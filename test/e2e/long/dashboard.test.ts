@@ -452,11 +452,11 @@ test('secrets, images, backups and users have pages', { skip }, async () => {
 
   const name = 'alexandra.konstantinopoulos-support';
   await swarmctl(
-    `user create ${name} --role viewer --stack ${PORTAL} --expires 90d --no-certificate`,
+    `user create ${name} --role viewer --grant logs --stack ${PORTAL} --expires 90d --no-certificate`,
   );
   await swarmctl(`user token create ${name}`);
   await tab.go('Users');
-  await tab.shows('tbody', /support\s+active\s+viewer\s+customer\S+\s+in 89 d\s+1 token/);
+  await tab.shows('tbody', /support\s+active\s+viewer\s+logs\s+customer\S+\s+in 89 d\s+1 token/);
   await tab.go('Users', name);
   await tab.shows('[aria-label="Table of credentials"]', 'token');
   await inspect('long-user');
