@@ -1,5 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { StackApplyOptions, StackObject, StackPlan } from '../../common/docker/api-stack.ts';
+import type {
+  StackApplyOptions,
+  StackObject,
+  StackPlan,
+  StackRevision,
+} from '../../common/docker/api-stack.ts';
 import { dataLines, planLines } from '../../common/docker/plan-lines.ts';
 import { notableData } from '../../common/docker/stack-data-text.ts';
 import { CliError } from '../cli-error.ts';
@@ -145,16 +150,18 @@ async function waitUntilDeployed(
     if (stack.State !== 'failed' && followed === revision) return stack;
     const reports = canaries.failures();
     const rolledBack: string[] = [];
+    const revisions = await revisionsOf(context, name).catch(() => []);
+    const since = revisions.find(({ Revision }) => Revision === revision)?.CreatedAt;
     for (const failure of await Promise.all(failures.values())) {
       const { Key, ID = Key } = failure.service;
       const onWait = () => screen.show([escapeLine(`Waiting for the rollback of ${Key}...`)]);
-      if (stack.State === 'failed' && (await awaitRollback(context, failure, onWait)))
+      if (stack.State === 'failed' && (await awaitRollback(context, failure, since, onWait)))
         rolledBack.push(Key);
       reports.set(ID, await failureLines(context, failure, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
     if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
-    throw new CliError(`\n${escapeLine(await outcomeOf(context, stack, revision, rolledBack))}`);
+    throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rolledBack))}`);
   }
   return undefined;
 }
@@ -180,16 +187,15 @@ async function endedWell(
   );
 }
 
-async function outcomeOf(
-  context: Context,
+function outcomeOf(
   { Message, Name, Revision, Services, State }: StackObject,
+  revisions: readonly StackRevision[],
   revision: number,
   rolledBack: readonly string[],
-): Promise<string> {
+): string {
   const failed = `Revision ${revision} of stack ${Name} failed`;
   if (State === 'rolled-back') return `${failed}, and was rolled back.`;
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
-  const revisions = await revisionsOf(context, Name).catch(() => []);
   const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
   if (rolledBack.length > 0) {
     const rest =
