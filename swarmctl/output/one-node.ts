@@ -7,7 +7,7 @@ import { escapeLine } from './text-output.ts';
  * stderr, because scripts take the rows for that node's.
  */
 export async function noteOneNode({ api, err }: Context, command: string): Promise<void> {
-  if ((await api.ofCluster()) === api) return;
+  if ((await api.ofCluster(false)).host === api.host) return;
   const { Name, Swarm } = await api.get<Info>('/info');
   if (Swarm.LocalNodeState !== 'active' || Swarm.Nodes === 1) return;
   const where = Swarm.ControlAvailable ? `For all ${Swarm.Nodes} nodes` : 'For all, on a manager';

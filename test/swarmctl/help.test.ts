@@ -54,7 +54,8 @@ test("a table of one node's objects says so, unless there is no other node", asy
   const note = async (Swarm: object, isCluster = false) => {
     let text = '';
     const api = {
-      ofCluster: async () => (isCluster ? api : {}),
+      host: 'node',
+      ofCluster: async () => ({ host: isCluster ? 'node' : 'cluster' }),
       get: async () => ({ Name: 'vm1', Swarm: { LocalNodeState: 'active', ...Swarm } }),
     };
     const err = { write: (line: string) => (text += line) };

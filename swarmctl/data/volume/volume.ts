@@ -188,7 +188,7 @@ async function inspect({ api }: Context, name: string): Promise<VolumeObject> {
     if (!(missing instanceof ApiError) || missing.status !== 404) throw missing;
     try {
       const cluster = await api.ofCluster();
-      if (cluster !== api) return await cluster.get(volumePath(name));
+      if (cluster.host !== api.host) return await cluster.get(volumePath(name));
     } catch (error) {
       // An ambiguous name is worth reporting. A daemon without the cluster API is not.
       if (error instanceof ApiError && error.status === 409) throw error;
