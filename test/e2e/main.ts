@@ -27,6 +27,7 @@ const { positionals: filters, values } = parseArgs({
 /** These start first, so that none of them is left alone at the end. */
 const SLOWEST = [
   'cluster-maintenance',
+  'second-week',
   'mishaps-hosts',
   'mishaps-deploys',
   'upgrade',
@@ -94,6 +95,8 @@ async function prepare(names: readonly string[]): Promise<void> {
   const sources = names.map((name) => readFileSync(join(directory, name), 'utf8')).join();
   if (/\/(bare-hosts|provisioning)\.ts/.test(sources)) systemImage();
   if (/\/(quick-release|provisioning)\.ts/.test(sources)) quickRelease();
+  if (names.includes('second-week.test.ts'))
+    for (const name of ['django', 'nginx-server'] as const) fetchDebianImage(name);
   if (names.includes('cluster-upgrade.test.ts')) releasePackage(LAST_RELEASE);
   if (names.includes('cluster-upgrade-faults.test.ts')) releasePackage(RELEASE_0_2_0);
   if (names.some((name) => stem(name).startsWith('import'))) await fetchDocker();

@@ -21,6 +21,7 @@ import { POSTGRES_ENTRYPOINT } from './postgres-entrypoint.ts';
 const CACHE = '/var/tmp/swarm-debian-images';
 const SUITE_SCRIPT = fileURLToPath(new URL('../support/debian-suite.sh', import.meta.url));
 const UNUSED = ['./usr/share/doc', './usr/share/locale', './usr/share/man', '*/lib/bitcode'];
+const TRIPLET = `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
 const POSTGRES_BIN = 'usr/lib/postgresql/15/bin';
 
 interface DebianRecipe extends ImageRecipe {
@@ -65,6 +66,24 @@ const RECIPES = {
     env: ['PGDATA=/var/lib/postgresql/data'],
     exposedPorts: ['5432/tcp'],
   },
+  django: {
+    packages: [
+      ...['python3-minimal', 'python3.11-minimal', 'libpython3.11-minimal', 'libpython3.11-stdlib'],
+      ...['python3-django', 'python3-asgiref', 'python3-sqlparse', 'python3-tz', 'tzdata'],
+      ...['python3-distutils', 'python3-gunicorn', 'python3-pkg-resources', 'python3-psycopg2'],
+      ...['libpq5', 'libldap-2.5-0', 'libsasl2-2', 'libexpat1'],
+    ],
+    programs: ['usr/bin/python3.11', `usr/lib/${TRIPLET}/libpq.so.5`],
+    cmd: ['python3'],
+  },
+  // The registry's `nginx` is BusyBox.
+  'nginx-server': {
+    packages: ['nginx'],
+    programs: ['usr/sbin/nginx'],
+    files: { 'var/lib/nginx/.keep': '' },
+    cmd: ['nginx'],
+    stopSignal: 'SIGQUIT',
+  },
 } satisfies Record<string, DebianRecipe>;
 
 export type DebianImage = keyof typeof RECIPES;
@@ -98,8 +117,7 @@ export async function buildDebianImage(name: DebianImage): Promise<BuiltImage> {
 }
 
 function addLibraries(root: string, programs: readonly string[]): void {
-  const triplet = `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
-  const libraries = join(root, 'usr/lib', triplet);
+  const libraries = join(root, 'usr/lib', TRIPLET);
   const listing = execFileSync(
     'ldd',
     programs.map((program) => join(root, program)),

@@ -1,0 +1,6 @@
+from django.core.wsgi import get_wsgi_application
+
+from . import release
+
+print("starting version", release.VERSION)
+application = get_wsgi_application()
