@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { chmod, readFile, writeFile } from 'node:fs/promises';
+import { chmod, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Command } from 'commander';
@@ -150,7 +150,7 @@ test('without a quorum, a manager that responds gives its own answer', async (t)
   );
 });
 
-test('a manager that never answers is left, and later commands skip it for a while', async (t) => {
+test('a manager that never answers is left, and later commands skip it until it is back', async (t) => {
   let asked = () => {};
   const frozen = await engine(
     t,
@@ -172,11 +172,9 @@ test('a manager that never answers is left, and later commands skip it for a whi
   assert.match((await result).stderr, /is unavailable \(no response\); using the manager/);
   t.mock.timers.reset();
 
-  frozen.serve(MANAGER);
   assert.match((await swarmctl(REMOVE)).stderr, /using the manager/);
-  assert.deepEqual(frozen.asked, []);
-  const outage = JSON.parse(await readFile(outageFile, 'utf8'));
-  await writeFile(outageFile, JSON.stringify({ ...outage, since: 0 }));
+  assert.equal(frozen.asked.at(-1), 'GET /swarm');
+  frozen.serve(MANAGER);
   assert.deepEqual(await swarmctl(LIST), { code: 0, stdout: 's1\n', stderr: '' });
   assert.equal(existsSync(outageFile), false);
 });

@@ -2,11 +2,9 @@
 import { readFile, rm } from 'node:fs/promises';
 import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
 import type { FailoverInit } from './endpoints.ts';
-import { isPortOpen } from './probes.ts';
 
 const FORMAT_VERSION = 1;
 const LIFETIME_MS = 10 * 60_000;
-const PORT_TIMEOUT_MS = 250;
 
 export interface Outage {
   readonly version: number;
@@ -16,8 +14,6 @@ export interface Outage {
   readonly reason: string;
   /** Milliseconds since the epoch. */
   readonly since: number;
-  /** If so, an open port shows that the outage is over. */
-  readonly wasPortClosed: boolean;
 }
 
 /** The file only saves time, so a failure to write it is ignored. */
@@ -26,9 +22,8 @@ export async function rememberOutage(
   host: string,
   reason: string,
 ): Promise<void> {
-  const wasPortClosed = !(await isPortOpen(primary, PORT_TIMEOUT_MS));
   const since = Date.now();
-  const outage: Outage = { version: FORMAT_VERSION, primary, host, reason, since, wasPortClosed };
+  const outage: Outage = { version: FORMAT_VERSION, primary, host, reason, since };
   await writeFileAtomic(outageFile, JSON.stringify(outage)).catch(() => {});
 }
 
@@ -45,8 +40,7 @@ export async function recallOutage(init: FailoverInit): Promise<Outage | undefin
     outage?.version === FORMAT_VERSION &&
     outage.primary === init.primary &&
     init.alternates.includes(outage.host) &&
-    Math.abs(Date.now() - outage.since) < LIFETIME_MS &&
-    !(outage.wasPortClosed && (await isPortOpen(init.primary, PORT_TIMEOUT_MS)));
+    Math.abs(Date.now() - outage.since) < LIFETIME_MS;
   if (holds) return outage;
   await forgetOutage(init);
   return undefined;

@@ -5,10 +5,18 @@ import { ApiError, type Call } from '../../client.ts';
 import { describeError } from '../../context.ts';
 import type { FailoverInit } from './endpoints.ts';
 import { forgetOutage, recallOutage, rememberOutage } from './outage-file.ts';
-import { dropDeadLogin, findManager, isLeaderless, isStalled, type Search } from './probes.ts';
+import {
+  dropDeadLogin,
+  findManager,
+  isLeaderless,
+  isPortOpen,
+  isStalled,
+  type Search,
+} from './probes.ts';
 
 /** A failure that is quicker is cheap to repeat, and then commands return to the first manager at once. */
 const SLOW_FAILURE_MS = 2_000;
+const PORT_TIMEOUT_MS = 250;
 
 /** The manager that gets cluster-wide requests. */
 export interface Choice {
@@ -93,13 +101,15 @@ export class Recovery {
     return this.#state.choice === choice ? undefined : error;
   }
 
-  /** Skips the first manager while an earlier command's finding holds. */
+  /** After an earlier command's timeout, the first manager gets only a brief chance to show that it is back. */
   async recall(): Promise<void> {
     const outage = await recallOutage(this.#init);
     if (!outage) return;
-    const hosts = [...new Set([outage.host, ...this.#init.alternates])];
+    const { primary, alternates } = this.#init;
+    const isClosed = (await isPortOpen(primary, PORT_TIMEOUT_MS)) === false;
+    const hosts = [...new Set([...(isClosed ? [] : [primary]), outage.host, ...alternates])];
     const { found } = await findManager(this.#init, hosts);
-    if (!found) return forgetOutage(this.#init);
+    if (!found || found === primary) return forgetOutage(this.#init);
     this.#choose(found, outage.reason, true);
     if (found !== outage.host) await rememberOutage(this.#init, found, outage.reason);
   }

@@ -73,7 +73,8 @@ describe("a laptop's and a colleague's contexts", { skip: noLab }, () => {
     await must(DANA, 'context use prod');
     assert.match(await must(DANA, 'whoami'), /Role: +viewer\nGrants: +logs/);
     assert.match(await must(ADMIN, 'user ls'), /dana +viewer .* logs/);
-    assert.match(await laptop.run('docker', '--config', 'dana', 'service', 'ls'), /shop_web/);
+    const docker = ['env', `PATH=${process.env['PATH']}`, 'docker', '--config', 'dana'];
+    assert.match(await must(docker, 'service ls'), /shop_web/);
     assert.match(await cluster(laptop, 'check'), /2378\/tcp +all +all +swarmd: user API .* open/);
   });
 
