@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { open } from 'node:fs/promises';
+import { get } from 'node:http';
+import { text as textOf } from 'node:stream/consumers';
 import { after, before, type TestContext, test } from 'node:test';
+import { setInterval } from 'node:timers/promises';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /** `--grep` over 1 GB in a removed task's log. Each test reports the daemon's figures. */
@@ -10,6 +14,7 @@ const MB = 1_000_000;
 const LOG_MB = 1_000;
 const GROWTH_MAX_MB = 120;
 const STALL_MAX_MS = 250;
+const SAMPLE_MS = 250;
 let lab: Lab;
 
 const swarmctl = (line: string) => lab.swarmctl(MANAGER, ...line.split(' '));
@@ -32,9 +37,7 @@ before(async () => {
   if (skip) return;
   process.env['SWARMD_FLAGS'] = '--task-log-max-size 2g --task-log-service-size 2g';
   lab = await Lab.up({ workers: 0 });
-  await swarmctl(
-    `service create --name big --stop-signal KILL ${image('busybox')} sleep 1d`,
-  );
+  await swarmctl(`service create --name big --stop-signal KILL ${image('busybox')} sleep 1d`);
   const id = await swarmctl('ps -q --no-trunc');
   const file = await open(lab.stateFile(MANAGER, `containers/${id}/${id}-json.log`), 'a');
   const data = block();
@@ -46,14 +49,9 @@ before(async () => {
 after(() => lab?.down());
 
 async function scrape() {
-  const text = await lab.exec(
-    MANAGER,
-    'curl',
-    '-s',
-    '--unix-socket',
-    lab.socket(MANAGER),
-    'http://localhost/metrics',
-  );
+  const socketPath = lab.socket(MANAGER).replace('unix://', '');
+  const [response] = await once(get({ socketPath, path: '/metrics' }), 'response');
+  const text = await textOf(response);
   const value = (name: string) => Number(new RegExp(`^${name} (.+)$`, 'm').exec(text)?.[1]);
   return {
     rssMb: value('process_resident_memory_bytes') / MB,
@@ -72,7 +70,10 @@ async function measured<T>(t: TestContext, megabytes: number, work: () => Promis
     seconds = (performance.now() - begin) / 1000;
   });
   result.catch(() => {});
-  while (seconds === 0) samples.push(await scrape());
+  for await (const _ of setInterval(SAMPLE_MS)) {
+    samples.push(await scrape());
+    if (seconds > 0) break;
+  }
   const peak = (key: keyof (typeof samples)[number]) =>
     Math.round(Math.max(...samples.map((one) => one[key])));
   t.diagnostic(
@@ -107,7 +108,7 @@ test('searches take turns, beside clients that read nothing or vanish', { skip }
       MANAGER,
       'bash',
       '-c',
-      'exec swarmctl "$@" > >(exec tail --pid=$$ -f /dev/null)',
+      'echo $$; exec swarmctl "$@" > >(exec tail --pid=$$ -f /dev/null)',
       'bash',
       ...searchOf(pattern),
     ),
@@ -124,6 +125,6 @@ test('searches take turns, beside clients that read nothing or vanish', { skip }
       `/task-logs/`,
     ).length - 1;
   assert.ok((await openLogs()) > 0, 'the stuck clients hold no log open');
-  for (const client of stuck) client.signal('SIGKILL');
+  for (const { output } of stuck) await lab.exec(MANAGER, 'kill', '-9', output.trim());
   await converges(async () => assert.equal(await openLogs(), 0));
 });

@@ -165,9 +165,7 @@ test("a removed stack's logs stay its own", { skip }, async () => {
 
 test('what has expired or was rotated is named, if the request reaches it', { skip }, async () => {
   const create = 'service create -d --constraint node.role==worker';
-  await must(
-    `${create} --name loop --restart-delay 10ms ${BUSYBOX} sh -c 'echo crash; exit 1'`,
-  );
+  await must(`${create} --name loop --restart-delay 10ms ${BUSYBOX} sh -c 'echo crash; exit 1'`);
   await converges(async () =>
     assert.match(
       (await attempt('service logs loop')).stderr,
