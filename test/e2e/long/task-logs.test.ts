@@ -169,7 +169,7 @@ test('what has expired or was rotated is named, if the request reaches it', { sk
   await converges(async () =>
     assert.match(
       (await attempt('service logs loop')).stderr,
-      /^WARNING: logs of loop from before .* limit.*worker-1\)\n$/,
+      /^WARNING: logs of loop from before .* limit.*worker-1\)$/,
     ),
   );
   await quiet('service logs --tail 1 loop');
