@@ -31,6 +31,8 @@ interface JobState {
   epoch: number;
   staged: readonly Backup[];
   readonly installed: Set<string>;
+  /** Installed, but gone with the disk, and so is the node's record of that. */
+  lost?: string[];
 }
 
 /** One repository, and the nodes' side of `BackupExecutor`. A call takes effect even if its caller has died. */
@@ -59,8 +61,12 @@ export class SimRestic {
   }
 
   /** The host's disk was replaced. */
-  forgetJobsOf({ name }: SimWorker): void {
-    for (const [key, state] of this.#jobs) if (key.startsWith(`${name}/`)) state.staged = [];
+  forgetJobsOf({ name, engine }: SimWorker): void {
+    for (const [key, state] of this.#jobs) {
+      if (!key.startsWith(`${name}/`)) continue;
+      state.staged = [];
+      state.lost = [...state.installed].filter((volume) => !engine.volumes.contents.has(volume));
+    }
   }
 
   executorFor(caller: SimProcess): BackupExecutor {
@@ -140,7 +146,9 @@ export class SimRestic {
     state: JobState,
   ): Promise<{ kept: string[] }> {
     const { disk } = engine.volumes;
-    const pending = job.volumes.filter(({ name }) => !state.installed.has(name));
+    const pending = job.volumes.filter(
+      ({ name }) => !state.installed.has(name) || state.lost?.includes(name),
+    );
     for (const { name } of pending) {
       if (state.staged.length === 0) throw failedPrecondition('nothing is staged');
       if (engine.volumes.isMounted(name)) throw conflict(`volume ${name} is in use`);
@@ -160,6 +168,7 @@ export class SimRestic {
     await installCopies(disk, copies, ({ name }) => {
       if (state.installed.size > 0) this.#mayFail();
       state.installed.add(name);
+      state.lost = (state.lost ?? []).filter((volume) => volume !== name);
     });
     return {
       kept: job.volumes.map(({ keptAs }) => keptAs).filter((name) => disk.contents.has(name)),
