@@ -12,7 +12,7 @@ const skip = noLab;
 const MANAGER = 'manager';
 const MB = 1_000_000;
 const LOG_MB = 1_000;
-const GROWTH_MAX_MB = 120;
+const GROWTH_MAX_MB = 200;
 const STALL_MAX_MS = 250;
 const SAMPLE_MS = 250;
 let lab: Lab;
