@@ -3,7 +3,7 @@ import { spacedBinarySize } from '../../common/docker/units.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';
-import { Badge, Empty, Lines, Note, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
+import { Badge, Empty, Lines, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
 import { Meter } from '../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../ui/context.ts';
 import { ServiceLink, StackLink } from '../ui/links.tsx';
@@ -43,7 +43,9 @@ export function Services() {
             cell: ({ id, image }) => (
               <>
                 <ServiceLink id={id} />
-                <Note text={withoutDigest(image)} />
+                <div class="muted small">
+                  <Wrapped text={withoutDigest(image)} />
+                </div>
               </>
             ),
           },

@@ -15,7 +15,7 @@ interface Parent {
 const CLOCK_TICK_MS = 5000;
 const UNFOLDED_LINES = 3;
 const UNWRAPPED_LENGTH = 16;
-const NAME_PART = /[^_./]{1,24}[_./]*|[_./]+/gu;
+const NAME_PART = /[^_./-]{1,24}[_./-]*|[_./-]+/gu;
 
 export function Badge({ tone, label }: Status) {
   return <span class={`badge tone-${tone}`}>{label}</span>;
