@@ -104,6 +104,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
   });
 
   test('a machine that does not come back stops the reboot, and other commands work without it', async (t) => {
+    const [reboots, log] = [vm1.reboots, dbLog(vm1)];
     const repair = new EventEmitter();
     const repaired = once(repair, 'done');
     vm1.beforeBoot = () => repaired;
@@ -125,9 +126,9 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     repair.emit('done');
     const { code, output } = await resumed.ended;
     assert.equal(code, 0, output);
-    assert.equal(vm1.reboots, 2);
+    assert.equal(vm1.reboots, reboots + 1);
     assert.match(await nodeStates(), /vm1:Ready:Pause/);
-    assert.equal(dbLog(vm1), 'start\nstop\nstart\nstop\nstart\n');
+    assert.equal(dbLog(vm1), `${log}stop\nstart\n`);
     await ctl('node update --availability active vm1');
   });
 
