@@ -196,7 +196,7 @@ class Line extends Component<LineProps> {
           {timeText(new Date(time))}
         </time>
         <span class="log-task" style={{ color: colour }} title={`${name} ${taskId}`}>
-          {name}
+          <bdi>{name}</bdi>
         </span>
         <span class="log-text">{highlighted(text, needle)}</span>
       </div>

@@ -1,10 +1,9 @@
 import { ALLOW_LABEL } from '../../common/docker/allow-label.ts';
 import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
-import { WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
+import { declaresManyWriters, WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL } from '../../common/net/allow-lists.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
-import { hasManyWriters } from './update-order.ts';
 
 /** For a feature that a label carries: an older daemon would store the label and ignore it. */
 export async function requireSupport(
@@ -25,6 +24,12 @@ export async function requireSpecSupport(
 ): Promise<void> {
   await requireAllowListSupport(context, specs);
   await requireWritersSupport(context, specs);
+}
+
+export function hasManyWriters({ TaskTemplate }: ServiceSpec): boolean {
+  return [TaskTemplate, ...(TaskTemplate?.Sidecars ?? [])]
+    .flatMap((task) => task?.ContainerSpec?.Mounts ?? [])
+    .some(({ VolumeOptions }) => declaresManyWriters(VolumeOptions?.Labels));
 }
 
 /** An older leader would ignore the label, and give the replicas separate copies. */

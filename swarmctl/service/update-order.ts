@@ -8,6 +8,7 @@ import type {
 import { optionsIn } from '../../common/docker/service-option-labels.ts';
 import { declaresManyWriters } from '../../common/docker/volume-policy.ts';
 import { hasRoutes } from './routes.ts';
+import { hasManyWriters } from './support.ts';
 
 type Order = string | undefined;
 
@@ -39,12 +40,6 @@ export function withRoutedOrder(
   const UpdateConfig = ordered('UpdateConfig', flags.updateOrder);
   const RollbackConfig = ordered('RollbackConfig', flags.rollbackOrder, UpdateConfig?.Order);
   return { ...spec, ...compact({ UpdateConfig, RollbackConfig }) };
-}
-
-export function hasManyWriters({ TaskTemplate }: ServiceSpec): boolean {
-  return [TaskTemplate, ...(TaskTemplate?.Sidecars ?? [])]
-    .flatMap((task) => task?.ContainerSpec?.Mounts ?? [])
-    .some(({ VolumeOptions }) => declaresManyWriters(VolumeOptions?.Labels));
 }
 
 /** Whether an old and a new task can run side by side: they share no one-writer files, node ports or devices. */

@@ -124,7 +124,10 @@ test('an image from docker rolls out, and gets a second copy', { skip }, async (
 
 test('a failed build changes nothing, and a rollback survives a prune', { skip }, async () => {
   project.write('app/Dockerfile', `FROM ${image('busybox')}\nCOPY absent /\n`);
-  assert.match((await deploy('--quiet')).stderr, /> COPY absent .*no such file.*build of web failed/s);
+  assert.match(
+    (await deploy('--quiet')).stderr,
+    /> COPY absent .*no such file.*build of web failed/s,
+  );
   for (const host of [MANAGER, RUNNER]) await root('image prune -af', host);
   outputOf(await asDeployer('shop', 'stack rollback shop'));
   await answers('one a b');
