@@ -80,7 +80,7 @@ export async function copyImages(
   for (const { name } of await needed()) {
     const api = await new ApiClient(`ssh://${to.name}`).ofCluster();
     const tar = await api.stream('GET', '/images/get', { query: { names: name } });
-    const constraint = `node.id==${to.node.ID}`;
+    const constraint = `node==${to.node.ID}`;
     await (await api.upload('POST', '/images/load', tar, { constraint, quiet: 1 })).toArray();
   }
   const [left] = await needed();
