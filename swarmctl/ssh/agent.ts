@@ -122,6 +122,8 @@ class SshConnection extends Duplex {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#ssh.kill();
+    // A shared login holds these pipes too, and a dead one would keep this process for 40 seconds.
+    for (const pipe of [this.#stdin, this.#stdout, this.#stderr]) pipe.destroy();
     done(error);
   }
 }

@@ -160,6 +160,6 @@ describe("a laptop's and a colleague's contexts", { skip: noLab }, () => {
     );
     t.diagnostic(await failsOver(ADMIN, 'secret create demoted shop/Dockerfile'));
     assert.match(await failsOver(DANA, 'secret ls'), /cut-off.*demoted.*dropped.*stopped/s);
-    assert.equal(await must(ADMIN, 'info --format {{.Name}}'), 'vm1\n');
+    assert.equal(await must(ADMIN, 'info --format {{.Name}}'), 'vm1');
   });
 });
