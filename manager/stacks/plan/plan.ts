@@ -55,6 +55,7 @@ import {
   withTakenRoutes,
 } from './taken-routes.ts';
 import { withVolumeGroups } from './volume-groups.ts';
+import { withCurrentVolumeRules } from './volume-rules.ts';
 
 export interface StackPlan {
   readonly content: StackContent;
@@ -136,7 +137,8 @@ export function* planRollback(
   const routed = yield* withCurrentHolders(context, restored.entries);
   const guarded = yield* withCurrentRouteRules(context, routed.entries, kind);
   const restricted = yield* withCurrentPortRules(context, guarded.entries, kind);
-  const entries = restricted.entries.map((entry) => {
+  const kept = yield* withCurrentVolumeRules(context, restricted.entries, kind);
+  const entries = kept.entries.map((entry) => {
     const service = serviceOf(entry);
     // The service's current credentials are more likely to be valid still.
     const stored = findByName(context.tx, 'service', nameOf(service.spec))?.spec;
@@ -159,6 +161,7 @@ export function* planRollback(
     ...restored.warnings,
     ...guarded.warnings,
     ...restricted.warnings,
+    ...kept.warnings,
     ...routed.warnings,
     ...(yield* planObjects(context, content, PRUNE_ALL)),
   ];

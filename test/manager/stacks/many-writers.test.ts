@@ -3,10 +3,13 @@ import { type TestContext, test } from 'node:test';
 import { VOLUME_POLICY_LABEL, WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
 import { serviceWarnings } from '../../../manager/admission/stored-problems.ts';
+import type { Context } from '../../../manager/findings/context.ts';
+import { leftDataProblems } from '../../../manager/findings/left-data.ts';
 import { withReplicas } from '../../../manager/model/autoscale.ts';
 import { withContainer } from '../../../manager/model/specs.ts';
 import { isRunnable, isRunning, mayBeRunning } from '../../../manager/model/tasks.ts';
 import { claimVolume } from '../../../manager/model/volumes/claims.ts';
+import { manyWriterMounts } from '../../../manager/model/volumes/local-volumes.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { CreateOneOffRequest } from '../../../proto/gen/swarm/control.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
@@ -89,7 +92,36 @@ test('deploys and rollbacks start first, and turning it on restarts nothing', as
 test('a release that turns it on starts first, and one that turns it off stops first', async (t) => {
   const { bench, range } = await deployed(t, routed(ONE));
   assert.equal((await range(() => bench.deploy([routed({ ...MANY, image: 'v2' })]))).min, 1);
-  assert.deepEqual(await range(() => bench.rollback()), { min: 0, max: 1 });
+  const off = () => bench.deploy([routed({ ...ONE, image: 'v3' })]);
+  assert.deepEqual(await range(off), { min: 0, max: 1 });
+});
+
+test('a rollback to a revision without it keeps it, unless that revision cannot have it', async (t) => {
+  const stopFirst = { update: { order: 0 } };
+  const { bench, plane, range } = await deployed(t, routed({ ...ONE, spec: stopFirst }));
+  const startFirst = { update: { order: 1 } };
+  await bench.deploy([routed({ ...MANY, image: 'v2', spec: startFirst })]);
+  assert.deepEqual(await range(() => bench.rollback(1)), { min: 1, max: 2 });
+  assert.equal(bench.image('web'), 'v1');
+
+  await bench.deploy([routed(labelled({ [VOLUME_POLICY_LABEL]: 'any' }))]);
+  await bench.deploy([routed(MANY)]);
+  await bench.rollback();
+  const [{ spec } = {}] = plane.store.view((tx) => [...tx.all('service')]);
+  assert.deepEqual(manyWriterMounts(spec?.task), []);
+});
+
+test('replicas that serve clients from separate copies are a finding', async (t) => {
+  const { bench, plane, serving } = await deployed(t, routed(ONE));
+  await bench.update('web', (spec) => withReplicas(spec, 2));
+  await bench.until(() => serving().length === 2);
+  const problems = plane.store.view((tx) =>
+    [...tx.all('service')].flatMap((one) => leftDataProblems({ tx } as Context, one)),
+  );
+  assert.deepEqual(
+    problems.map(({ task, severity }) => [task.slot, severity]),
+    [[2, 'warning']],
+  );
 });
 
 test('turning it off is refused with several replicas, and ends a count that the file lacks', async (t) => {
@@ -104,7 +136,7 @@ test('turning it off is refused with several replicas, and ends a count that the
     lose,
   );
   await refuses(bench.submit([service('web', { ...ONE, replicas: 3 })]), lose);
-  await bench.rollback(1);
+  await bench.deploy([service('web', ONE)]);
   await bench.until(() => serving().length === 1);
 });
 

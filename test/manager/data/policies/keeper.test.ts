@@ -50,6 +50,8 @@ test('changing and rolling back a policy restarts no task, job or pre-start step
   assert.deepEqual(await bench.policies(), ['data 120']);
   await bench.rollback();
   assert.deepEqual(await bench.policies(), ['data 60']);
+  await bench.rollback(1);
+  assert.deepEqual(await bench.policies(), ['data 60']);
   await bench.deploy(stack());
   assert.deepEqual(await bench.policies(), []);
   assert.deepEqual(bench.images.sort(), ['db', 'done', 'done-step']);
