@@ -1,5 +1,5 @@
 // Tasks that run without data that exists elsewhere. The records decide, so a restart changes nothing.
-import { MANY_WRITERS } from '../../common/docker/volume-policy.ts';
+import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../common/docker/volume-policy.ts';
 import { isBindName } from '../../common/volume-stamp.ts';
 import {
   VolumeMove_Phase as Phase,
@@ -25,6 +25,8 @@ import { createdAt, listOf } from './describe.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotsOf } from './slot-problems.ts';
 
+const SEPARATE_COPIES = `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, use a named volume with ${MANY_WRITERS}.`;
+
 /** An error for a slot that should have one copy, and a warning for copies that are separate by design. */
 export function leftDataProblems({ tx }: Context, service: Service): SlotProblem[] {
   if (serviceVolumes(service).length === 0) return [];
@@ -32,7 +34,13 @@ export function leftDataProblems({ tx }: Context, service: Service): SlotProblem
   const tasks = service.cronStatus
     ? tx.find('task', { serviceId: service.id }).toSorted(byAge).slice(-1)
     : slotsOf({ tx }, service).flatMap((slot) => slot.findLast(isRunnable) ?? []);
-  return tasks.flatMap((task) => splitData(tx, service, task) ?? separateCopy(tx, task) ?? []);
+  return tasks.flatMap(
+    (task) =>
+      splitData(tx, service, task) ??
+      separateCopy(tx, task) ??
+      scaledApart(tx, service, task) ??
+      [],
+  );
 }
 
 function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | undefined {
@@ -114,8 +122,31 @@ function separateCopy(tx: ReadTx, task: Task): SlotProblem | undefined {
     since: createdAt(task),
     text,
     details,
-    advice: `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, use a named volume with ${MANY_WRITERS}.`,
+    advice: SEPARATE_COPIES,
   };
+}
+
+/** A replica that was added to a service with pinned data, and answers clients from a copy of its own. */
+function scaledApart(tx: ReadTx, service: Service, task: Task): SlotProblem | undefined {
+  const hasClients = service.spec?.routing || service.spec?.endpoint?.ports.length;
+  if (!hasClients || task.slot <= 1 || !task.nodeId) return undefined;
+  for (const { name, policy, isPerNode, isWritable, claim } of taskVolumes(tx, {
+    ...task,
+    slot: 1,
+  })) {
+    if (policy !== 'pin' || !isPerNode || !isWritable || isBindName(name)) continue;
+    if (!claim || claim.nodeId === task.nodeId || claim.stamp?.isRemote) continue;
+    return {
+      kind: 'data-left-behind',
+      severity: 'warning',
+      task,
+      since: createdAt(task),
+      text: `serves clients without the data that ${describeData(name)} has on ${nodeName(tx, claim.nodeId)}`,
+      details: [`if a copy per node is intended, label the mount ${VOLUME_POLICY_LABEL}=any`],
+      advice: SEPARATE_COPIES,
+    };
+  }
+  return undefined;
 }
 
 function recordedAt({ meta }: VolumeClaim): number {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import type { Context } from '../context.ts';
 import { retryStale } from '../retry-stale.ts';
+import { confirmWarnings, maySplitData } from './confirm-scale.ts';
 import { printServicePlan } from './dry-run.ts';
 import { requireSpecSupport } from './support.ts';
 import { printWarnings, type Warned } from './warnings.ts';
@@ -24,6 +25,10 @@ export async function submitUpdate(
 ): Promise<void> {
   await requireSpecSupport(context, [request.body]);
   const path = `/services/${read.ID}`;
+  if (!dryRun && maySplitData(context, read.Spec, request.body)) {
+    const query = { version: read.Version.Index, ...request.query };
+    await confirmWarnings(context, context.api.post(`${path}/plan`, { ...request, query }));
+  }
   let current = read;
   const send = async () => {
     const Mode = read.AutoscaleStatus && replicas === undefined ? current.Spec.Mode : undefined;

@@ -27,9 +27,10 @@ testCases('volume move', [
     },
     stdout: [
       BEGUN,
+      'Tasks that use the data stop for the final pass, and their requests fail meanwhile.',
       'copying, pass 1: 20% of 10MB',
       'Moved data to b; starting db.1.',
-      'a keeps the old copy. To remove it, run there: swarmctl volume rm data',
+      'a keeps the old copy. To remove it: swarmctl volume rm a/data',
     ],
   },
   {

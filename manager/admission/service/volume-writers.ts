@@ -206,8 +206,12 @@ function requireOneCopy(tx: ReadTx, service: Service, volume: string): void {
   const nodeIds = new Set([...owned, ...running].map(({ nodeId }) => nodeId));
   if (nodeIds.size <= 1) return;
   const nodes = truncatedList(Array.from(nodeIds, (id) => nodeName(tx, id)).sort(), NODES_SHOWN);
+  const { target } = volumeMounts(service.spec?.task).find(({ source }) => source === volume) ?? {};
+  const [fetch, store] = stackOf('service', service)
+    ? [`stack cp --index N ${name}:${target}/. DIR`, `stack cp DIR/. ${name}:${target}`]
+    : [`--cluster cp CONTAINER:${target}/. DIR`, `--cluster cp DIR/. CONTAINER:${target}`];
   throw failedPrecondition(
     `volume ${volume} cannot have ${SETTING} yet: its tasks have separate copies, on ${nodes}`,
-    `Scale ${name} to one replica, copy the files that you need into its copy, and give up each other one with "swarmctl volume release NODE/${volume}". That removes no files.`,
+    `Fetch each replica's files with "swarmctl ${fetch}", scale ${name} to one replica, and add them with "swarmctl ${store}". Then give up each other copy with "swarmctl volume release NODE/${volume}". That removes no files.`,
   );
 }

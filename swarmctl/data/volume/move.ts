@@ -60,6 +60,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
   const { Volumes, From, To } = begun;
   const names = Volumes.join(', ');
   say(`Moving ${names} from ${From.Name} to ${To.Name}. The move continues if you press Ctrl-C.`);
+  say('Tasks that use the data stop for the final pass, and their requests fail meanwhile.');
   const [{ Phase, Slots, Error: reason }] = await follow(context, moves(context), [begun], flags);
   if (Phase !== 'completed') {
     const outcome = Phase === 'failed' ? `failed: ${reason}` : 'was cancelled';
@@ -67,7 +68,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
   }
   say(`Moved ${names} to ${To.Name}${Slots.length > 0 ? `; starting ${Slots.join(', ')}` : ''}.`);
   say(
-    `${From.Name} keeps the old copy. To remove it, run there: swarmctl volume rm ${Volumes.join(' ')}`,
+    `${From.Name} keeps the old copy. To remove it: swarmctl volume rm ${Volumes.map((name) => `${From.Name}/${name}`).join(' ')}`,
   );
   await waitSilently(
     context,

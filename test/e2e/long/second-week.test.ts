@@ -213,7 +213,7 @@ class Migration(migrations.Migration):
 
   test('a machine is added and rebooted, and the one with the uploads is removed', async (t) => {
     await lossless(async () => {
-      await swarmctl(t, 'cluster add --manager root@vm4');
+      await swarmctl(t, 'cluster add --role manager root@vm4');
       await swarmctl(t, 'cluster reboot --yes vm4');
     });
     const [old = ''] = await tasksOf('shop_web', 'Node');

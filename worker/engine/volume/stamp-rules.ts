@@ -60,7 +60,7 @@ export function checkReplaceable(
   if (isMoved && own.id === source?.id && own.generation <= source.generation) return;
   if (content === 'unchanged-ancestor' && (!own || isMoved || own.state === State.ACTIVE)) return;
   throw new SwarmError('SWM_CONFLICT', `volume ${name} already exists, with data of its own`, {
-    hint: 'Back that copy up if you need it, remove it, and repeat the move.',
+    hint: `Back that copy up if you need it, remove it with "swarmctl volume rm NODE/${name}", and repeat the move.`,
   });
 }
 
