@@ -204,7 +204,14 @@ async function finishRemoval(
   const { cluster, inventory } = survey;
   const { name } = facts;
   const ids = [...inventory].filter(([, one]) => machineName(one) === name).map(([id]) => id);
-  const mustLeave = wasRemoved(facts, cluster) || ids.includes(facts.info?.Swarm.NodeID ?? '');
+  const isOurs = wasRemoved(facts, cluster) || ids.includes(facts.info?.Swarm.NodeID ?? '');
+  const isUnidentified = isMember(facts) && !isOurs && !facts.info?.Swarm.NodeID;
+  if (isUnidentified && !flags.force) {
+    throw new CliError(
+      `the daemon of ${name} is locked or stopped, so it cannot tell its cluster\nIf it is the machine of a node that you removed, add --force.`,
+    );
+  }
+  const mustLeave = isOurs || isUnidentified;
   if (isMember(facts) && !mustLeave) {
     throw new CliError(
       `${name} is not a node of this cluster: see \`swarmctl node ls\`, and \`swarmctl info\` there`,
