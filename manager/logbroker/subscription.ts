@@ -109,7 +109,9 @@ export class Subscription {
     if (!node || node.isDone) return false;
     node.isDone = true;
     node.lane.release();
-    if (absence && node.need === 'tasks' && !this.follow)
+    // No retry brings a removed node's lines back, so a client that can warn does not fail for them.
+    const isFinal = absence?.reason === 'node-removed' && this.request.options?.annotates;
+    if (absence && node.need === 'tasks' && !this.follow && !isFinal)
       this.lacks(`node ${absence.nodeName} ${absence.text}`);
     else if (absence) this.warn(nodeId, absence);
     this.endIfComplete();

@@ -48,7 +48,7 @@ testCases('volume promote', [
     stdout: [
       ...PLAN,
       'Promoted data, wal on b.',
-      'Any copy on a is kept until you run there: swarmctl volume rm data wal',
+      'Any copy on a is kept until you run: swarmctl volume rm a/data a/wal',
     ],
   },
   {

@@ -81,7 +81,7 @@ function problemOf(pin: Pin, reason: string | undefined): string | undefined {
   if (!node)
     return `was removed from the swarm: join that machine again, or ${recovery ?? 'restore the volume from a backup'}`;
   if (isDown(node))
-    return `is down: start the node${recovery ? `, or if it is lost, ${recovery}` : ''}`;
+    return `is down: start the node${recovery ? `, or if it is lost, give up its latest writes and ${recovery}` : ''}`;
   if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
   const move = isBindName(pin.volume)
     ? ''

@@ -208,7 +208,7 @@ function printPlan(context: Context, overview: Overview, { deleteVolumes }: Flag
     const names = truncatedList(services.map(({ Spec }) => Spec.Name).sort(), 10);
     print(context, `This stops ${plural(services.length, 'service')}: ${names}.`);
   }
-  print(context, "The cluster's services, secrets, certificates and users are erased.");
+  print(context, "The cluster's services, secrets, certificates, users and logs are erased.");
   print(context, "Backups stay on their targets. To read them, you need each target's password.");
   print(context, `Contexts to remove: ${contexts.join(', ')}.`);
 }

@@ -31,6 +31,7 @@ import {
   type RemovalStep,
   type RemovalSurvey,
 } from '../../provision/maintenance/remove-plan.ts';
+import { savedLogsPath, saveLogs } from '../../provision/maintenance/save-logs.ts';
 import { faultWarnings } from '../../provision/maintenance/services.ts';
 import {
   type ClusterSurvey,
@@ -51,6 +52,7 @@ interface Flags extends PlanFlags, RemovalOptions {}
 
 const STEPS: Record<RemovalStep, string> = {
   drain: 'drain',
+  'save-logs': 'save logs',
   'copy-images': 'copy images',
   demote: 'demote',
   leave: 'leave',
@@ -66,6 +68,7 @@ export function register(cluster: Command, context: Context): void {
     .argument('<host>', NODE_HELP)
     .option('--delete-volumes', "delete the machine's volumes and standby copies afterwards")
     .option('--abandon-data', "go on although a service's data cannot move off the machine")
+    .option('--no-save-logs', "do not download the logs of the machine's tasks, which it deletes")
     .option('--force', 'go on although tasks cannot move, services are unhealthy or SSH fails');
   addTimeoutFlag(command, 'the services to become healthy', DEFAULT_TIMEOUT_S);
   addPlanFlags(command).action((host: string, flags: Flags) =>
@@ -98,6 +101,13 @@ async function remove(run: Run, target: Host): Promise<void> {
   const plan = planRemoval(removal, flags);
   reportProblems(context, [...faultWarnings(await operatorVia(hosts).faults()), ...plan.problems]);
   printPlan(context, removal, plan);
+  const logsPath = savedLogsPath(context, node);
+  print(
+    context,
+    plan.steps.includes('save-logs')
+      ? `The logs of its tasks leave the cluster with it, and are saved to ${logsPath}.`
+      : 'The logs of its tasks leave the cluster with it.',
+  );
   const { successor } = plan;
   for (const { Name } of successor ? await contextsOn(run, target) : [])
     print(context, `Context "${Name}" changes to ssh://${successor?.name}, for docker too.`);
@@ -112,10 +122,15 @@ async function remove(run: Run, target: Host): Promise<void> {
   const operator = operatorVia(hosts.filter((host) => host !== target));
   const has = (step: RemovalStep) => plan.steps.includes(step);
   let kept = '';
+  let hasLogs = false;
   try {
     if (has('drain')) await evacuate(operator, removal, { ...flags, report });
     // A node that returns meanwhile must get no task.
     else await operator.managers.updateNode(node.ID, { Availability: 'drain' });
+    if (has('save-logs')) {
+      report('saving logs');
+      hasLogs = await saveLogs(context, node);
+    }
     if (successor) await switchContexts(run, target, successor);
     if (has('copy-images') && machine && successor?.facts) {
       report('copying images');
@@ -141,9 +156,11 @@ async function remove(run: Run, target: Host): Promise<void> {
       `\nThe removal of ${name} stopped: ${errorMessage(failure)}\n\nTo continue, fix the cause and run this command again.\nTo keep the node, unless it has left: swarmctl node update --availability active --role ${node.Spec.Role} ${node.ID}`,
     );
   }
-  await forgetNodes(context, survey.cluster.info.ID, [node.ID]);
+  // The entry identifies a machine that has yet to leave, should it come back.
+  if (machine) await forgetNodes(context, survey.cluster.info.ID, [node.ID]);
   report('removed');
   if (kept) print(context, kept);
+  if (hasLogs) print(context, `\nThe logs of its tasks are in ${logsPath}.`);
   const left = hosts.filter((host) => host !== target).map((host) => host.node);
   const managers = plural(left.filter(isManager).length, 'manager');
   print(context, `\nThe cluster has ${plural(left.length, 'node')}, ${managers}.`);

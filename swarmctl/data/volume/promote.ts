@@ -52,7 +52,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
   if (From && From.ID !== To.ID)
     print(
       context,
-      `Any copy on ${From.Name} is kept until you run there: swarmctl volume rm ${Volumes.join(' ')}`,
+      `Any copy on ${From.Name} is kept until you run: swarmctl volume rm ${Volumes.map((name) => `${From.Name}/${name}`).join(' ')}`,
     );
   if (plan.Warnings.length > 0 && Slots.length > 0)
     throw new CliError(

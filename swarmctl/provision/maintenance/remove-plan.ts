@@ -15,6 +15,8 @@ export interface RemovalOptions {
   readonly abandonData?: boolean;
   readonly deleteVolumes?: boolean;
   readonly force?: boolean;
+  /** `false` with --no-save-logs. */
+  readonly saveLogs?: boolean;
 }
 
 /** A local-only image that no other node has. */
@@ -45,6 +47,7 @@ export interface RemovalSurvey {
 
 export type RemovalStep =
   | 'drain'
+  | 'save-logs'
   | 'copy-images'
   | 'demote'
   | 'leave'
@@ -70,6 +73,7 @@ export function planRemoval(survey: RemovalSurvey, options: RemovalOptions): Rem
   );
   const isNeeded: Record<RemovalStep, unknown> = {
     drain: isLive(target),
+    'save-logs': isLive(target) && options.saveLogs,
     'copy-images': isLive(target) && images.some(({ services }) => services.length > 0),
     demote: isManager(node) || node.ManagerStatus,
     leave: state === 'member',

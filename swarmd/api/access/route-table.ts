@@ -87,6 +87,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /swarm/recovery': ['admin', 'swarm.recovery-status'],
 
   'GET /nodes': ['read', 'node.list', { redact: 'node' }],
+  'GET /nodes/{id}/logs': ['admin', 'node.logs'],
   'GET /nodes/{id}': ['read', 'node.inspect', { redact: 'node' }],
   'GET /nodes/{id}/removal': ['admin', 'node.removal-preview'],
   'GET /nodes/{id}/drain': ['read', 'node.drain-status', { redact: 'drain' }],

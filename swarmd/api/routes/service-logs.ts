@@ -11,7 +11,7 @@ import { findRemoved, findRemovedStack } from '../logs/removed.ts';
 import { type LogsContext, type LogTarget, namesIn, sendLogs } from '../logs/send-logs.ts';
 import { lookUp } from '../lookup.ts';
 
-/** Logs of services, tasks and stacks, wherever in the swarm they run or ran. */
+/** Logs of services, tasks, stacks and nodes, wherever in the swarm they run or ran. */
 export const serviceLogRoutes: RouteGroup = (app, { node, clock }) => {
   const serve = (path: string, find: (context: LogsContext, ref: string) => Promise<LogTarget>) =>
     app.get<ById>(path, async (request, reply) => {
@@ -22,7 +22,13 @@ export const serviceLogRoutes: RouteGroup = (app, { node, clock }) => {
   serve('/services/:id/logs', serviceTarget);
   serve('/tasks/:id/logs', taskTarget);
   serve('/stacks/:id/logs', stackTarget);
+  serve('/nodes/:id/logs', nodeTarget);
 };
+
+async function nodeTarget({ manager }: LogsContext, ref: string): Promise<LogTarget> {
+  const { id } = await manager.read((tx) => lookUp(tx, 'node', ref));
+  return { selector: LogSelector.fromPartial({ nodeIds: [id] }), tty: false };
+}
 
 async function serviceTarget(context: LogsContext, ref: string): Promise<LogTarget> {
   const selectorOf = (id: string) => LogSelector.fromPartial({ serviceIds: [id] });

@@ -180,8 +180,10 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await node.must('GET /backup-targets');
   await node.must('GET /backup-targets/{nas}');
   await node.must('GET /stacks/{shop}/backup-volumes');
-  if (node.hasRoute('GET /stacks/:id/logs'))
-    await node.must('GET /stacks/{shop}/logs?stdout=1&tail=1');
+  if (node.hasRoute('GET /nodes/:id/logs')) {
+    const { Swarm } = await node.must('GET /info');
+    await node.must(`GET /nodes/{${Swarm.NodeID}}/logs?stdout=1&tail=1`);
+  }
   await node.must('DELETE /backup-targets/{nas}');
 }
 
@@ -218,6 +220,8 @@ async function deployStack(node: RecordingClient): Promise<void> {
   await node.must('POST /stacks/{shop}/deploy', { Spec: { Services: [{ Key: 'idle', Spec }] } });
   await waitFor(node.api, '/stacks/shop', /"State":"deployed"/);
   for (const path of ['', '/{shop}', '/{shop}/revisions']) await node.must(`GET /stacks${path}`);
+  if (node.hasRoute('GET /stacks/:id/logs'))
+    await node.must('GET /stacks/{shop}/logs?stdout=1&tail=1');
   if (node.hasRoute('GET /stacks/:id/spec'))
     for (const path of ['spec', 'changes']) await node.must(`GET /stacks/{shop}/${path}`);
   if (node.hasRoute('POST /services/:id/stop')) {

@@ -178,8 +178,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     t.diagnostic(await cluster(laptop, 'remove --yes vm1'));
     assert.doesNotMatch(await nodeStates(), /vm1/);
     await vm1.boot();
-    assert.match(await cluster(laptop, 'remove --yes root@vm1', 1), /locked.*\n.*add --force/);
-    t.diagnostic(await cluster(laptop, 'remove --yes --force --delete-volumes root@vm1'));
+    t.diagnostic(await cluster(laptop, 'remove --yes --delete-volumes root@vm1'));
     assert.equal(await vm1.run('swarmctl', 'volume', 'ls', '-q'), '');
     await cluster(laptop, 'add root@vm1');
   });

@@ -1,9 +1,10 @@
 /** An ordinary week with a Django project. After `cluster create`, nothing logs in to a machine. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { after, before, describe, type TestContext, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
 import { trustedImage } from '../../package/bare-hosts.ts';
 import type { Laptop } from '../../package/laptop.ts';
 import type { Machine } from '../../package/machine.ts';
@@ -217,7 +218,15 @@ class Migration(migrations.Migration):
       await swarmctl(t, 'cluster reboot --yes vm4');
     });
     const [old = ''] = await tasksOf('shop_web', 'Node');
-    await swarmctl(t, `cluster remove --yes ${old}`);
+    const [, saved = ''] =
+      /are in (\S+)\./.exec(await swarmctl(t, `cluster remove --yes ${old}`)) ?? [];
+    const log = gunzipSync(readFileSync(saved)).toString();
+    assert.match(log, /no payment gateway/);
+    assert.deepEqual(
+      uploaded.filter((name) => !log.includes(name)),
+      [],
+    );
+    await swarmctl(t, 'stack logs --tail 1 web');
     entries = machines.map(({ name }) => name).filter((name) => name !== old);
     assert.deepEqual(await query('node ls --format {{.Hostname}}'), entries);
     await assertAllFiles();

@@ -204,6 +204,21 @@ test('a node that is down is not waited for, unless the client follows', async (
   await world.agent.stop({ leave: false });
 });
 
+test('a removed node is a warning, and an error only for a client that takes no warnings', async () => {
+  const { world } = await withSilentNode();
+  const [plain, annotated] = [subscribe(world), subscribe(world, { annotates: true })];
+  await settle();
+  await world.manager.store.update((tx) => tx.remove('node', 'n2'));
+  await world.run(500);
+  assert.match(String(plain.error), /node silent was removed$/);
+  assert.deepEqual([annotated.ended, annotated.error], [true, undefined]);
+  assert.deepEqual(
+    annotated.messages.flatMap(({ messages }) => messages.flatMap(({ gap }) => gap?.reason ?? [])),
+    ['node-removed'],
+  );
+  await world.agent.stop({ leave: false });
+});
+
 test('a node that has responded may be slow, until it is marked down', async () => {
   const { world, listener, markDown } = await withSilentNode();
   const reader = subscribe(world);

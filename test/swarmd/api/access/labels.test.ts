@@ -15,6 +15,7 @@ import { inStack, serviceSpec, user, world } from './world.ts';
 const MODULES = ['common', 'dashboard', 'manager', 'netdriver', 'swarmctl', 'swarmd', 'worker'];
 const NOT_LABELS = [
   ...['swarm.', CRON_LABEL_PREFIX, OPTION_LABEL_PREFIX, POLICY_LABEL_PREFIX],
+  OPTION_LABEL_PREFIX.slice(0, -1),
   ...[VIP_OPTION, SCHEDULER_OPTION],
   ...Object.values(ROUTE_TABLE).map(([, action]) => action),
   // An OCI annotation, and a host name in a help text.
