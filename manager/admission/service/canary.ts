@@ -17,7 +17,7 @@ export function admitCanary(stored: Service | undefined, service: Service): void
   if (!obstacle) return;
   throw invalid(
     `service ${nameOf(spec)} cannot have a canary: ${obstacle.reason}`,
-    `${obstacle.remedy}, or remove the canary policy ("--canary none").`,
+    `${obstacle.remedy}, or remove the canary policy (x-canary, or "--canary none").`,
   );
 }
 

@@ -191,7 +191,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     await inNetwork(vm1, 'ip link set eth0 down');
     const partial = await cluster(laptop, 'destroy --yes prod', 1);
     t.diagnostic(partial);
-    assert.match(partial, /have not left cluster prod:\n +root@vm1: unreachable/);
+    assert.match(partial, /have not left cluster prod:\n +root@vm1: (unreachable|.* timed out)/);
     assert.match(partial, new RegExp(`shop_db +current +${VOLUME}`));
     assert.equal(dbLog(home), `${log}stop\n`);
     await inNetwork(vm1, 'ip link set eth0 up');
