@@ -7,6 +7,7 @@ import {
   type Task,
   type VolumeClaim,
 } from '../../proto/gen/swarm/objects.ts';
+import { hasClients } from '../model/modes.ts';
 import { nodeName } from '../model/node-name.ts';
 import { byAge, isRunnable } from '../model/tasks.ts';
 import { includesOwner, type TaskVolume, taskVolumes } from '../model/volumes/claims.ts';
@@ -128,8 +129,7 @@ function separateCopy(tx: ReadTx, task: Task): SlotProblem | undefined {
 
 /** A replica that was added to a service with pinned data, and answers clients from a copy of its own. */
 function scaledApart(tx: ReadTx, service: Service, task: Task): SlotProblem | undefined {
-  const hasClients = service.spec?.routing || service.spec?.endpoint?.ports.length;
-  if (!hasClients || task.slot <= 1 || !task.nodeId) return undefined;
+  if (!hasClients(service.spec) || task.slot <= 1 || !task.nodeId) return undefined;
   for (const { name, policy, isPerNode, isWritable, claim } of taskVolumes(tx, {
     ...task,
     slot: 1,

@@ -34,3 +34,8 @@ export function isGlobal(service: Service): boolean {
 export function replicasOf(spec: ServiceSpec | undefined): number | undefined {
   return spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : undefined;
 }
+
+/** Whether clients outside the swarm reach it, by a route or a published port. */
+export function hasClients(spec: Service['spec']): boolean {
+  return Boolean(spec?.routing || spec?.endpoint?.ports.length);
+}

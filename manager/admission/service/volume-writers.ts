@@ -1,7 +1,13 @@
 // What `x-writers: many` requires of a service: all tasks that mount the volume run on its one node.
 
 import { abbreviate } from '../../../common/abbreviate.ts';
-import { WRITERS, WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
+import {
+  SEED_LABEL,
+  VOLUME_POLICY_LABEL,
+  WRITERS,
+  WRITERS_FEATURE_LEVEL,
+  WRITERS_LABEL,
+} from '../../../common/docker/volume-policy.ts';
 import { failedPrecondition, invalid } from '../../../common/errors.ts';
 import { truncatedList } from '../../../common/text.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -9,7 +15,8 @@ import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/ge
 import { PortConfig_PublishMode as PublishMode } from '../../../proto/gen/swarm/types.ts';
 import { withReplicas } from '../../model/autoscale.ts';
 import { peakCanaryReplicas } from '../../model/canary.ts';
-import { isGlobal, replicasOf } from '../../model/modes.ts';
+import { supportsLevel } from '../../model/cluster-level.ts';
+import { hasClients, isGlobal, replicasOf } from '../../model/modes.ts';
 import { nodeName } from '../../model/node-name.ts';
 import { mountsIn, nameOf } from '../../model/specs.ts';
 import { isRunnable, mayBeRunning } from '../../model/tasks.ts';
@@ -26,7 +33,11 @@ import {
   stableName,
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
-import { endedManyWriters, isDatabaseMount } from '../../model/volumes/many-writers.ts';
+import {
+  endedManyWriters,
+  isDatabaseMount,
+  manyWritersRemedy,
+} from '../../model/volumes/many-writers.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { type Violations, violation } from '../violations.ts';
@@ -76,7 +87,7 @@ export function* disagreements(
   }
 }
 
-/** Throws if turning the label on would split the writers, or turning it off would leave several. */
+/** Throws if the writers would use separate copies, or if turning the label off would leave several. */
 export function admitWritersChange(
   tx: ReadTx,
   stored: Service | undefined,
@@ -85,6 +96,7 @@ export function admitWritersChange(
   const before = stored ? localNames(tx, stored) : [];
   for (const name of localNames(tx, service))
     if (!before.includes(name)) requireOneCopy(tx, service, name);
+  if (stored) refuseSplit(tx, stored, service);
   const peak = peakReplicas(service.spec);
   for (const mount of peak > 1 ? endedManyWriters(stored?.spec?.task, service.spec?.task) : []) {
     const name = stableName(mount, firstTask(service));
@@ -94,6 +106,30 @@ export function admitWritersChange(
     throw failedPrecondition(
       `volume ${name} would lose ${SETTING}, although service ${nameOf(service.spec)} runs up to ${peak} replicas with it`,
       'Keep the setting, or go down to one replica in the same update.',
+    );
+  }
+}
+
+/**
+ * New replicas on other nodes would answer clients from empty copies, and keep what those upload.
+ * Docker allows that, so outside our stacks it is only a warning.
+ */
+function refuseSplit(tx: ReadTx, stored: Service, service: Service): void {
+  if (!stored.stackStamp || !hasClients(service.spec) || peakReplicas(stored.spec) > 1) return;
+  if (!supportsLevel(tx, WRITERS_FEATURE_LEVEL)) return;
+  for (const volume of serviceVolumes(service)) {
+    const { name, policy, isPerNode, isWritable } = volume;
+    if (policy !== 'pin' || !isPerNode || !isWritable) continue;
+    const mount = volumeMounts(service.spec?.task).find(({ source }) => source === name);
+    // A policy is the user's choice, and each copy of a seeded volume gets the project's files.
+    if (!mount || labelledPolicy(mount) || mount.volumeOptions?.labels[SEED_LABEL]) continue;
+    const home = tx
+      .find('claim', { volume: name })
+      .find(({ owners }) => owners.some((owner) => owner.service === nameOf(service.spec)));
+    if (!home || home.stamp?.isRemote) continue;
+    throw failedPrecondition(
+      `more replicas of ${nameOf(service.spec)} would serve clients without the data that volume ${name} has on ${nodeName(tx, home.nodeId)}`,
+      `${manyWritersRemedy(service, volume)}. If a copy per node is intended, give the volume the label ${VOLUME_POLICY_LABEL}=prefer.`,
     );
   }
 }
@@ -207,9 +243,10 @@ function requireOneCopy(tx: ReadTx, service: Service, volume: string): void {
   if (nodeIds.size <= 1) return;
   const nodes = truncatedList(Array.from(nodeIds, (id) => nodeName(tx, id)).sort(), NODES_SHOWN);
   const { target } = volumeMounts(service.spec?.task).find(({ source }) => source === volume) ?? {};
+  // Through archives, because a directory on the client would lose the files' owners.
   const [fetch, store] = stackOf('service', service)
-    ? [`stack cp --index N ${name}:${target}/. DIR`, `stack cp DIR/. ${name}:${target}`]
-    : [`--cluster cp CONTAINER:${target}/. DIR`, `--cluster cp DIR/. CONTAINER:${target}`];
+    ? [`stack cp --index N ${name}:${target}/. - >N.tar`, `stack cp - ${name}:${target} <N.tar`]
+    : [`--cluster cp CONTAINER:${target}/. - >N.tar`, `--cluster cp - CONTAINER:${target} <N.tar`];
   throw failedPrecondition(
     `volume ${volume} cannot have ${SETTING} yet: its tasks have separate copies, on ${nodes}`,
     `Fetch each replica's files with "swarmctl ${fetch}", scale ${name} to one replica, and add them with "swarmctl ${store}". Then give up each other copy with "swarmctl volume release NODE/${volume}". That removes no files.`,

@@ -1,9 +1,8 @@
 // What a plan says about the writers of a mount. Only for news, since every deploy prints its plan.
 
-import { isRouted } from '../../../common/net/routed-ports.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { changesTasks } from '../../model/dirty.ts';
-import { replicasOf } from '../../model/modes.ts';
+import { hasClients, replicasOf } from '../../model/modes.ts';
 import {
   forbidsOverlap,
   type LocalVolume,
@@ -24,7 +23,7 @@ export function writerNote(
     return wasMany ? undefined : 'x-writers: many, so all tasks run on its node and may write it';
   }
   const { spec } = service;
-  if (!isRouted(spec?.endpoint)) return undefined;
+  if (!hasClients(spec)) return undefined;
   const [replicas = 0, before = 0] = [replicasOf(spec), replicasOf(stored?.spec)];
   const remedy = manyWritersRemedy(service, volume);
   if (replicas > 1) {
@@ -33,6 +32,6 @@ export function writerNote(
       : undefined;
   }
   return forbidsOverlap(volume) && changesTasks(stored?.spec, spec)
-    ? `it has one writer, so updates stop the old task first, and routed requests fail meanwhile. ${remedy}`
+    ? `it has one writer, so updates stop the old task first, and requests fail meanwhile. ${remedy}`
     : undefined;
 }

@@ -38,7 +38,7 @@ function gapText({ context, gap, origin, timestamp }: LogMessage): string {
     driver: `${service} has tasks with the log driver "none", which keeps no logs`,
     unreadable: `${node} could not read all of the log of ${task}`,
     'node-down': `${node} is down, so any logs that it has are missing`,
-    'node-removed': `${node} was removed, and its logs with it`,
+    'node-removed': `${node} was removed, and its logs with it, unless "swarmctl cluster remove" saved them`,
     'node-unavailable': `${node} does not respond, so any logs that it has are missing`,
     'node-outdated': `${node} runs a release before 0.4.0, which keeps no logs of removed tasks and cannot search`,
   };

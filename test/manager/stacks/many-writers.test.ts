@@ -111,9 +111,23 @@ test('a rollback to a revision without it keeps it, unless that revision cannot 
   assert.deepEqual(manyWriterMounts(spec?.task), []);
 });
 
+test('replicas that would serve clients from separate copies are refused', async (t) => {
+  const { bench, serving } = await deployed(t, routed(ONE));
+  const split = /would serve clients without the data.*x-writers: many.*policy=prefer/;
+  await refuses(
+    bench.update('web', (spec) => withReplicas(spec, 2)),
+    split,
+  );
+  await refuses(bench.submit([routed({ ...ONE, replicas: 2 })]), split);
+  await refuses(bench.submit([service('web', { ...ONE, replicas: 2, port: 8080 })]), split);
+  await bench.deploy([routed({ ...labelled({ [VOLUME_POLICY_LABEL]: 'prefer' }), replicas: 2 })]);
+  assert.equal(serving().length, 2);
+});
+
 test('replicas that serve clients from separate copies are a finding', async (t) => {
-  const { bench, plane, serving } = await deployed(t, routed(ONE));
+  const { bench, plane, serving } = await deployed(t, service('web', ONE));
   await bench.update('web', (spec) => withReplicas(spec, 2));
+  await bench.deploy([routed({ ...ONE, replicas: 2 })]);
   await bench.until(() => serving().length === 2);
   const problems = plane.store.view((tx) =>
     [...tx.all('service')].flatMap((one) => leftDataProblems({ tx } as Context, one)),
@@ -284,7 +298,9 @@ test('the plan names the setting, or why a routed service stops first', async (t
   assert.match(await noteOf({ ...ONE, image: 'v2' }), /stop the old task first/);
   assert.match(await noteOf({ ...ONE, image: 'v2' }), REMEDY);
   assert.match(await noteOf(MANY), /^x-writers: many/);
-  const { data } = await bench.submit([routed({ ...ONE, replicas: 2 })], DRY_RUN);
+  assert.match(await noteOf({ ...ONE, image: 'v2', route: '', port: 8080 }), REMEDY);
+  const pinned = labelled({ [VOLUME_POLICY_LABEL]: 'pin' });
+  const { data } = await bench.submit([routed({ ...pinned, replicas: 2 })], DRY_RUN);
   assert.match(
     data.map(({ note }) => note).join(),
     /do not see each other's files.*x-writers: many/,
