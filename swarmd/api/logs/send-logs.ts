@@ -16,7 +16,7 @@ import {
   type LogSubscriptionOptions,
 } from '../../../proto/gen/swarm/logs.ts';
 import { restrictedAccess } from '../access/access.ts';
-import { type LogQuery, logLine } from '../http/log-format.ts';
+import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, logReply } from '../http/stream-reply.ts';
 import { annotationFrame, eventOf, timeOf } from './annotations.ts';
@@ -40,12 +40,9 @@ export interface LogTarget {
 }
 
 /** Streams the selected logs. Throws for a bad query, before the response begins. */
-export async function sendLogs(
-  context: LogsContext,
-  query: LogQuery,
-  target: LogTarget,
-): Promise<void> {
+export async function sendLogs(context: LogsContext, target: LogTarget): Promise<void> {
   const { manager, request, reply } = context;
+  const query = readLogQuery(request, context.clock.now());
   const options = optionsOf(context, query);
   const isWanted = filterOf(context, query, target);
   const tty = target.tty && !options.annotates;

@@ -4,7 +4,6 @@ import { LogSelector } from '../../../proto/gen/swarm/logs.ts';
 import { restrictedAccess } from '../access/access.ts';
 import type { RouteGroup } from '../components.ts';
 import { requireManager } from '../guards.ts';
-import { readLogQuery } from '../http/log-format.ts';
 import type { ById } from '../http/params.ts';
 import { clientSignal } from '../http/stream-reply.ts';
 import { findRemoved, findRemovedStack } from '../logs/removed.ts';
@@ -16,8 +15,7 @@ export const serviceLogRoutes: RouteGroup = (app, { node, clock }) => {
   const serve = (path: string, find: (context: LogsContext, ref: string) => Promise<LogTarget>) =>
     app.get<ById>(path, async (request, reply) => {
       const context = { manager: requireManager(node), clock, request, reply };
-      const query = readLogQuery(request, clock.now());
-      await sendLogs(context, query, await find(context, request.params.id));
+      await sendLogs(context, await find(context, request.params.id));
     });
   serve('/services/:id/logs', serviceTarget);
   serve('/tasks/:id/logs', taskTarget);

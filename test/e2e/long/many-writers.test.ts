@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { quotedCommands } from '../../docs/shell-commands.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import type { Conversation } from '../conversation.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
@@ -207,5 +208,46 @@ describe('a volume with many writers', { skip: noLab }, () => {
       );
     }
     assert.equal(lines(await swarmctl('service ps -q plain')).length, 1);
+  });
+
+  test("the printed commands merge separate copies, and keep the files' owners", async () => {
+    const compose = (up: object) =>
+      project.compose({
+        name: 'old',
+        services: {
+          web: {
+            image: image('busybox'),
+            command: 'sleep 3600',
+            stop_signal: 'SIGKILL',
+            volumes: ['up:/up'],
+          },
+        },
+        volumes: { up },
+      });
+    const inProject = (line: string) =>
+      lab.exec(
+        lab.manager,
+        'sh',
+        '-c',
+        `cd /run; export COMPOSE_FILE=${project.file}; exec 2>&1; ${line}`,
+      );
+    compose({});
+    await inProject('swarmctl stack deploy && swarmctl service scale old_web=2');
+    for (const n of [1, 2]) {
+      const write = `mkdir /up/2026; touch /up/2026/${n}; chown -R 1000 /up`;
+      await inProject(`swarmctl stack exec -T --index ${n} web sh -c '${write}'`);
+    }
+    const other = await swarmctl('service ps -f name=old_web.2 --format {{.Node}} old_web');
+    compose(MANY);
+    const remedies = quotedCommands(await inProject('! swarmctl stack deploy'));
+    const [fetch = '', store = '', release = ''] = remedies.map((command) =>
+      command.replace('NODE', other).replaceAll(/\bN\b/g, '2'),
+    );
+    await inProject(`${fetch} && swarmctl service scale old_web=1 && ${store}`);
+    await converges(() => inProject(`${release} && swarmctl stack deploy`));
+    assert.equal(
+      await inProject("swarmctl stack exec -T web sh -c 'stat -c %u:%n /up /up/* /up/*/*' | xargs"),
+      '1000:/up 1000:/up/2026 1000:/up/2026/1 1000:/up/2026/2',
+    );
   });
 });
