@@ -90,7 +90,10 @@ class SshConnection extends Duplex {
       if (code === 0) this.push(null);
       else
         this.destroy(
-          explain(stderrTail.trim() || `ssh exited with ${code ?? signal}`, hasAnswered),
+          explain(
+            stderrTail.replaceAll('\r', '').trim() || `ssh exited with ${code ?? signal}`,
+            hasAnswered,
+          ),
         );
     });
   }
