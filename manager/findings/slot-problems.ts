@@ -89,7 +89,8 @@ function silentNodeProblem({ tx }: Context, task: Task): SlotProblem | undefined
     since: status.since?.getTime() ?? 0,
     text: 'may not be running: the node is not connected',
     details: [],
-    advice: 'Tasks are replaced once their node is marked down.',
+    advice:
+      'Tasks are replaced once their node is marked down, except that those with pinned data wait for it.',
   };
 }
 

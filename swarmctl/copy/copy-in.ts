@@ -85,7 +85,7 @@ async function upload(
     {
       path: directory,
       noOverwriteDirNonDir: true,
-      copyUIDGID: options.archive ? 'true' : undefined,
+      copyUIDGID: options.archive || options.asUser ? 'true' : undefined,
     },
   );
   answer.resume();

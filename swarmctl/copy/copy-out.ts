@@ -14,6 +14,8 @@ import { unpackTree } from './unpack-tree.ts';
 export interface CopyOptions {
   readonly archive: boolean;
   readonly followLink: boolean;
+  /** Files that are copied in get the container's user, if it has one. */
+  readonly asUser?: boolean | undefined;
 }
 
 /** From a container to this machine, or as a tar to standard output. Returns the bytes of files. */

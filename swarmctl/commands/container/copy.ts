@@ -8,6 +8,7 @@ import { copyOut } from '../../copy/copy-out.ts';
 
 export interface CopyFlags {
   archive?: boolean;
+  asUser?: boolean;
   followLink?: boolean;
   quiet?: boolean;
 }
@@ -39,7 +40,11 @@ export async function copy(
   flags: CopyFlags,
 ): Promise<void> {
   const [from, to] = [parseAddress(source), parseAddress(destination)];
-  const options = { archive: flags.archive ?? false, followLink: flags.followLink ?? false };
+  const options = {
+    archive: flags.archive ?? false,
+    followLink: flags.followLink ?? false,
+    asUser: flags.asUser,
+  };
   const report = (text: string) => {
     if (context.isTerminal && !flags.quiet) context.err.write(`Successfully copied ${text}\n`);
   };

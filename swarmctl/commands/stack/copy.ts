@@ -40,5 +40,8 @@ async function copyFiles(
   if (from.container) return copy(cluster, `${containers[0]}:${from.path}`, destination, flags);
   if (source === '-' && containers.length > 1)
     throw new CliError('stdin can be copied to only one replica: choose it with --index');
-  for (const container of containers) await copy(cluster, source, `${container}:${to.path}`, flags);
+  // Owned by root, a copied directory would lock the service out of its own files. An archive has its owners.
+  const options = { ...flags, asUser: source !== '-' };
+  for (const container of containers)
+    await copy(cluster, source, `${container}:${to.path}`, options);
 }

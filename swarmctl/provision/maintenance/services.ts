@@ -4,6 +4,8 @@ import { type Finding, type FindingKind, SERVING_FAULTS } from '../../../common/
 import { type Problem, warning } from '../plan/problem.ts';
 
 const UNREADY: readonly FindingKind[] = [...SERVING_FAULTS, 'awaiting-port', 'task-state-unknown'];
+/** These are about a release that no longer runs. */
+const PAST: readonly FindingKind[] = ['canary-failed', 'update-rolled-back'];
 
 export interface ServiceFault {
   readonly serviceId: string;
@@ -28,7 +30,8 @@ export function serviceFaults(
         .map(({ kind, summary }): ServiceFault => ({ serviceId, service, kind, text: summary }));
       const { RunningTasks: running = 0, DesiredTasks: desired = 0 } = ServiceStatus ?? {};
       if (running >= desired) return faults;
-      const text = `${running}/${desired} tasks running${own[0] ? `: ${own[0].summary}` : ''}`;
+      const cause = own.find(({ kind }) => !PAST.includes(kind));
+      const text = `${running}/${desired} tasks running${cause ? `: ${cause.summary}` : ''}`;
       // A failing service's findings change with each restart, so its replicas stand for them.
       return [{ serviceId, service, kind: 'replicas' as const, text }];
     });

@@ -250,4 +250,18 @@ describe('a volume with many writers', { skip: noLab }, () => {
       '1000:/up 1000:/up/2026 1000:/up/2026/1 1000:/up/2026/2',
     );
   });
+
+  test("stack cp leaves a service's directories writable for its user", async () => {
+    const web = { image: image('busybox'), command: 'sleep 3600', stop_signal: 'SIGKILL' };
+    project.compose({
+      name: 'old',
+      services: { web: { ...web, user: '1000', volumes: ['up:/up'] } },
+      volumes: { up: MANY },
+    });
+    const stack = (line: string) => swarmctl(`stack -f ${project.file} ${line}`);
+    await swarmctl(`stack deploy -f ${project.file}`);
+    await stack('cp web:/up /run/saved');
+    await stack('cp /run/saved/. web:/up');
+    await stack('exec -T web touch /up/2026/3');
+  });
 });
