@@ -135,7 +135,9 @@ async function awaitNewBoot(operator: ClusterOperator, machine: Machine, bootId:
     const args = [bootId, `${!isAccepted}`];
     const text = await machine.run(REBOOT, { args }).catch((error: unknown) => {
       const reason = error instanceof RemoteError ? error.reason : errorMessage(error);
-      throw new CliError(`the machine has not come back: ${reason}\nCheck its console at your provider.`);
+      throw new CliError(
+        `the machine has not come back: ${reason}\nCheck its console at your provider.`,
+      );
     });
     const word = text.trim();
     isAccepted ||= word === 'accepted';
