@@ -1,5 +1,6 @@
 // Which commands act on the whole cluster, and so may go to any manager.
 import type { Command } from 'commander';
+import { commandPath } from '../../command.ts';
 
 export type Scope = 'cluster' | 'node';
 type Rule = Scope | ((command: Command) => boolean);
@@ -35,14 +36,10 @@ const RULES: readonly (readonly [Rule, string])[] = [
 /** Undefined for a command that no rule covers, which must not fail over. */
 export function scopeOf(command: Command): Scope | undefined {
   for (let at = command; at.parent; at = at.parent) {
-    const path = pathOf(at);
+    const path = commandPath(at);
     const [rule] = RULES.find(([, paths]) => paths.split(', ').includes(path)) ?? [];
     if (typeof rule === 'function') return rule(command) ? 'cluster' : 'node';
     if (rule) return rule;
   }
   return undefined;
-}
-
-function pathOf(command: Command): string {
-  return command.parent?.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
 }
