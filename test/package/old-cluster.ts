@@ -41,6 +41,8 @@ export async function nodeVersions(manager: Machine): Promise<string[]> {
     .map((row) => row.split(' ')[1] ?? '');
 }
 
+/** Releases before 0.4.0 neither filter nor encrypt the data path, and do not report that. */
 export async function clusterSpec(manager: Machine): Promise<unknown> {
-  return JSON.parse(await manager.run('swarmctl', 'info', '--format', 'json')).Swarm.Cluster.Spec;
+  const info = JSON.parse(await manager.run('swarmctl', 'info', '--format', 'json'));
+  return { DataPath: { Filter: 'report', Encryption: 'none' }, ...info.Swarm.Cluster.Spec };
 }
