@@ -31,3 +31,11 @@ export function releasePackage({ commit, version }: Release): string {
     }
   });
 }
+
+/** The directory with the files of a release's package. */
+export function unpackedRelease(release: Release): string {
+  const deb = releasePackage(release);
+  return cached(`unpacked-${release.commit}`, (target) => {
+    execFileSync('dpkg-deb', ['--extract', deb, target]);
+  });
+}

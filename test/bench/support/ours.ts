@@ -8,11 +8,13 @@ export async function upOurs(
   build: Build,
   managers: number,
   workers: number,
+  daemon?: string,
 ): Promise<SwarmUnderTest> {
   const lab = await Lab.up({
     managers,
     workers,
     name: build === OURS ? LAB_NAME : `${LAB_NAME}-${build.name}`,
+    ...(daemon && { daemon }),
     ...(build.package && { package: build.package }),
     ...(build.checkout && { checkout: build.checkout }),
   });

@@ -39,7 +39,7 @@ export function nodeOf(build: Build): string {
 export function swarmctlOf(build: Build): string[] {
   const program = build.package
     ? launcherIn(`${build.package}/usr/lib/swarm-ts`)
-    : join(build.checkout ?? ROOT, 'dist/npm/swarmctl.mjs');
+    : launcherIn(join(build.checkout ?? ROOT, 'dist/programs'));
   return [nodeOf(build), program];
 }
 

@@ -4,7 +4,7 @@ import Table from 'cli-table3';
 /** One quantity, measured once or more often. */
 export interface Figure {
   readonly what: string;
-  readonly unit: string;
+  readonly unit?: string;
   readonly samples: readonly number[];
   readonly better: 'lower' | 'higher';
   readonly target?: string | undefined;
@@ -30,7 +30,7 @@ export function print(title: string, [ours, ...others]: readonly Measured[]): vo
   for (const figure of ours.figures) {
     const theirs = others.map(({ figures }) => figures.find(({ what }) => what === figure.what));
     table.push([
-      `${figure.what} (${figure.unit})`,
+      figure.unit ? `${figure.what} (${figure.unit})` : figure.what,
       figure.target ?? '',
       show(figure),
       ...theirs.flatMap((other) => (other ? [show(other), ratioOf(figure, other)] : ['–', ''])),
