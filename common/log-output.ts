@@ -1,8 +1,12 @@
 import { write, writeSync } from 'node:fs';
+import { systemClock } from './async/clock.ts';
+import { Throttle } from './async/throttle.ts';
 import { LOG_LIMITS } from './limits/log.ts';
 import { errorCode } from './system-errors.ts';
 
 const RETRY_MS = 100;
+/** During a burst, lines are written this often. */
+const WRITE_INTERVAL_MS = 20;
 const LINE_FEED = 0x0a;
 
 /**
@@ -18,6 +22,9 @@ export class LogOutput {
   #isWriting = false;
   /** A failed write left part of a line. */
   #isMidLine = false;
+  readonly #writes = new Throttle(systemClock, WRITE_INTERVAL_MS, () => {
+    if (!this.#isWriting) this.#writeQueue();
+  });
 
   constructor(fd: number, droppedLine: (count: number) => string) {
     this.#fd = fd;
@@ -31,7 +38,7 @@ export class LogOutput {
     }
     this.#queue.push(line);
     this.#queuedBytes += Buffer.byteLength(line);
-    if (!this.#isWriting) this.#writeQueue();
+    this.#writes.request();
   }
 
   /** For the exit of the process. One attempt, so that a full disk does not prevent the exit. */

@@ -1,7 +1,12 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
+import { systemClock } from '../async/clock.ts';
+import { Throttle } from '../async/throttle.ts';
 import { ignoreMissing } from '../system-errors.ts';
 import { writeFileAtomic } from './atomic-file.ts';
 import { checksumOf } from './checksum.ts';
+
+/** During a burst of writes, the mark is updated this often. */
+const UPDATE_INTERVAL_MS = 20;
 
 /**
  * Detects lost writes in a database. LevelDB opens silently when the tail of its log is damaged or
@@ -26,10 +31,16 @@ export class WriteMark {
   /** The number of the next write, or of the one in progress. */
   #count = 0;
   #synced = 0;
-  #wanted = '';
+  /** The number of the last completed write. */
+  #completed = 0;
   #written = '';
   #writing: Promise<void> | undefined;
   #failure: unknown;
+  readonly #updates = new Throttle(systemClock, UPDATE_INTERVAL_MS, () => {
+    this.#writing ??= this.#write().finally(() => {
+      this.#writing = undefined;
+    });
+  });
 
   constructor(path: string) {
     this.#path = path;
@@ -50,9 +61,9 @@ export class WriteMark {
       throw new Error(`${expected} writes were made to it, and it ${found}`);
     }
     // The count that was found is the new baseline; it may not be synced yet.
-    this.#count = count;
+    this.#count = this.#completed = count;
     this.#synced = Math.min(count, mark?.synced ?? 0);
-    this.#wanted = this.#written = this.#text();
+    this.#written = this.#text();
     await writeFileAtomic(this.#path, this.#written);
     this.#file = await open(this.#path, 'r+');
   }
@@ -67,13 +78,12 @@ export class WriteMark {
   /** Records that the write completed and, with `sync`, that it and all earlier writes are durable. */
   wrote({ sync }: { readonly sync: boolean }): void {
     if (sync) this.#synced = this.#count;
-    this.#wanted = this.#text();
-    this.#writing ??= this.#write().finally(() => {
-      this.#writing = undefined;
-    });
+    this.#completed = this.#count;
+    this.#updates.request();
   }
 
   async close(): Promise<void> {
+    this.#updates.flush();
     await this.#writing;
     const file = this.#file;
     this.#file = undefined;
@@ -88,8 +98,7 @@ export class WriteMark {
   /** Overwrites in place. The mark is smaller than a sector, so the write is atomic. */
   async #write(): Promise<void> {
     try {
-      while (this.#written !== this.#wanted && this.#file) {
-        const text = this.#wanted;
+      for (let text = this.#text(); text !== this.#written && this.#file; text = this.#text()) {
         await this.#file.write(text, 0, 'latin1');
         this.#written = text;
       }
@@ -100,7 +109,7 @@ export class WriteMark {
   }
 
   #text(): string {
-    return formatMark({ count: this.#count, synced: this.#synced, bootId: this.#bootId });
+    return formatMark({ count: this.#completed, synced: this.#synced, bootId: this.#bootId });
   }
 }
 

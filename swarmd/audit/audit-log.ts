@@ -117,13 +117,14 @@ export class AuditLog implements AuditRecorder, Startable {
     const { hostname, logger } = this.#components;
     const now = this.#advance();
     const fields = bounded(event);
-    this.#logs[category].append({
+    const record = {
       Time: stamp?.time ?? now.toISOString(),
       Node: hostname(),
       Sequence: this.#sequence,
       ...(stamp && { ID: stamp.id }),
       ...fields,
-    });
+    };
+    this.#logs[category].append(record, stamp !== undefined && event.Outcome === 'ok');
     const { Action, Outcome } = fields;
     const details: Record<string, unknown> = {};
     for (const key of Object.keys(fields) as (keyof AuditEvent)[]) {

@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../common/async/clock.ts';
+import { Throttle } from '../../common/async/throttle.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
 import type { AuditRecord } from '../../common/audit.ts';
 import { errorMessage } from '../../common/errors.ts';
@@ -14,6 +15,7 @@ import { decodeLine, encodeLine } from './stored-record.ts';
 const SEGMENT_BYTES = 256 * 1024;
 const BATCH_RECORDS = 100;
 const RETRY_MS = 5_000;
+const REPLICATED_INTERVAL_MS = 20;
 
 export interface SegmentLogInit {
   readonly directory: string;
@@ -36,6 +38,7 @@ export class SegmentLog {
   readonly #logger: Logger;
   readonly #init: SegmentLogInit;
   readonly #file: AppendFile;
+  readonly #replicatedWrites: Throttle;
   #segments: Segment[] = [];
   readonly #queue: AuditRecord[] = [];
   #writing: Promise<void> | undefined;
@@ -51,6 +54,9 @@ export class SegmentLog {
     this.#logger = components.logger;
     this.#init = init;
     this.#file = new AppendFile(components.clock);
+    this.#replicatedWrites = new Throttle(components.clock, REPLICATED_INTERVAL_MS, () =>
+      this.#startWriting(),
+    );
   }
 
   get lastSequence(): number {
@@ -78,7 +84,8 @@ export class SegmentLog {
     this.#lastSequence = newest?.Sequence ?? first;
   }
 
-  append(record: AuditRecord): void {
+  /** A crash cannot lose a record that Raft has replicated, so a burst of those may share a write. */
+  append(record: AuditRecord, isReplicated = false): void {
     this.#lastSequence = record.Sequence;
     // Only while writes fail: a slow disk loses nothing.
     if (this.#writeError && this.#queue.length >= AUDIT_LIMITS.unwritten.max) {
@@ -86,7 +93,8 @@ export class SegmentLog {
       return;
     }
     this.#queue.push(record);
-    if (!this.#retry) void this.flush();
+    if (isReplicated) this.#replicatedWrites.request();
+    else this.#startWriting();
   }
 
   /** Resolves once the queue is written, or a write has failed. */
@@ -118,6 +126,10 @@ export class SegmentLog {
       yield records.filter(({ Sequence }) => Sequence > after && Sequence < queuedFrom);
       if (first <= after) return;
     }
+  }
+
+  #startWriting(): void {
+    if (!this.#retry) void this.flush();
   }
 
   async #read(first: number, onUnreadable: (error: unknown) => void): Promise<AuditRecord[]> {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { WriteMark } from '../../../common/storage/write-mark.ts';
 import { tempDir } from '../../support/cleanup.ts';
+import { eventually } from '../../support/eventually.ts';
 
 async function markOf(t: TestContext, ...syncs: boolean[]) {
   const path = join(await tempDir(t), 'db.mark');
@@ -79,4 +80,19 @@ test('a count that is not readable is no count', async (t) => {
   const wrong = Buffer.from(counts[0] as Buffer);
   wrong[3] = 0x31;
   await assert.rejects(new WriteMark(path).open(wrong), /its write count is unreadable/);
+});
+
+test('the mark reaches the last completed write of a burst without a close', async (t) => {
+  const path = join(await tempDir(t), 'db.mark');
+  const mark = new WriteMark(path);
+  await mark.open(undefined);
+  for (let i = 0; i < 5; i++) {
+    mark.next();
+    mark.wrote({ sync: true });
+    await readFile(path);
+  }
+  mark.next();
+  await eventually(async () => assert.match(await readFile(path, 'latin1'), /^0+5 0+5 /));
+  await mark.close();
+  assert.match(await readFile(path, 'latin1'), /^0+5 0+5 /);
 });

@@ -205,3 +205,24 @@ test('long fields are truncated, and control characters escaped', async (t) => {
   assert.equal(record?.Object, 'a\\u000a\\u001b[2J\\u202e');
   assert.ok((record?.Detail?.length ?? 0) <= AUDIT_LIMITS.field.max, 'bounded');
 });
+
+test('a burst of replicated records shares a write, for which no other record waits', async (t) => {
+  const clock = new VirtualClock(1_000);
+  const { audit, directory, records } = await testLog(t, { clock });
+  const replicated = (name: string) => audit.record(event(name), { stamp: audit.stampChange() });
+  const onDisk = (count: number) =>
+    eventually(async () => {
+      const text = await readFile(await onlyFile(directory), 'utf8');
+      assert.equal(text.split('\n').length - 1, count);
+    });
+  replicated('a');
+  await onDisk(1);
+  replicated('b');
+  replicated('c');
+  assert.deepEqual(names(await records()), ['a', 'b', 'c']);
+  await clock.advance(20);
+  await onDisk(3);
+  replicated('d');
+  audit.record(event('e', { Action: 'container.exec' }));
+  await onDisk(5);
+});
