@@ -10,12 +10,8 @@ import {
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
-import {
-  clusterLevel,
-  mayLead,
-  raiseRequiredLevel,
-  requiredLevel,
-} from '../model/cluster-level.ts';
+import { clusterLevel, raiseRequiredLevel, requiredLevel } from '../model/cluster-level.ts';
+import { mayLead } from '../store/index-keys.ts';
 import type { Kind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 import { FEATURES, type Feature, featuresOf } from './features.ts';
 

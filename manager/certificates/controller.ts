@@ -5,7 +5,7 @@ import { ROUTE_LIFETIMES_FEATURE_LEVEL, wildcardOf } from '../../common/routes/r
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { IssuedCertificate } from '../../proto/gen/swarm/routes.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
-import { mayLead, raiseRequiredLevel } from '../model/cluster-level.ts';
+import { raiseRequiredLevel } from '../model/cluster-level.ts';
 import {
   acmeBlocker,
   certificateSourceOf,
@@ -17,6 +17,7 @@ import {
 } from '../model/routes/certificate-schedule.ts';
 import { changedHosts, routedHosts } from '../model/routes/hosts.ts';
 import { sourceOfSecret } from '../model/routes/secret-certificate.ts';
+import { mayLead } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../store/types.ts';
 import type { AcmeIssuer } from './acme/issuer.ts';
 import { recordChange, redirectCertificate, withdrawalTime } from './host-record.ts';

@@ -11,7 +11,8 @@ import {
   type Key,
   keysFor,
 } from '../controller/controller.ts';
-import { mayLead, requiredLevel } from '../model/cluster-level.ts';
+import { requiredLevel } from '../model/cluster-level.ts';
+import { mayLead } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 
 export interface RoleManagerComponents extends ControllerComponents {
@@ -79,7 +80,7 @@ export class RoleManager implements Controller {
   }
 
   initialKeys(tx: ReadTx): Key[] {
-    return [...keysFor('node', [...tx.all('node')].filter(mayLead)), ...this.#managers(tx)];
+    return [...keysFor('node', tx.find('node', { mayLead: true })), ...this.#managers(tx)];
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {

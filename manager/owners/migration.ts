@@ -7,13 +7,14 @@ import {
   type ControllerComponents,
   type Key,
 } from '../controller/controller.ts';
-import { mayLead, supportsLevel } from '../model/cluster-level.ts';
+import { supportsLevel } from '../model/cluster-level.ts';
 import {
   existingStacks,
   OWNED_KINDS,
   OWNERS_FEATURE_LEVEL,
   type OwnedKind,
 } from '../model/owners.ts';
+import { mayLead } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { derivedOwner } from './derive.ts';
 

@@ -15,7 +15,7 @@ import type {
 } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, TaskSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackPart } from '../../proto/gen/swarm/stacks.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
+import { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State } from '../../proto/gen/swarm/volumes.ts';
 import { type AnyObject, uniqueName } from './kinds.ts';
 import type { Kind, Selector } from './types.ts';
@@ -109,11 +109,16 @@ export function lookupOf(kind: Kind, by: Selector): Lookup {
   if ('excludesWriters' in by) return { key: '!' };
   if ('secretId' in by) return { key: `x${by.secretId}` };
   if ('configId' in by) return { key: `c${by.configId}` };
+  if ('mayLead' in by) return { key: '*' };
   if ('role' in by) return { key: `r${by.role}` };
-  if ('idPrefix' in by) {
-    return prefixLookup('i', by.idPrefix, (object) => object.id.startsWith(by.idPrefix));
-  }
-  const prefix = by.namePrefix.toLowerCase();
+  return 'idPrefix' in by ? idLookup(by.idPrefix) : nameLookup(kind, by.namePrefix.toLowerCase());
+}
+
+function idLookup(prefix: string): Lookup {
+  return prefixLookup('i', prefix, (object) => object.id.startsWith(prefix));
+}
+
+function nameLookup(kind: Kind, prefix: string): Lookup {
   return prefixLookup('p', prefix, (object) =>
     Boolean(uniqueName(kind, object)?.toLowerCase().startsWith(prefix)),
   );
@@ -145,7 +150,13 @@ function* attachmentKeys(attachments: readonly NetworkAttachment[]): Iterable<st
   }
 }
 
+/** A manager that is down counts too, since it can lead when it returns. */
+export function mayLead({ role, spec }: Node): boolean {
+  return role === NodeRole.MANAGER || spec?.desiredRole === NodeRole.MANAGER;
+}
+
 function* nodeKeys(node: Node): Iterable<string> {
+  if (mayLead(node)) yield '*';
   yield `r${node.role}`;
   for (const { network } of node.attachments) yield `w${network?.id}`;
   yield* attachmentKeys(node.attachments);

@@ -81,6 +81,7 @@ export type Selector =
   | { readonly excludesWriters: true } // tasks of one-off jobs
   | { readonly secretId: string } // tasks and services
   | { readonly configId: string } // tasks and services
+  | { readonly mayLead: true } // nodes whose observed or desired role is manager
   | { readonly role: NodeRole }; // nodes, observed role
 
 /**

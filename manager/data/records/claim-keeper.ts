@@ -8,7 +8,7 @@ import {
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
-import { clusterLevel, mayLead } from '../../model/cluster-level.ts';
+import { clusterLevel } from '../../model/cluster-level.ts';
 import { isDown } from '../../model/nodes.ts';
 import { occupies } from '../../model/tasks.ts';
 import { adoptVolumes } from '../../model/volumes/claim-lifecycle.ts';
@@ -17,6 +17,7 @@ import { dataMounts } from '../../model/volumes/local-volumes.ts';
 import { isAwaited, isLostData } from '../../model/volumes/lost-data.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import { reconcileData, relatedIds } from '../../model/volumes/reconcile-copy.ts';
+import { mayLead } from '../../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 
 /**
