@@ -39,7 +39,7 @@ export interface Controller {
   /** The keys of the initial pass, which is repeated after a snapshot was restored. */
   initialKeys(tx: ReadTx): Iterable<Key>;
   /** Called during the commit of every change, so it must be cheap. */
-  keysOf(change: StoreChange, tx: ReadTx): Iterable<Key>;
+  keysOf(change: StoreChange, tx: ReadTx): readonly Key[];
   /** Calls for one key never overlap. After an error, the key is retried with backoff. */
   reconcile(key: Key, attempt: Attempt): Promise<void>;
   /** Subscribes to events outside the store, and returns the function that unsubscribes. */

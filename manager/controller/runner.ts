@@ -99,7 +99,8 @@ export class ControllerRunner implements Startable {
     const { logger } = this.#components;
     for (const change of changes) {
       try {
-        this.#enqueue(this.#controller.keysOf(change, tx));
+        const keys = this.#controller.keysOf(change, tx);
+        if (keys.length > 0) this.#enqueue(keys);
       } catch (error) {
         // The commit's other changes must still be seen.
         this.#totals.errors++;

@@ -13,7 +13,9 @@ import { resolveObject } from './resolve.ts';
 
 /** The versions of the series `base`, newest first. */
 export function storedVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
-  return ownersVersions(base, labelledVersions(tx, kind, base), (file) => ({
+  const versions = labelledVersions(tx, kind, base);
+  if (versions.length === 0) return versions;
+  return ownersVersions(base, versions, (file) => ({
     name: namedFile(file).name,
     stack: owningStack('config', file),
     isDetached: file.owner?.isDetached,
@@ -50,7 +52,7 @@ export function referencedVersion(
 /** Every object whose name and labels make it a version of `base`, of any owner; newest first. */
 export function labelledVersions(tx: ReadTx, kind: FileKind, base: string): Config[] {
   const files = [...tx.find(kind, { name: base }), ...tx.find(kind, { versionOf: base })];
-  return versionsOf<Config>(base, files, namedFile);
+  return files.length === 0 ? files : versionsOf<Config>(base, files, namedFile);
 }
 
 export function namedFile({ spec }: Pick<Config, 'spec'>): NamedFile {

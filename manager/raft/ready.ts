@@ -62,7 +62,7 @@ export function takeReady(r: Raft, told: Told): Ready {
   const messages = r.settings.asyncStorageWrites
     ? [...r.messages, ...storageMessages(r, work)]
     : [...r.messages, ...r.messagesAfterAppend.filter(({ to }) => to !== r.id)];
-  const ready: Ready = { ...work, messages };
+  const ready: Ready = Object.assign(work, { messages });
   accept(r, ready);
   return ready;
 }

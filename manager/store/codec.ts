@@ -40,7 +40,7 @@ export function encodeAction(kind: Kind, object: AnyObject, isNew: boolean): Uin
   const { createdAt, updatedAt, specVersion } = object.meta ?? {};
   const meta: Meta = { createdAt, updatedAt, specVersion };
   const action = isNew ? StoreActionKind.CREATE : StoreActionKind.UPDATE;
-  return actionOf(action, encodeObject(kind, { ...object, meta }));
+  return actionOf(action, kind, { ...object, meta });
 }
 
 /** Completes the `meta` of an object that nobody else holds yet, and that the entry at `version` wrote. */
@@ -52,7 +52,7 @@ export function atVersion(kind: Kind, object: AnyObject, version: Version): void
 }
 
 export function encodeRemoval(kind: Kind, id: string): Uint8Array {
-  return actionOf(StoreActionKind.REMOVE, encodeObject(kind, emptyObject(kind, id)));
+  return actionOf(StoreActionKind.REMOVE, kind, emptyObject(kind, id));
 }
 
 /**
@@ -65,7 +65,7 @@ export function encodeTransaction(
   audit?: ChangeRecord,
 ): Uint8Array {
   const writer = protobuf.Writer.create();
-  if (request) writer.uint32(REQUEST_TAG).bytes(StoreRequest.encode(request).finish());
+  if (request) StoreRequest.encode(request, writer.uint32(REQUEST_TAG).fork()).ldelim();
   if (audit) ChangeRecord.encode(audit, writer.uint32(AUDIT_TAG).fork()).ldelim();
   return encodeItems(actions, writer);
 }
@@ -109,7 +109,7 @@ export function* encodeObjects(
   let chunk: Uint8Array[] = [];
   let bytes = 0;
   for (const object of objects) {
-    const encoded = encodeObject(kind, object);
+    const encoded = writeObject(kind, object, protobuf.Writer.create()).finish();
     bytes += encoded.length;
     if (chunk.push(encoded) < full.objects && bytes < full.bytes) continue;
     yield encodeItems(chunk);
@@ -150,12 +150,9 @@ export function* decodeObjects(
 }
 
 /** A `StoreObject`. */
-function encodeObject(kind: Kind, object: AnyObject): Uint8Array {
-  if (kind !== 'task') return StoreObject.encode(wrap(kind, object)).finish();
-  return protobuf.Writer.create()
-    .uint32(TASK_TAG)
-    .bytes(encodeTask(object as Task))
-    .finish();
+function writeObject(kind: Kind, object: AnyObject, writer: protobuf.Writer): protobuf.Writer {
+  if (kind !== 'task') return StoreObject.encode(wrap(kind, object), writer);
+  return writer.uint32(TASK_TAG).bytes(encodeTask(object as Task));
 }
 
 function decodeObject(bytes: Uint8Array, shared: SharedParts): [Kind, AnyObject] | undefined {
@@ -167,9 +164,9 @@ function decodeObject(bytes: Uint8Array, shared: SharedParts): [Kind, AnyObject]
   return unwrap(StoreObject.decode(Uint8Array.prototype.slice.call(bytes)));
 }
 
-function actionOf(action: StoreActionKind, target: Uint8Array): Uint8Array {
-  const writer = protobuf.Writer.create();
-  return writer.uint32(ACTION_TAG).int32(action).uint32(TARGET_TAG).bytes(target).finish();
+function actionOf(action: StoreActionKind, kind: Kind, target: AnyObject): Uint8Array {
+  const writer = protobuf.Writer.create().uint32(ACTION_TAG).int32(action);
+  return writeObject(kind, target, writer.uint32(TARGET_TAG).fork()).ldelim().finish();
 }
 
 function decodeAction(bytes: Uint8Array): { action: number; target: Uint8Array | undefined } {

@@ -163,7 +163,9 @@ export class MemoryStore implements Store, StateMachine {
   apply(index: number, data: Uint8Array): void {
     const own = this.#settle(index, data);
     const actions = own?.actions ?? decodeTransaction(index, data, this.#shared);
-    const changes = actions.flatMap((action) => applyAction(this.#tables, action));
+    const changes = actions
+      .map((action) => applyAction(this.#tables, action))
+      .filter((change) => change !== undefined);
     const request = own ? own.request : decodeRequest(data);
     if (request) this.#requests.add(request);
     const audit = auditBytes(data);
@@ -304,14 +306,14 @@ function keyOf({ session, number }: RequestId): string {
 }
 
 /** The change that an action makes; none for the removal of what is not there. */
-function applyAction(tables: Tables, { kind, id, object }: Action): StoreChange[] {
+function applyAction(tables: Tables, { kind, id, object }: Action): StoreChange | undefined {
   const table = tables[kind] as unknown as Table<Kind>;
   const old: AnyObject | undefined = table.get(id);
   if (object) table.set(object);
   else table.delete(id);
-  if (object && old) return [{ type: 'update', kind, object, old } as StoreChange];
-  if (object) return [{ type: 'create', kind, object } as StoreChange];
-  return old ? [{ type: 'remove', kind, object: old } as StoreChange] : [];
+  if (object && old) return { type: 'update', kind, object, old } as StoreChange;
+  if (object) return { type: 'create', kind, object } as StoreChange;
+  return old && ({ type: 'remove', kind, object: old } as StoreChange);
 }
 
 function refuseTooLarge(tx: Transaction): void {

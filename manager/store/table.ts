@@ -82,7 +82,8 @@ export class Table<K extends Kind> {
   }
 
   #under(key: string): ObjectTypes[K][] {
-    const bucket = this.#index.get(key) ?? [];
+    const bucket = this.#index.get(key);
+    if (bucket === undefined) return [];
     const ids = typeof bucket === 'string' ? [bucket] : [...bucket];
     return ids.map((id) => this.#objects.get(id) as ObjectTypes[K]);
   }
@@ -90,6 +91,11 @@ export class Table<K extends Kind> {
   #reindex(id: string, old: AnyObject | undefined, next: AnyObject | undefined): void {
     const before = old ? keysOf(this.#kind, old) : [];
     const after = next ? keysOf(this.#kind, next) : [];
+    if (!old || !next) {
+      for (const key of before) this.#unlist(key, id);
+      for (const key of after) this.#list(key, id);
+      return;
+    }
     if (before.length === after.length && before.every((key, i) => key === after[i])) return;
     const wasListed = memberOf(before);
     const staysListed = memberOf(after);

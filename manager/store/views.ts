@@ -59,7 +59,8 @@ export class ProposedView implements ReadTx {
   find<K extends Kind>(kind: K, by: Selector): readonly ObjectTypes[K][] {
     const committed = tableOf(this.#tables, kind).find(by);
     if (this.#overlay.isEmpty(kind)) return committed;
-    return this.#unchanged(kind, committed).concat(this.#overlay.table(kind).find(by));
+    const proposed = this.#overlay.table(kind).find(by);
+    return committed.length === 0 ? proposed : this.#unchanged(kind, committed).concat(proposed);
   }
 
   /** A copy: the callback may write while it goes through it. */
