@@ -143,6 +143,8 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
   const app: FastifyInstance = fastify({
     loggerInstance,
     logController: new LogController({ disableRequestLogging: true }),
+    // A child logger per request costs more than adding `reqId` to the few lines that are logged.
+    childLoggerFactory: (logger) => logger,
     exposeHeadRoutes: false,
     frameworkErrors: sendError,
     // An oversized URL is kept from the router, and refused by the first hook.
@@ -174,9 +176,9 @@ export function emptyApp(loggerInstance: FastifyBaseLogger): FastifyInstance {
     done();
   });
   app.addHook('onResponse', (request, { statusCode, elapsedTime }, done) => {
-    const { method } = request;
+    const { id: reqId, method } = request;
     const url = loggedUrl(request.url);
-    request.log.debug({ method, url, statusCode, ms: Math.round(elapsedTime) }, 'answered');
+    request.log.debug({ reqId, method, url, statusCode, ms: Math.round(elapsedTime) }, 'answered');
     done();
   });
   // Bodies are read by the handlers: as JSON, as a tar, or not at all.
@@ -194,7 +196,7 @@ function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply)
   if (role && !roleHas(role, 'deploy')) body.message = withoutHiddenValues(body.message);
   if (status >= 500) {
     request.log.warn(
-      { err: loggedError(error) },
+      { reqId: request.id, err: loggedError(error) },
       `${request.method} ${loggedUrl(request.url)} failed`,
     );
   }

@@ -1,4 +1,4 @@
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { JsonReader } from '../../common/docker/json-reader.ts';
 import { Query } from './http/query.ts';
 
@@ -176,16 +176,16 @@ export function ignoredFieldWarnings(route: string, body: JsonReader | undefined
 
 /** For responses without a field for warnings: one `Warning` header (RFC 7234) for each. */
 export function warnOfIgnoredFields(reply: FastifyReply, route: string, body?: JsonReader): void {
-  const query = new Query(reply.request);
-  const parameter = (name: string) => (query.has(name) ? [query.flag(name)] : []);
-  const warnings = [
-    ...(reply.request.url.includes('?')
-      ? warningsOf(route, (field) => (field.startsWith('?') ? parameter(field.slice(1)) : []))
-      : []),
-    ...ignoredFieldWarnings(route, body),
-  ];
+  const warnings = ignoredFieldWarnings(route, body);
+  if (reply.request.url.includes('?')) warnings.unshift(...queryWarnings(route, reply.request));
   const headers = warnings.map((warning) => `299 - "${warning}"`);
   if (headers.length > 0) reply.header('warning', headers);
+}
+
+function queryWarnings(route: string, request: FastifyRequest): string[] {
+  const query = new Query(request);
+  const parameter = (name: string) => (query.has(name) ? [query.flag(name)] : []);
+  return warningsOf(route, (field) => (field.startsWith('?') ? parameter(field.slice(1)) : []));
 }
 
 function warningsOf(route: string, valuesOf: (field: string) => unknown[]): string[] {

@@ -75,14 +75,18 @@ function otherName({ action, body, query, response }: Exchange): string | undefi
 
 export function requestDetails(exchange: Exchange): string[] {
   const { body, query } = exchange;
+  const details = actionDetails(exchange);
+  if (at(body, 'DryRun') === true) details.unshift(FLAGS.dryRun);
+  if (query.size > 0) {
+    if (query.get('rollback') === 'previous') details.unshift('rollback');
+    details.push(...flagsIn(query));
+  }
+  return details.filter((text) => typeof text === 'string' && text !== '') as string[];
+}
+
+function flagsIn(query: URLSearchParams): string[] {
   const isSet = (key: string) => /^(1|true)$/i.test(query.get(key) ?? '');
-  const flags = query.size > 0 ? Object.entries(FLAGS).filter(([key]) => isSet(key)) : [];
-  return [
-    query.get('rollback') === 'previous' && 'rollback',
-    at(body, 'DryRun') === true && FLAGS.dryRun,
-    ...actionDetails(exchange),
-    ...flags.map(([, text]) => text),
-  ].filter((text) => typeof text === 'string' && text !== '') as string[];
+  return Object.entries(FLAGS).flatMap(([key, text]) => (isSet(key) ? text : []));
 }
 
 function imageIn(query: URLSearchParams): string | null {
@@ -92,9 +96,6 @@ function imageIn(query: URLSearchParams): string | null {
 }
 
 function actionDetails({ action, body, query, response }: Exchange): unknown[] {
-  const labelled = (label: string, value: unknown) =>
-    reference(value) && `${label} ${shortImage(value as string)}`;
-  const privileged = (value: unknown) => value === true && 'privileged';
   switch (action) {
     case 'service.create':
       return [labelled('image', at(body, 'TaskTemplate', 'ContainerSpec', 'Image'))];
@@ -161,6 +162,14 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
         labelled('to', at(body, 'To')),
       ];
   }
+}
+
+function labelled(label: string, value: unknown): string | undefined {
+  return reference(value) && `${label} ${shortImage(value as string)}`;
+}
+
+function privileged(value: unknown): string | false {
+  return value === true && 'privileged';
 }
 
 /** Only what looks like a name: a URL with credentials does not. */

@@ -24,6 +24,7 @@ export class PullEvents {
   readonly #toldAt = new Map<string, number>();
 
   of(commit: Commit, tx: ReadTx, now: number): ApiEvent[] {
+    if (!commit.changes.some(({ kind }) => kind === 'task')) return [];
     const moved = commit.changes.flatMap(({ kind, object, type }) =>
       kind === 'task' && type === 'update' && arrivalOf(object) ? [object.serviceId] : [],
     );

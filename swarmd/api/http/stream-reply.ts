@@ -45,7 +45,7 @@ export async function streamReply(
   try {
     await pipeline(source, reply.raw);
   } catch (error) {
-    reply.log.debug({ err: error }, 'a streamed response ended early');
+    reply.log.debug({ reqId: reply.request.id, err: error }, 'a streamed response ended early');
     reply.raw.destroy();
   }
 }
@@ -73,7 +73,10 @@ export async function progressReply(
     if (reply.raw.destroyed) return;
     reply.raw.write(`${JSON.stringify(line)}\r\n`);
     if (reply.raw.writableLength <= RESPONSE_LIMITS.pendingBytes.max) return;
-    reply.log.warn('closed the connection of a client that stopped reading progress messages');
+    reply.log.warn(
+      { reqId: reply.request.id },
+      'closed the connection of a client that stopped reading progress messages',
+    );
     reply.raw.destroy();
   };
   try {
@@ -81,7 +84,10 @@ export async function progressReply(
   } catch (error) {
     if (!reply.sent) throw error;
     const { message, code } = httpErrorOf(error);
-    reply.log.debug(`streaming operation failed: ${errorMessage(error)}`);
+    reply.log.debug(
+      { reqId: reply.request.id },
+      `streaming operation failed: ${errorMessage(error)}`,
+    );
     // Docker clients parse `errorDetail.code` as an integer, so the error code goes beside `error`.
     const exit = error instanceof FailedStep ? { code: error.exitCode } : {};
     emit({ errorDetail: { ...exit, message }, error: message, code });
