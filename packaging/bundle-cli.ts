@@ -1,5 +1,5 @@
 // Most of a short command's time goes into loading code, so the package has `swarmctl` in chunks: a core with
-// what every command needs, and a self-contained chunk for each module that the core imports on demand.
+// what every command needs, and a chunk for each module that the core imports on demand or that `LAZY` lists.
 
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -7,6 +7,17 @@ import { type BuildOptions, build, type Metafile, type OnResolveArgs, type Plugi
 import { INTERPRETER, nativeBeside, SHARED } from './bundle-options.ts';
 
 const ENTRY = 'swarmctl/run.ts';
+
+/** Short commands import these and seldom call them. Each is loaded when an export is first read. */
+const LAZY = [
+  './common/docker/json-syntax.ts',
+  './common/go-template/index.ts',
+  './common/plan/keys.ts',
+  './common/routes/label.ts',
+  './swarmctl/compose/load/load-project.ts',
+  './swarmctl/help/mistakes.ts',
+  './swarmctl/help/overview.ts',
+];
 
 /** What differs between the server package's `swarmctl` and the client package's. */
 interface Variant {
@@ -27,6 +38,8 @@ const SERVER: Variant = {
 const CHUNK = {
   ...SHARED,
   format: 'cjs',
+  // Also folds constants such as `4 * 1024`, without which esbuild keeps unused tables of limits.
+  minify: true,
   external: ['*.node'],
   // CommonJS lacks these. koffi needs them only to search for its native code, which `nativeBeside` provides.
   define: { 'import.meta.url': 'process.execPath', 'import.meta.dirname': 'undefined' },
@@ -34,6 +47,17 @@ const CHUNK = {
   banner: { js: '(function (module, require) {' },
   footer: { js: '})' },
 } as const satisfies BuildOptions;
+
+/** Our modules have no side effects, so one whose exports are unused need not bring its imports. */
+const dropUnusedModules: Plugin = {
+  name: 'drop-unused-modules',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => ({
+      path: resolve(resolveDir, path),
+      sideEffects: false,
+    }));
+  },
+};
 
 /** Writes `swarmctl` to `directory`. Resolves with the paths of its sources. */
 export async function bundleCli(
@@ -48,8 +72,8 @@ export async function bundleCli(
     absWorkingDir: root,
     outdir: join(directory, 'swarmctl'),
   };
-  const entryPoints: Record<string, string> = {};
-  const corePlugins = [splitDynamicImports(root, entryPoints)];
+  const entryPoints = Object.fromEntries(LAZY.map((id) => [chunkName(id), id]));
+  const corePlugins = [splitDynamicImports(root, entryPoints), splitLazyModules(root)];
   const trial = await build({
     ...options,
     entryPoints: [ENTRY],
@@ -60,11 +84,16 @@ export async function bundleCli(
   const chunks = await build({
     ...options,
     entryPoints,
-    plugins: [variant.nativeCode, importFromCore(root, trial.metafile, shared)],
+    plugins: [
+      variant.nativeCode,
+      splitLazyModules(root),
+      importFromCore(root, trial.metafile, shared),
+      dropUnusedModules,
+    ],
   });
   await build({
     ...options,
-    stdin: { contents: coreEntry([...shared].sort()), resolveDir: root },
+    stdin: { contents: await coreEntry(root, [...shared].sort()), resolveDir: root },
     entryNames: 'core',
     plugins: corePlugins,
   });
@@ -77,6 +106,10 @@ function moduleId(root: string, { path, resolveDir }: OnResolveArgs): string {
   return path.startsWith('.') ? `./${relative(root, resolve(resolveDir, path))}` : path;
 }
 
+function chunkName(id: string): string {
+  return id.replace(/^\.\/(swarmctl\/)?|\.ts$/g, '').replaceAll('/', '.');
+}
+
 /** Leaves the sources that are imported dynamically out, and adds them to `entryPoints`. */
 function splitDynamicImports(root: string, entryPoints: Record<string, string>): Plugin {
   return {
@@ -85,9 +118,21 @@ function splitDynamicImports(root: string, entryPoints: Record<string, string>):
       onResolve({ filter: /^\./ }, (args) => {
         if (args.kind !== 'dynamic-import') return undefined;
         const id = moduleId(root, args);
-        const name = id.replace(/^\.\/(swarmctl\/)?|\.ts$/g, '').replaceAll('/', '.');
-        entryPoints[name] = id;
-        return { path: `chunk:${name}`, external: true };
+        entryPoints[chunkName(id)] = id;
+        return { path: `chunk:${chunkName(id)}`, external: true };
+      });
+    },
+  };
+}
+
+function splitLazyModules(root: string): Plugin {
+  return {
+    name: 'split-lazy-modules',
+    setup({ onResolve }) {
+      onResolve({ filter: /^\./ }, (args) => {
+        const id = moduleId(root, args);
+        if (args.kind === 'entry-point' || !LAZY.includes(id)) return undefined;
+        return { path: `chunk:${chunkName(id)}`, external: true, sideEffects: false };
       });
     },
   };
@@ -111,9 +156,22 @@ function importFromCore(root: string, core: Metafile, shared: Set<string>): Plug
   };
 }
 
-function coreEntry(shared: readonly string[]): string {
-  const exports = shared.map((id) => `export * as 'core:${id}' from '${id}';`);
-  return [...exports, `import './${ENTRY}';`].join('\n');
+/** Exports plain objects, since `export * as` would define a getter for each name at every start. */
+async function coreEntry(root: string, shared: readonly string[]): Promise<string> {
+  const lines: string[] = [];
+  for (const [i, id] of shared.entries()) {
+    const fields = (await exportsOf(root, id)).map((name) => `${name}: module${i}.${name}`);
+    lines.push(`import * as module${i} from '${id}';`);
+    lines.push(`const shared${i} = { ${fields.join()} };`);
+    lines.push(`export { shared${i} as 'core:${id}' };`);
+  }
+  return [...lines, `import './${ENTRY}';`].join('\n');
+}
+
+async function exportsOf(root: string, id: string): Promise<string[]> {
+  const options = { absWorkingDir: root, format: 'esm', write: false } as const;
+  const { metafile } = await build({ ...SHARED, ...options, entryPoints: [id] });
+  return Object.values(metafile.outputs).flatMap(({ exports }) => exports);
 }
 
 async function writeLaunchers(root: string, directory: string, variant: Variant): Promise<void> {

@@ -14,31 +14,43 @@ const LAZY_BUILTINS = new Set([
   'node:child_process',
   'node:crypto',
   'node:fs/promises',
+  'node:http',
   'node:os',
   'node:readline/promises',
   'node:stream/consumers',
+  'node:stream/promises',
   'node:timers/promises',
   'node:zlib',
 ]);
 
+/** V8 discards the bytecode of functions that have not run for a while. */
+const FLUSH_AGE_SECONDS = 10;
+
 const cacheDirectory = compileCacheDirectory(process.env);
 const chunks = new Map<string, Exports>();
+let hasSentRequest = false;
 const core = load('core');
+// Without this, Node.js frees its heap page by page before it exits.
+process.once('beforeExit', () => process.exit());
 
 function requireModule(id: string): unknown {
   if (id.startsWith('core:')) return core[id];
-  if (id.startsWith('chunk:')) return load(id.slice('chunk:'.length));
+  if (id.startsWith('chunk:')) return lazily(() => load(id.slice('chunk:'.length)));
   if (id.endsWith('.node')) return require(id);
-  return LAZY_BUILTINS.has(id) ? lazyBuiltin(id) : process.getBuiltinModule(id);
+  return LAZY_BUILTINS.has(id) ? lazily(() => builtin(id)) : builtin(id);
+}
+
+function builtin(id: string): Exports {
+  hasSentRequest ||= id === 'node:http' || id === 'node:https';
+  return process.getBuiltinModule(id) as Exports;
 }
 
 /** Loads the module when an export is first read, which esbuild's output does at each use. */
-function lazyBuiltin(id: string): object {
-  const builtin = () => process.getBuiltinModule(id) as Exports;
+function lazily(exports: () => Exports): object {
   return new Proxy(Object.create(null), {
-    get: (_, name: string) => builtin()[name],
+    get: (_, name: string) => exports()[name],
     // For `import()`, which copies the exports.
-    ownKeys: () => Object.keys(builtin()),
+    ownKeys: () => Object.keys(exports()),
     getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
   });
 }
@@ -64,9 +76,18 @@ function compile(name: string): Script {
     if (script.cachedDataRejected) unlink(path, () => {});
     return script;
   }
-  const script = compileEagerly(code, filename);
-  writeCache(path, Buffer.concat([source, script.createCachedData()]));
+  const script = name === 'core' ? new Script(code, { filename }) : compileEagerly(code, filename);
+  const save = () => writeCache(path, Buffer.concat([source, script.createCachedData()]));
+  if (name === 'core') afterTypicalCommand(save);
+  else save();
   return script;
+}
+
+/** Commands that call the API all run the same part of the core, and only that is worth caching. */
+function afterTypicalCommand(action: () => void): void {
+  process.once('exit', (code) => {
+    if (code === 0 && hasSentRequest && process.uptime() < FLUSH_AGE_SECONDS) action();
+  });
 }
 
 /** Compiles every function, so that the cache does not depend on which command wrote it. */

@@ -82,7 +82,8 @@ const PROGRAM: Table = {
     commands: {
       create: () => import('./commands/service/create.ts'),
       'update rollback': () => import('./commands/service/update.ts'),
-      'ls list ps inspect rm remove scale': () => import('./commands/service/service.ts'),
+      'ls list ps': () => import('./commands/service/list.ts'),
+      'inspect rm remove scale': () => import('./commands/service/service.ts'),
       promote: () => import('./commands/service/promote.ts'),
       logs: () => import('./commands/service/logs.ts'),
       rebalance: () => import('./commands/service/rebalance.ts'),
@@ -93,7 +94,8 @@ const PROGRAM: Table = {
     description: 'Deploy and manage applications from Compose files',
     commands: {
       'deploy up': () => import('./commands/stack/deploy.ts'),
-      'ls list services ps logs': () => import('./commands/stack/list.ts'),
+      'ls list': () => import('./commands/stack/list.ts'),
+      'services ps logs': () => import('./commands/stack/services.ts'),
       exec: () => import('./commands/stack/exec.ts'),
       cp: () => import('./commands/stack/copy.ts'),
       config: () => import('./commands/stack/config.ts'),

@@ -6,6 +6,7 @@ import { checkLimit } from '../../common/limits/limit.ts';
 import { decodeText, readTextFile } from '../../common/text-file.ts';
 import type { Context } from '../context.ts';
 import { collect, splitCsv } from '../options/parse.ts';
+import { isOutsideProject } from './load/default-files.ts';
 import type { LoadOptions } from './load/load-project.ts';
 import type { Host } from './load/session.ts';
 import type { LoadedProject } from './project.ts';
@@ -48,8 +49,11 @@ export async function composeProjectName(
   context: Pick<Context, 'env' | 'input'>,
   flags: ComposeOptions,
 ): Promise<string | undefined> {
+  const [options, host] = await loaderInput(context, flags, {});
+  const namesPath = flags.file?.length || flags.envFile?.length || flags.projectDirectory;
+  if (!namesPath && isOutsideProject(host)) return undefined;
   const { loadProjectName } = await import('./load/load-project.ts');
-  return loadProjectName(...(await loaderInput(context, flags, {})));
+  return loadProjectName(options, host);
 }
 
 export async function composeExternalVolumes(
@@ -92,7 +96,7 @@ export function systemHost(cwd: string, env: Host['env'], stdin: Buffer = Buffer
     env,
     isFile: (path) => {
       try {
-        return !statSync(path).isDirectory();
+        return statSync(path, { throwIfNoEntry: false })?.isDirectory() === false;
       } catch {
         return false;
       }

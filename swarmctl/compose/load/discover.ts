@@ -3,6 +3,7 @@ import { delimiter, dirname, join, resolve } from 'node:path';
 import { booleanOf } from '../../../common/boolean.ts';
 import { IS_WINDOWS } from '../../platform/paths.ts';
 import { ComposeError } from '../compose-error.ts';
+import { findDefaultFiles } from './default-files.ts';
 import { type Session, STDIN } from './session.ts';
 import { Variables } from './variables.ts';
 
@@ -22,14 +23,6 @@ export interface Discovery {
   readonly directory: string;
   readonly environment: Map<string, string>;
 }
-
-const FILE_NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
-const OVERRIDE_NAMES = [
-  'compose.override.yml',
-  'compose.override.yaml',
-  'docker-compose.override.yml',
-  'docker-compose.override.yaml',
-];
 
 export function discover(options: DiscoveryOptions, session: Session): Discovery {
   const { cwd, env, isFile } = session.host;
@@ -63,7 +56,8 @@ export function discover(options: DiscoveryOptions, session: Session): Discovery
     const separator = environment.get('COMPOSE_PATH_SEPARATOR') || delimiter;
     files = splitList(environment.get('COMPOSE_FILE'), separator).map(absolute);
   }
-  if (files.length === 0) files = search(start, session);
+  if (files.length === 0)
+    files = findDefaultFiles(start, isFile, (text) => session.warn(undefined, text));
   if (files.length === 0 && !options.isOptional) {
     const where = `in ${start} or its parent directories`;
     throw new ComposeError(undefined, `no compose.yaml ${where}; name a file with -f`);
@@ -77,18 +71,4 @@ export function discover(options: DiscoveryOptions, session: Session): Discovery
 export function splitList(text: string | undefined, separator = ','): string[] {
   const items = (text ?? '').split(separator).map((item) => item.trim());
   return items.filter((item) => item !== '');
-}
-
-function search(start: string, session: Session): string[] {
-  for (let directory = start; ; directory = dirname(directory)) {
-    const main = firstOf(FILE_NAMES, directory, session);
-    if (main.length > 0) return [...main, ...firstOf(OVERRIDE_NAMES, directory, session)];
-    if (directory === dirname(directory)) return [];
-  }
-}
-
-function firstOf(names: readonly string[], directory: string, session: Session): string[] {
-  const found = names.filter((name) => session.host.isFile(join(directory, name)));
-  if (found.length > 1) session.warn(undefined, `found ${found.join(' and ')}; using ${found[0]}`);
-  return found.slice(0, 1).map((name) => join(directory, name));
 }
