@@ -43,11 +43,23 @@ function learnSidecarTarget(tx: WriteTx, { stamp, volume, isReleased }: VolumeCl
   const { target, users } = stamp;
   for (const user of users.filter((one) => slotVolumeName(one, target) !== volume)) {
     const [service] = tx.find('service', { name: user.service });
-    if (!service) continue;
+    if (!service || matchesSlot(tx, service, user.slot, volume)) continue;
     const sidecarTargets = sidecarTargetsOf(tx, service);
     if (!isDeepStrictEqual(sidecarTargets, service.volumeDefaults?.sidecarTargets ?? []))
       updateDefaults(tx, service, { sidecarTargets });
   }
+}
+
+/** Whether `volume` is known, and its slot still has every known one. Spares each volume a scan of all slots. */
+function matchesSlot(tx: ReadTx, service: Service, slot: number, volume: string): boolean {
+  const known = (service.volumeDefaults?.sidecarTargets ?? []).map(({ sidecar, target }) =>
+    slotVolumeName({ service: qualifiedName(service.spec, sidecar), slot }, target),
+  );
+  const exists = (name: string) =>
+    tx
+      .find('claim', { volume: name })
+      .some(({ stamp, isReleased }) => stamp?.target && !isReleased);
+  return known.includes(volume) && known.every(exists);
 }
 
 function learnSlotTarget(tx: WriteTx, { stamp, volume, isReleased }: VolumeClaim): void {
