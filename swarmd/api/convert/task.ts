@@ -1,5 +1,6 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { TaskReasonName } from '../../../common/docker/task-reason.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { reasonOf, sidecarOf } from '../../../manager/index.ts';
 import type { NetworkAttachment, NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -18,8 +19,6 @@ import {
 import { attachedNetworkToApi } from './network.ts';
 import { portToApi } from './published-port.ts';
 import { taskSpecToApi } from './task-spec-to-api.ts';
-
-const CACHED_SPECS_MAX = 256;
 
 export const taskStates = words({
   new: State.NEW,
@@ -65,12 +64,12 @@ export function taskToApi(
   };
 }
 
-/** `taskToApi` for one list. The tasks of a service share their spec, which is converted once. */
+/** `taskToApi` for one list. The tasks of a service share their spec, which is converted once, in whatever order they come. */
 export function taskListConverter(): (task: Task) => Api.TaskObject {
   const specs = new Map<TaskSpec, ReturnType<typeof taskSpecToApi>>();
   const specToApi = (spec: TaskSpec) => {
     const converted = specs.get(spec) ?? taskSpecToApi(spec);
-    if (specs.size >= CACHED_SPECS_MAX) specs.clear();
+    if (specs.size >= CLUSTER_LIMITS.services.max) specs.clear();
     specs.set(spec, converted);
     return converted;
   };

@@ -31,6 +31,21 @@ function clamped(time: number): number {
 /** RFC 3339 as Go prints it: no trailing zeros in the fraction. */
 export function rfc3339(time: Date | number | undefined): string {
   if (time === undefined) return ZERO_TIME;
-  const text = new Date(time).toISOString();
-  return text.replace(/\.?0+Z$/, 'Z');
+  const date = new Date(time);
+  const year = date.getUTCFullYear();
+  // `toISOString` takes several times as long, and a list has up to five times per item.
+  if (!(year >= 1000 && year <= 9999)) return date.toISOString().replace(/\.?0+Z$/, 'Z');
+  const day = `${year}-${twoDigits(date.getUTCMonth() + 1)}-${twoDigits(date.getUTCDate())}`;
+  const minute = `${twoDigits(date.getUTCHours())}:${twoDigits(date.getUTCMinutes())}`;
+  return `${day}T${minute}:${twoDigits(date.getUTCSeconds())}${fractionOf(date.getUTCMilliseconds())}Z`;
+}
+
+function twoDigits(value: number): string {
+  return value < 10 ? `0${value}` : `${value}`;
+}
+
+function fractionOf(milliseconds: number): string {
+  if (milliseconds % 100 === 0) return milliseconds === 0 ? '' : `.${milliseconds / 100}`;
+  if (milliseconds % 10 === 0) return `.${twoDigits(milliseconds / 10)}`;
+  return `.${Math.floor(milliseconds / 100)}${twoDigits(milliseconds % 100)}`;
 }

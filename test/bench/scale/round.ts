@@ -149,10 +149,11 @@ class Round {
     console.error(`${this.#nodes} nodes: list all tasks`);
     const used = this.#cpuMeter();
     const start = performance.now();
-    const placements = await this.#leader.placements();
+    // Without parsing, which takes this process more than linear time.
+    await this.#leader.api.drain('/tasks');
     this.#add('list all tasks', 'ms', performance.now() - start);
     this.#add('  list all tasks: leader', 'CPU ms', used().leader);
-    return placements;
+    return this.#leader.placements();
   }
 
   async #reportManagers(): Promise<void> {

@@ -252,3 +252,13 @@ test('times in answers have no trailing zeros', () => {
   assert.equal(rfc3339(1_700_000_000_120), '2023-11-14T22:13:20.12Z');
   assert.equal(rfc3339(undefined), '0001-01-01T00:00:00Z');
 });
+
+test('times in answers are those of toISOString, in any year', () => {
+  const recent = fc.date({ min: new Date(0), max: new Date(4e12), noInvalidDate: true });
+  fc.assert(
+    fc.property(fc.oneof(recent, fc.date({ noInvalidDate: true })), (date) => {
+      assert.equal(rfc3339(date), date.toISOString().replace(/\.?0+Z$/, 'Z'));
+    }),
+    { numRuns: 2_000 },
+  );
+});
