@@ -31,8 +31,15 @@ export function parseIp(text: string): Ip | undefined {
 
 export function formatIp({ family, value }: Ip): string {
   if (family === 4) return formatIpv4(Number(value));
-  const bytes = Buffer.from(value.toString(16).padStart(32, '0'), 'hex');
-  return ipaddr.fromByteArray([...bytes]).toString();
+  return formatIpv6(value.toString(16).padStart(32, '0'));
+}
+
+/** The RFC 5952 form of 32 hexadecimal digits. ipaddr.js is ten times slower, and each veth has an address. */
+export function formatIpv6(hex: string): string {
+  const text = `:${hex.replace(/..../g, (group) => `${Number.parseInt(group, 16).toString(16)}:`)}`;
+  const runs: string[] = text.match(/(:0){2,}:/g) ?? [];
+  const longest = runs.reduce((best, run) => (run.length > best.length ? run : best), '');
+  return (longest ? text.replace(longest, '::') : text).replace(/^:(?!:)|(?<!:):$/g, '');
 }
 
 /** Undefined unless `text` is `<address>/<prefix>`; bits after the prefix are cleared. */

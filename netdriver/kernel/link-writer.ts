@@ -5,7 +5,6 @@ import type { NetlinkRequest } from './netlink/message.ts';
 import type { OwnEntries } from './netlink/own-entries.ts';
 import { deleteLinkRequest, requestsOf } from './netlink/requests.ts';
 import { NetlinkSocket } from './netlink/socket.ts';
-import { findInterface, interfaceIndex } from './syscalls.ts';
 import { isKernelError, type LinkOp, type Netns } from './types.ts';
 
 /** The errors that `tryApply` and `delete` ignore: the object is already as wanted. */
@@ -38,21 +37,22 @@ export class LinkWriter {
 
   async delete(netns: Netns, names: readonly string[]): Promise<void> {
     if (names.length === 0 || !this.#namespaces.exists(netns)) return;
-    const opened = this.#namespaces.inside(netns, () => ({
-      socket: new NetlinkSocket(),
-      links: names.flatMap((name) => existingLink(name)),
-    }));
+    const socket = this.#open(netns);
     try {
-      for (const { name, index } of opened.links) {
+      for (const name of names) {
         try {
-          await opened.socket.request(deleteLinkRequest(index), `deleting ${name}`);
+          await socket.request(deleteLinkRequest(socket.indexOf(name)), `deleting ${name}`);
         } catch (error) {
           if (!isKernelError(error, ...GONE)) throw error;
         }
       }
     } finally {
-      opened.socket.close();
+      socket.close();
     }
+  }
+
+  #open(netns: Netns): NetlinkSocket {
+    return this.#namespaces.inside(netns, () => new NetlinkSocket());
   }
 
   /**
@@ -64,29 +64,26 @@ export class LinkWriter {
     if (ops.length <= BATCH_OPS_MAX && ops.every(isBatchable))
       return this.#applyBatch(netns, ops, forgiven);
     const open = new Map<Netns, number>();
-    let socket: NetlinkSocket | undefined;
+    const socket = this.#open(netns);
     try {
-      for (const name of [netns, ...ops.flatMap(otherNamespaces)]) {
+      for (const name of ops.flatMap(otherNamespaces)) {
         if (!open.has(name)) open.set(name, this.#namespaces.open(name));
       }
-      const fd = open.get(netns) ?? -1;
-      const lookup = { index: interfaceIndex, netns: (name: string) => open.get(name) ?? -1 };
-      socket = this.#namespaces.enter(fd, () => new NetlinkSocket());
+      const lookup = {
+        index: (name: string) => socket.indexOf(name),
+        netns: (name: string) => open.get(name) ?? -1,
+      };
       for (const op of ops) {
         try {
           this.#ownEntries.add(netns, op);
-          const requests = requestsOf(op, lookup);
-          for (;;) {
-            const { done, value } = this.#namespaces.enter(fd, () => requests.next());
-            if (done) break;
-            await socket.request(value, describeIn(netns, op));
-          }
+          for (const request of requestsOf(op, lookup))
+            await socket.request(request, describeIn(netns, op));
         } catch (error) {
           if (forgiven.length === 0 || !isKernelError(error, ...forgiven)) throw error;
         }
       }
     } finally {
-      socket?.close();
+      socket.close();
       for (const fd of open.values()) closeSync(fd);
     }
   }
@@ -97,16 +94,17 @@ export class LinkWriter {
     ops: readonly LinkOp[],
     forgiven: readonly string[],
   ): Promise<void> {
-    // A lookup opens a socket, and most operations of a batch name the same device.
+    const socket = this.#open(netns);
+    // Most operations of a batch name the same device.
     const indexes = new Map<string, number>();
     const index = (name: string) => {
-      if (!indexes.has(name)) indexes.set(name, interfaceIndex(name));
+      if (!indexes.has(name)) indexes.set(name, socket.indexOf(name));
       return indexes.get(name) as number;
     };
     const lookup = { index, netns: () => -1 };
     const isForgiven = (error: unknown) => forgiven.length > 0 && isKernelError(error, ...forgiven);
     const batch: { op: LinkOp; request: NetlinkRequest }[] = [];
-    const socket = this.#namespaces.inside(netns, () => {
+    try {
       for (const op of ops) {
         try {
           this.#ownEntries.add(netns, op);
@@ -115,9 +113,6 @@ export class LinkWriter {
           if (!isForgiven(error)) throw error;
         }
       }
-      return new NetlinkSocket();
-    });
-    try {
       const errors = await socket.requests(
         batch.map(({ request }) => request),
         (at) => describeIn(netns, batch[at]?.op as LinkOp),
@@ -143,9 +138,4 @@ function describeIn(netns: Netns, op: LinkOp): string {
 function otherNamespaces(op: LinkOp): string[] {
   if (op.op === 'add-veth') return [op.peer.netns];
   return op.op === 'add-vxlan' || op.op === 'add-wireguard' ? [op.netns] : [];
-}
-
-function existingLink(name: string): { name: string; index: number }[] {
-  const index = findInterface(name);
-  return index === undefined ? [] : [{ name, index }];
 }

@@ -29,7 +29,7 @@ import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
 import { busyConnections } from './sockets/sock-diag.ts';
 import { openSocket, reservePort } from './sockets/sockets.ts';
-import { findInterface, interfaceIndex, interfaceName } from './syscalls.ts';
+import { findInterface, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
 import {
   type Connection,
@@ -57,7 +57,7 @@ import { WireguardKeys } from './wireguard.ts';
 /** The real thing. Needs CAP_SYS_ADMIN and CAP_NET_ADMIN. */
 export class LinuxKernel implements Kernel {
   readonly #namespaces: Namespaces;
-  readonly #programs = new ProgramRunner();
+  readonly #programs: ProgramRunner;
   readonly #nft: Nft;
   readonly #iptables: Iptables;
   readonly #watches: PacketWatches;
@@ -73,6 +73,7 @@ export class LinuxKernel implements Kernel {
 
   constructor(init: NamespacesInit = {}) {
     this.#namespaces = new Namespaces(init);
+    this.#programs = new ProgramRunner(this.#namespaces);
     const components = { namespaces: this.#namespaces, programs: this.#programs };
     this.#nft = new Nft(components);
     this.#iptables = new Iptables({ ...components, nft: this.#nft });
@@ -161,12 +162,11 @@ export class LinuxKernel implements Kernel {
   }
 
   peerEntries(netns: Netns, dev: string): PeerEntries {
-    return this.#socket(netns, (socket) => unpaced(readPeerEntries(socket, interfaceIndex(dev))));
+    return this.#socket(netns, (socket) => unpaced(readPeerEntries(socket, socket.indexOf(dev))));
   }
 
   async pacedPeerEntries(netns: Netns, dev: string): Promise<PeerEntries> {
-    const index = this.#namespaces.inside(netns, () => interfaceIndex(dev));
-    return this.#paced(netns, (socket) => readPeerEntries(socket, index));
+    return this.#paced(netns, (socket) => readPeerEntries(socket, socket.indexOf(dev)));
   }
 
   peerChanges(namespaces: readonly Netns[]): readonly Netns[] {

@@ -54,6 +54,11 @@ export class Namespaces {
     return name === HOST ? this.#host : `${this.directory}/${name}`;
   }
 
+  /** Whether this process runs in it. */
+  isOwn(name: Netns): boolean {
+    return this.path(name) === OWN;
+  }
+
   names(): Netns[] {
     return readdirSync(this.directory).filter((name) => this.exists(name));
   }
@@ -110,18 +115,16 @@ export class Namespaces {
 
   /** Runs `fn`, which must be synchronous, inside the namespace. */
   inside<T>(name: Netns, fn: () => T): T {
-    if (this.path(name) === OWN) return fn();
-    const fd = this.open(name);
+    if (this.isOwn(name)) return fn();
+    const fd = this.#openFile(name);
     try {
-      return this.enter(fd, fn);
+      syscall('setns', fd, CLONE_NEWNET);
+    } catch (error) {
+      // EINVAL: a file that nothing is mounted on.
+      throw isKernelError(error, 'EINVAL') ? noNamespace(name) : error;
     } finally {
       closeSync(fd);
     }
-  }
-
-  /** The same for a namespace that is open already. */
-  enter<T>(fd: number, fn: () => T): T {
-    syscall('setns', fd, CLONE_NEWNET);
     try {
       return fn();
     } finally {
@@ -131,19 +134,22 @@ export class Namespaces {
 
   /** The caller closes the descriptor. */
   open(name: Netns): number {
-    if (!this.exists(name)) {
-      throw new KernelError('ENOENT', `there is no network namespace ${name}`);
-    }
-    try {
-      return openSync(this.path(name), 'r');
-    } catch (error) {
-      const { errno } = error as NodeJS.ErrnoException;
-      throw errnoError(-(errno ?? 0), `opening the namespace ${name}`);
-    }
+    if (!this.exists(name)) throw noNamespace(name);
+    return this.#openFile(name);
   }
 
   close(): void {
     closeSync(this.#home);
+  }
+
+  #openFile(name: Netns): number {
+    try {
+      return openSync(this.path(name), 'r');
+    } catch (error) {
+      const { code, errno } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT') throw noNamespace(name);
+      throw errnoError(-(errno ?? 0), `opening the namespace ${name}`);
+    }
   }
 
   /** A thread that cannot come back would run the whole daemon in a container's namespace. */
@@ -155,6 +161,10 @@ export class Namespaces {
       process.abort();
     }
   }
+}
+
+function noNamespace(name: Netns): KernelError {
+  return new KernelError('ENOENT', `there is no network namespace ${name}`);
 }
 
 function isNamespace(path: string): boolean {

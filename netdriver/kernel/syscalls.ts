@@ -40,7 +40,7 @@ const calls = {
 
 const ifNameToIndex = libc.func('uint32_t if_nametoindex(str name)');
 const ifIndexToName = libc.func('str if_indextoname(uint32_t index, _Out_ void *name)');
-const IFNAMSIZ = 16;
+export const IFNAMSIZ = 16;
 
 export type Syscall = keyof typeof calls;
 
@@ -73,12 +73,6 @@ export function syscallAsync(name: Syscall, ...args: unknown[]): Promise<number>
 /** Undefined when no device has that name. */
 export function findInterface(name: string): number | undefined {
   return (ifNameToIndex(name) as number) || undefined;
-}
-
-export function interfaceIndex(name: string): number {
-  const index = findInterface(name);
-  if (index === undefined) throw new KernelError('ENODEV', `there is no device ${name}`);
-  return index;
 }
 
 /** Undefined when no device has that index. */

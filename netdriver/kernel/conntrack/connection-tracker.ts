@@ -75,6 +75,6 @@ export class ConnectionTracker {
   }
 
   #run(netns: Netns, args: readonly string[], accepted?: readonly number[]): Promise<string> {
-    return this.#programs.run(this.#namespaces.path(netns), ['conntrack', ...args], '', accepted);
+    return this.#programs.run(netns, ['conntrack', ...args], '', accepted);
   }
 }

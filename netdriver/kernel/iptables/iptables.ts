@@ -84,7 +84,6 @@ export class Iptables {
   }
 
   #run(netns: Netns, command: readonly string[]): Promise<string> {
-    const { namespaces, programs } = this.#components;
-    return programs.run(namespaces.path(netns), command);
+    return this.#components.programs.run(netns, command);
   }
 }

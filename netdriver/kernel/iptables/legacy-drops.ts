@@ -20,7 +20,7 @@ export async function legacyDrops(
   // Sequential, because the calls share a lock. The nat table cannot drop.
   for (const { program, table } of tables.filter((one) => one.table !== 'nat')) {
     const command = [program, '-w', '-t', table, '-S', '-v'];
-    const text = await programs.run(namespaces.path(netns), command).catch(() => '');
+    const text = await programs.run(netns, command).catch(() => '');
     drops.push(...parseDrops(text, table === 'filter' ? program : `table ${table} of ${program}`));
   }
   return drops;

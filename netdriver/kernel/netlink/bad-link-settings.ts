@@ -26,12 +26,12 @@ const OF_PORTS: Readonly<Record<string, Usual>> = {
 /** See `Link.badSettings`. `flags` and `type` are from struct ifinfomsg. */
 export function badSettingsOf(
   { flags, type }: { readonly flags: number; readonly type: number },
-  { bridge, port }: { readonly bridge: Attributes; readonly port: Attributes },
+  { bridge, port }: { readonly bridge: Attributes | undefined; readonly port: Attributes },
 ): string[] {
   return [
     // WireGuard and other tunnel devices have no ARP.
     ...(type === ARPHRD_ETHER && flags & IFF_NOARP ? [NO_ARP] : []),
-    ...unusual(OF_BRIDGES, bridge),
+    ...(bridge ? unusual(OF_BRIDGES, bridge) : []),
     // A port without carrier never forwards.
     ...unusual(OF_PORTS, port).filter((one) => one !== NOT_FORWARDING || flags & IFF_RUNNING),
   ];
@@ -54,8 +54,8 @@ export function withoutBadSettings(badSettings: readonly string[]) {
 }
 
 function unusual(usual: Readonly<Record<string, Usual>>, present: Attributes): string[] {
-  return Object.entries(usual).flatMap(([name, { type, value }]) => {
-    const found = present.get(type);
-    return found && !found.equals(value) ? [name] : [];
+  return Object.keys(usual).filter((name) => {
+    const { type, value } = usual[name] as Usual;
+    return present.get(type)?.equals(value) === false;
   });
 }

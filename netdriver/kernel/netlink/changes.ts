@@ -150,7 +150,7 @@ export class ChangeFeed {
     do {
       try {
         const size = syscall('recv', fd, this.#received, RECEIVE_BYTES, MSG_DONTWAIT);
-        const messages = [...decodeMessages(this.#received.subarray(0, size))];
+        const messages = decodeMessages(this.#received.subarray(0, size));
         if (messages.some((message) => this.#source.matters(message, name))) return true;
       } catch (error) {
         // More came than there was room for.

@@ -22,17 +22,24 @@ import {
   VXLAN,
 } from './constants.ts';
 import {
+  attribute,
   decodeAttributes,
   decodeText,
   ipText,
+  isLinkScoped,
   macText,
   type NetlinkRequest,
   NLM_F_DUMP,
+  u32,
 } from './message.ts';
+
+const IFLA_EXT_MASK = 29;
+const RTEXT_FILTER_SKIP_STATS = 8;
+const EMPTY = Buffer.alloc(0);
 
 /** Asks for everything of one kind; the replies go through the decoders below. */
 export const dumps = {
-  links: dump(RTM.GETLINK, 0, 16),
+  links: linkDump(),
   addresses: dump(RTM.GETADDR, AF_INET, 8),
   ipv6Addresses: dump(RTM.GETADDR, AF_INET6, 8),
   routes: dump(RTM.GETROUTE, AF_INET, 12),
@@ -47,13 +54,13 @@ export const dumps = {
 
 export function decodeLink(body: Buffer): Link {
   const attributes = decodeAttributes(body.subarray(16));
-  const info = decodeAttributes(attributes.get(IFLA.LINKINFO) ?? Buffer.alloc(0));
+  const info = decodeAttributes(attributes.get(IFLA.LINKINFO) ?? EMPTY);
   const kind = decodeText(info.get(INFO.KIND));
-  const data = decodeAttributes(info.get(INFO.DATA) ?? Buffer.alloc(0));
-  const port = decodeAttributes(info.get(INFO.SLAVE_DATA) ?? Buffer.alloc(0));
+  const data = decodeAttributes(info.get(INFO.DATA) ?? EMPTY);
+  const port = decodeAttributes(info.get(INFO.SLAVE_DATA) ?? EMPTY);
   const mac = attributes.get(IFLA.ADDRESS);
   const flags = body.readUInt32LE(8);
-  const bridge = kind === 'bridge' ? data : new Map<number, Buffer>();
+  const bridge = kind === 'bridge' ? data : undefined;
   return {
     index: body.readInt32LE(4),
     name: decodeText(attributes.get(IFLA.IFNAME)),
@@ -81,18 +88,17 @@ export function decodeAddress(body: Buffer, nameOf: (index: number) => string): 
 
 /**
  * Undefined for what is neither a unicast route nor one to this machine, and for those by IPv4 to its own
- * addresses, which the kernel makes with them.
+ * addresses, which the kernel makes with them. Also for link-local and multicast routes: each veth has some.
  */
 export function decodeRoute(body: Buffer, nameOf: (index: number) => string): Route | undefined {
-  const [isIpv6, protocol, type] = [
-    body.readUInt8(0) === AF_INET6,
-    body.readUInt8(5),
-    body.readUInt8(7),
-  ];
+  const isIpv6 = body.readUInt8(0) === AF_INET6;
+  const protocol = body.readUInt8(5);
+  const type = body.readUInt8(7);
   if (type !== RTN_UNICAST && type !== RTN_LOCAL) return undefined;
   if (type === RTN_LOCAL && protocol === RTPROT_KERNEL && !isIpv6) return undefined;
   const attributes = decodeAttributes(body.subarray(12));
   const to = attributes.get(RTA.DST);
+  if (isLinkScoped(to)) return undefined;
   const via = attributes.get(RTA.GATEWAY);
   const device = attributes.get(RTA.OIF);
   return {
@@ -123,6 +129,13 @@ export function decodePeer(body: Buffer, index: number): { ip: string; mac: stri
   const attributes = decodeAttributes(body.subarray(12));
   const [ip, mac] = [attributes.get(NDA.DST), attributes.get(NDA.LLADDR)];
   return ip && mac && { ip: ipText(ip), mac: macText(mac) };
+}
+
+/** Without statistics, which the kernel would add up over all CPUs. */
+function linkDump(): NetlinkRequest {
+  const request = dump(RTM.GETLINK, 0, 16);
+  const mask = attribute(IFLA_EXT_MASK, u32(RTEXT_FILTER_SKIP_STATS));
+  return { ...request, body: Buffer.concat([request.body, mask]) };
 }
 
 function proxyDump(): NetlinkRequest {

@@ -1,4 +1,5 @@
 import ipaddr from 'ipaddr.js';
+import { formatIpv6 } from '../../../common/net/cidr.ts';
 
 /**
  * The wire form of netlink(7): messages of a header, a fixed part and attributes, all in the
@@ -45,18 +46,20 @@ export function encodeMessage(request: NetlinkRequest, seq: number): Buffer {
   return Buffer.concat([header, request.body]);
 }
 
-export function* decodeMessages(data: Buffer): Generator<NetlinkReply> {
+export function decodeMessages(data: Buffer): NetlinkReply[] {
+  const messages: NetlinkReply[] = [];
   for (let at = 0; at + HEADER_SIZE <= data.length; ) {
     const size = data.readUInt32LE(at);
-    if (size < HEADER_SIZE) return;
-    yield {
+    if (size < HEADER_SIZE) break;
+    messages.push({
       type: data.readUInt16LE(at + 4),
       flags: data.readUInt16LE(at + 6),
       seq: data.readUInt32LE(at + 8),
       body: data.subarray(at + HEADER_SIZE, at + size),
-    };
+    });
     at += align(size);
   }
+  return messages;
 }
 
 export function attribute(type: number, payload: Buffer): Buffer {
@@ -70,23 +73,39 @@ export function attribute(type: number, payload: Buffer): Buffer {
 }
 
 export function nested(type: number, ...attributes: Buffer[]): Buffer {
-  return attribute(type | NLA_F_NESTED, Buffer.concat(attributes));
+  const payload = attributes.length === 1 ? (attributes[0] as Buffer) : Buffer.concat(attributes);
+  return attribute(type | NLA_F_NESTED, payload);
 }
 
 /** Payloads by the type of their attribute. */
 export type Attributes = Pick<ReadonlyMap<number, Buffer>, 'get' | 'has'>;
 
-/** A payload is cut out when it is asked for: a device has a hundred, of which a dozen matter. */
+/** An attribute is looked up on demand: a device has a hundred, of which a dozen matter. */
 export function decodeAttributes(data: Buffer): Attributes {
-  const offsets = new Map<number, number>();
-  for (const at of offsetsIn(data)) offsets.set(data.readUInt16LE(at + 2) & NLA_TYPE_MASK, at);
   return {
-    has: (type) => offsets.has(type),
+    has: (type) => offsetOf(data, type) >= 0,
     get(type) {
-      const at = offsets.get(type);
-      return at === undefined ? undefined : payloadAt(data, at);
+      const at = offsetOf(data, type);
+      return at < 0 ? undefined : payloadAt(data, at);
     },
   };
+}
+
+/** Of the last attribute of this type; -1 without one. */
+function offsetOf(data: Buffer, type: number): number {
+  let found = -1;
+  for (let at = 0; at + 4 <= data.length; ) {
+    const size = u16At(data, at);
+    if (size < 4) break;
+    if ((u16At(data, at + 2) & NLA_TYPE_MASK) === type) found = at;
+    at += align(size);
+  }
+  return found;
+}
+
+/** `readUInt16LE` without its argument checks, which cost more than the read. */
+function u16At(data: Buffer, at: number): number {
+  return (data[at] as number) | ((data[at + 1] as number) << 8);
 }
 
 /** The payloads of attributes that all have one type. */
@@ -155,7 +174,13 @@ export function ipBytes(ip: string): Buffer {
 }
 
 export function ipText(bytes: Buffer): string {
-  return bytes.length === 4 ? bytes.join('.') : ipaddr.fromByteArray([...bytes]).toString();
+  if (bytes.length === 4) return bytes.join('.');
+  return formatIpv6(bytes.toString('hex'));
+}
+
+/** An IPv6 link-local or multicast address. */
+export function isLinkScoped(ip: Buffer | undefined): boolean {
+  return ip?.length === 16 && ip.readUInt8(0) >= 0xfe;
 }
 
 function align(size: number): number {

@@ -1,4 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { unpaced } from '../../base/steps.ts';
 import { interfaceName } from '../syscalls.ts';
 import type { Link, NamespaceState, PeerEntries, Route } from '../types.ts';
 import {
@@ -16,7 +17,7 @@ import type { NetlinkSocket } from './socket.ts';
 type Family = Pick<NamespaceState, 'addresses' | 'routes' | 'rules'>;
 
 export function readLinks(socket: NetlinkSocket): Link[] {
-  return socket.dump(dumps.links, 'listing links').map(decodeLink);
+  return unpaced(socket.dumpSteps(dumps.links, 'listing links', decodeLink));
 }
 
 /** What the namespace of the socket has. */
@@ -43,7 +44,7 @@ export function* readState(socket: NetlinkSocket): Steps<NamespaceState> {
   });
   const ipv6 = {
     addresses: addresses.filter(({ address }) => !isOfLink(address)),
-    routes: routes.filter(({ to }) => !isOfLink(to)),
+    routes,
     rules,
   };
   const linked = new Set(
@@ -69,7 +70,6 @@ export function readRoutes(socket: NetlinkSocket): Route[] {
   return [dumps.routes, dumps.ipv6Routes]
     .flatMap((request) => socket.dump(request, 'listing routes'))
     .flatMap((body) => decodeRoute(body, String) ?? [])
-    .filter(({ to }) => !isOfLink(to))
     .map((route) => {
       const index = route.dev;
       const dev = names.get(index) ?? interfaceName(Number(index)) ?? '';

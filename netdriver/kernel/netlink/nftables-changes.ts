@@ -113,9 +113,11 @@ export function verdictData(code: number, chain?: string): Buffer {
 
 /** Attributes by number: a number is encoded as 32 bits, a buffer as nested data. */
 export function expression(name: string, attributes: Record<number, number | Buffer>): Buffer {
-  const encoded = Object.entries(attributes).map(([type, value]) =>
-    typeof value === 'number' ? attribute(Number(type), u32be(value)) : nested(Number(type), value),
-  );
+  const encoded = Object.keys(attributes).map((key) => {
+    const type = Number(key);
+    const value = attributes[type] as number | Buffer;
+    return typeof value === 'number' ? attribute(type, u32be(value)) : nested(type, value);
+  });
   return nested(1, attribute(1, text(name)), nested(2, ...encoded));
 }
 

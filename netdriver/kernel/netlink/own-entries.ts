@@ -1,6 +1,6 @@
 import type { LinkOp, Netns } from '../types.ts';
 import { AF_BRIDGE, IFA, NDA, NUD_PERMANENT, RTA, RTM } from './constants.ts';
-import { decodeAttributes, ipBytes, macBytes, type NetlinkReply } from './message.ts';
+import { decodeAttributes, ipBytes, isLinkScoped, macBytes, type NetlinkReply } from './message.ts';
 
 const DELETED = 'deleted';
 
@@ -25,14 +25,16 @@ export class OwnEntries {
     [this.#older, this.#recent] = [this.#recent, new Map()];
   }
 
-  /** Whether a notification of a link, address, route or rule is ours. */
+  /** Whether a notification of a link, address, route or rule is ours, or no drift. */
   explainsRoute(netns: Netns, { type, body }: NetlinkReply): boolean {
     const isRoute = type === RTM.NEWROUTE || type === RTM.DELROUTE;
     if (!isRoute && type !== RTM.NEWADDR && type !== RTM.DELADDR) return false;
     const attributes = decodeAttributes(body.subarray(isRoute ? 12 : 8));
     const ip = attributes.get(isRoute ? RTA.DST : IFA.ADDRESS);
-    if (!ip || body.readUInt8(1) !== ip.length * 8) return false;
     const isNew = type === RTM.NEWROUTE || type === RTM.NEWADDR;
+    // The kernel gives each veth these, up to seconds after it comes up. No plan objects to them.
+    if (isNew && isLinkScoped(ip)) return true;
+    if (!ip || body.readUInt8(1) !== ip.length * 8) return false;
     const via = isRoute ? attributes.get(RTA.GATEWAY) : undefined;
     return this.#wrote(netns, `host ${hex(ip)}`) === (isNew ? hex(via) : DELETED);
   }
@@ -47,7 +49,7 @@ export class OwnEntries {
     const isDynamic = (body.readUInt16LE(8) & NUD_PERMANENT) === 0;
     if (!ip || (isDynamic && (isFdb || type === RTM.NEWNEIGH))) return true;
     // Link-local and multicast neighbours go with each veth.
-    if (!isFdb && ip.length === 16 && ip.readUInt8(0) >= 0xfe) return true;
+    if (!isFdb && isLinkScoped(ip)) return true;
     const [key, value] = isFdb ? [`fdb ${hex(mac)}`, hex(ip)] : [`neighbour ${hex(ip)}`, hex(mac)];
     const wrote = this.#wrote(netns, key);
     if (type === RTM.NEWNEIGH) return wrote === value;

@@ -1,8 +1,8 @@
 import { close, closeSync } from 'node:fs';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { unpaced } from '../../base/steps.ts';
-import { errnoName, syscall, syscallAsync } from '../syscalls.ts';
-import { KernelError } from '../types.ts';
+import { errnoName, IFNAMSIZ, syscall, syscallAsync } from '../syscalls.ts';
+import { isKernelError, KernelError } from '../types.ts';
 import {
   decodeAttributes,
   decodeMessages,
@@ -23,15 +23,16 @@ const SOCK_CLOEXEC = 0o2000000;
 export const NETLINK = { ROUTE: 0, SOCK_DIAG: 4, XFRM: 6, NETFILTER: 12, GENERIC: 16 } as const;
 const BATCH_BEGIN = 16;
 const BATCH_END = 17;
-const SOL_SOCKET = 1;
-const SO_RCVTIMEO = 20;
+const SOCK_NONBLOCK = 0o4000;
+const SIOCGIFINDEX = 0x8933;
+/** struct ifreq: a name, and then a union that holds the index. */
+const IFREQ_BYTES = 40;
 const SOL_NETLINK = 270;
 const NETLINK_CAP_ACK = 10;
 const NETLINK_EXT_ACK = 11;
 const EXT_ACK_TEXT = 1;
+const NLM_F_ACK_TLVS = 0x200;
 
-/** The kernel answers while `send` runs; a second without an answer means that it never comes. */
-const TIMEOUT = new BigInt64Array([1n, 0n]); // struct timeval
 const ON = Buffer.from([1, 0, 0, 0]);
 /** One for all sockets: replies are read, and copied where they are kept, without a pause. */
 const received = Buffer.alloc(64 * 1024);
@@ -42,20 +43,33 @@ const DUMP_ATTEMPTS = 10;
 const STEP_BYTES = 64 * 1024;
 
 /** The file descriptor of a netlink socket of the namespace that the thread is in. */
-export function openNetlink(protocol: number): number {
-  return syscall('socket', AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
+export function openNetlink(protocol: number, flags = 0): number {
+  return syscall('socket', AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | flags, protocol);
 }
 
 /** One netlink socket of the namespace that the thread is in while it is made. */
 export class NetlinkSocket {
   readonly #fd: number;
   #seq = 0;
+  #hasWritten = false;
 
   constructor(protocol: number = NETLINK.ROUTE) {
-    this.#fd = openNetlink(protocol);
-    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_CAP_ACK, ON, ON.length);
-    syscall('setsockopt', this.#fd, SOL_NETLINK, NETLINK_EXT_ACK, ON, ON.length);
-    syscall('setsockopt', this.#fd, SOL_SOCKET, SO_RCVTIMEO, TIMEOUT, TIMEOUT.byteLength);
+    // The kernel answers while `send` runs, so a missing answer would never come.
+    this.#fd = openNetlink(protocol, SOCK_NONBLOCK);
+  }
+
+  /** The index of a device of the socket's namespace, wherever the thread is. Throws ENODEV. */
+  indexOf(name: string): number {
+    const request = Buffer.alloc(IFREQ_BYTES);
+    try {
+      if (request.write(name) < IFNAMSIZ) {
+        syscall('ioctl', this.#fd, SIOCGIFINDEX, request);
+        return request.readInt32LE(IFNAMSIZ);
+      }
+    } catch (error) {
+      if (!isKernelError(error, 'ENODEV')) throw error;
+    }
+    throw new KernelError('ENODEV', `there is no device ${name}`);
   }
 
   /**
@@ -65,7 +79,7 @@ export class NetlinkSocket {
   async request(request: NetlinkRequest, what: string): Promise<void> {
     const seq = ++this.#seq;
     const message = encodeMessage({ ...request, flags: request.flags | NLM_F_ACK }, seq);
-    await syscallAsync('send', this.#fd, message, message.length, 0);
+    await this.#write(message);
     this.#checkAck(seq, what);
   }
 
@@ -91,18 +105,19 @@ export class NetlinkSocket {
   ): Promise<(KernelError | undefined)[]> {
     const first = this.#seq + 1;
     this.#seq += requests.length;
-    const data = Buffer.concat(
-      requests.map((request, index) =>
-        encodeMessage({ ...request, flags: request.flags | NLM_F_ACK }, first + index),
-      ),
-    );
-    await syscallAsync('send', this.#fd, data, data.length, 0);
-    return requests.map((_, index) => {
-      for (const reply of this.#replies(first + index)) {
-        if (reply.type === NLMSG_ERROR) return failureOf(reply, describe(index));
-      }
-      return undefined;
+    // The kernel reports failures unasked, so one acknowledgement marks the end.
+    const messages = requests.map((request, index) => {
+      const flags = request.flags | (first + index === this.#seq ? NLM_F_ACK : 0);
+      return encodeMessage({ ...request, flags }, first + index);
     });
+    await this.#write(Buffer.concat(messages));
+    const results = Array<KernelError | undefined>(requests.length).fill(undefined);
+    for (const reply of this.#replies(first)) {
+      if (reply.type !== NLMSG_ERROR) continue;
+      results[reply.seq - first] = failureOf(reply, describe(reply.seq - first));
+      if (reply.seq === first + requests.length - 1) break;
+    }
+    return results;
   }
 
   /** Several requests of nfnetlink that are done together or not at all. */
@@ -119,9 +134,13 @@ export class NetlinkSocket {
       }),
       encodeMessage(edge(BATCH_END), 0),
     ];
-    const data = Buffer.concat(messages);
-    await syscallAsync('send', this.#fd, data, data.length, 0);
-    this.#checkAck(seq, what);
+    await this.#write(Buffer.concat(messages));
+    try {
+      this.#checkAck(seq, what);
+    } catch (error) {
+      this.#discardReplies();
+      throw error;
+    }
   }
 
   /** The bodies of all replies to a dump request, of one moment unless changes never pause. */
@@ -195,6 +214,25 @@ export class NetlinkSocket {
     return new Promise((resolve) => close(this.#fd, () => resolve()));
   }
 
+  /** Only changes need acknowledgements that explain a failure, and that do not repeat the request. */
+  #write(data: Buffer): Promise<number> {
+    for (const option of this.#hasWritten ? [] : [NETLINK_CAP_ACK, NETLINK_EXT_ACK])
+      syscall('setsockopt', this.#fd, SOL_NETLINK, option, ON, ON.length);
+    this.#hasWritten = true;
+    return syscallAsync('send', this.#fd, data, data.length, 0);
+  }
+
+  /** Each request of a failed transaction may have left an error, and a full queue drops the next answer. */
+  #discardReplies(): void {
+    for (;;) {
+      try {
+        syscall('recv', this.#fd, received, received.length, 0);
+      } catch (error) {
+        if (!isKernelError(error, 'ENOBUFS')) return;
+      }
+    }
+  }
+
   #checkAck(seq: number, what: string): void {
     for (const reply of this.#replies(seq)) {
       if (reply.type !== NLMSG_ERROR) continue;
@@ -203,11 +241,12 @@ export class NetlinkSocket {
     }
   }
 
-  *#replies(seq: number): Generator<NetlinkReply> {
+  /** To the requests from number `first` on. */
+  *#replies(first: number): Generator<NetlinkReply> {
     for (;;) {
       const size = syscall('recv', this.#fd, received, received.length, 0);
       for (const reply of decodeMessages(received.subarray(0, size))) {
-        if (reply.seq === seq) yield reply;
+        if (reply.seq >= first) yield reply;
       }
     }
   }
@@ -218,7 +257,8 @@ function failureOf(reply: NetlinkReply, what: string): KernelError | undefined {
   const errno = -reply.body.readInt32LE(0);
   if (errno === 0) return undefined;
   const code = errnoName(errno);
-  const words = decodeText(decodeAttributes(reply.body.subarray(20)).get(EXT_ACK_TEXT));
+  const hasText = reply.flags & NLM_F_ACK_TLVS;
+  const words = hasText && decodeText(decodeAttributes(reply.body.subarray(20)).get(EXT_ACK_TEXT));
   return new KernelError(code, `${what}: ${code}${words ? ` (${words})` : ''}`);
 }
 

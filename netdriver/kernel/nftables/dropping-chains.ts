@@ -1,3 +1,4 @@
+import { groupBy } from '../../../common/group-by.ts';
 import {
   decodeElement,
   decodeExpressions,
@@ -71,12 +72,12 @@ function readTable(
   family: Family,
   table: string,
 ): WalkedTable {
+  // Decoded on demand: a packet meets few of a table's chains.
+  const entries = groupBy(
+    list(listRules(family, table)).map(decodeRuleEntry),
+    ({ chain }) => chain,
+  );
   const chains = new Map<string, Expression[][]>();
-  for (const { chain, expressions } of list(listRules(family, table)).map(decodeRuleEntry)) {
-    const rules = chains.get(chain) ?? [];
-    rules.push(decodeExpressions(expressions));
-    chains.set(chain, rules);
-  }
   const sets = new Map(
     list(listSets(family, table))
       .map(decodeSet)
@@ -85,7 +86,13 @@ function readTable(
   );
   const elements = new Map<string, SetElement[]>();
   return {
-    rules: (chain) => chains.get(chain) ?? [],
+    rules: (chain) => {
+      const rules =
+        chains.get(chain) ??
+        (entries.get(chain) ?? []).map(({ expressions }) => decodeExpressions(expressions));
+      chains.set(chain, rules);
+      return rules;
+    },
     set: (name) => {
       const set = sets.get(name);
       if (!set) return undefined;

@@ -8,6 +8,8 @@ const ELEMENTS_MAX = 800;
 /** Each field of a concatenation fills whole registers. */
 const REGISTER_BYTES = 4;
 
+type Encoder = (text: string) => Buffer | undefined;
+
 /** By data type: the form of a value, and its encoding. */
 const FIELDS: Readonly<Record<string, readonly [RegExp, (text: string) => Buffer]>> = {
   ether_addr: [/^[\da-f:]{17}$/, macBytes],
@@ -27,35 +29,48 @@ export function encodeElements(declaration: string, list: string): Buffer[] | un
   const [keyType, valueType] = /^\{ type ([^;]+); \}$/.exec(declaration)?.[1]?.split(' : ') ?? [];
   const texts = /^\{ (.*) \}$/.exec(list)?.[1]?.split(', ');
   if (!keyType || !texts || texts.length > ELEMENTS_MAX) return undefined;
+  const encodeKey = fieldsEncoder(keyType);
+  const encodeValue = valueType ? valueEncoder(valueType) : undefined;
   const elements = texts.map((text) => {
-    const [keyText = '', valueText = ''] = text.split(' : ');
-    const key = encodeFields(keyType, keyText);
-    if (!valueType) return key && element(key);
-    const value = encodeValue(valueType, valueText);
+    const sides = text.split(' : ');
+    const key = encodeKey(sides[0] ?? '');
+    if (!encodeValue) return key && element(key);
+    const value = encodeValue(sides[1] ?? '');
     return key && value && element(key, value);
   });
   return elements.every((one) => one !== undefined) ? elements : undefined;
 }
 
-function encodeValue(type: string, text: string): Buffer | undefined {
-  if (type !== 'verdict') {
-    const fields = encodeFields(type, text);
+function valueEncoder(type: string): Encoder {
+  if (type === 'verdict') return encodeVerdict;
+  const encodeFields = fieldsEncoder(type);
+  return (text) => {
+    const fields = encodeFields(text);
     return fields && valueData(fields);
-  }
+  };
+}
+
+function encodeVerdict(text: string): Buffer | undefined {
   const [, verb, chain] = /^(goto|jump) ([\w.-]+)$/.exec(text) ?? [];
   return verb ? verdictData(verb === 'goto' ? VERDICT.GOTO : VERDICT.JUMP, chain) : undefined;
 }
 
-function encodeFields(type: string, text: string): Buffer | undefined {
-  const [types, values] = [type.split(' . '), text.split(' . ')];
-  const fields = types.map((name, index) => {
+function fieldsEncoder(type: string): Encoder {
+  const encoders = type.split(' . ').map((name): Encoder => {
     const [form, encode] = FIELDS[name] ?? [];
-    const value = values[index] ?? '';
-    return form?.test(value) ? encode?.(value) : undefined;
+    return (text) => (form?.test(text) ? encode?.(text) : undefined);
   });
-  if (values.length !== types.length || !fields.every((one) => one !== undefined)) return undefined;
-  if (fields.length === 1) return fields[0];
-  const padded = (field: Buffer) =>
-    Buffer.concat([field], Math.ceil(field.length / REGISTER_BYTES) * REGISTER_BYTES);
-  return Buffer.concat(fields.map(padded));
+  if (encoders.length === 1) return encoders[0] as Encoder;
+  return (text) => {
+    const fields = text.split(' . ').map((value, index) => encoders[index]?.(value));
+    const isWhole = fields.length === encoders.length;
+    return isWhole && fields.every((one) => one !== undefined)
+      ? Buffer.concat(fields.map(padded))
+      : undefined;
+  };
+}
+
+function padded(field: Buffer): Buffer {
+  const length = Math.ceil(field.length / REGISTER_BYTES) * REGISTER_BYTES;
+  return length === field.length ? field : Buffer.concat([field], length);
 }

@@ -126,10 +126,10 @@ export function encodeRule(family: Family, rule: string): Buffer[] | undefined {
 }
 
 function encodeStatement(family: Family, text: string) {
-  for (const [form, encode] of FORMS[family] ?? []) {
-    const [whole, ...values] = form.exec(text) ?? [];
-    if (!whole || (text[whole.length] ?? ' ') !== ' ') continue;
-    return { expressions: encode(...values), length: whole.length };
+  for (const form of FORMS[family] ?? []) {
+    const match = form[0].exec(text);
+    if (!match || (text[match[0].length] ?? ' ') !== ' ') continue;
+    return { expressions: form[1](...match.slice(1)), length: match[0].length };
   }
   return undefined;
 }

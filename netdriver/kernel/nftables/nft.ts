@@ -38,7 +38,7 @@ interface Components {
  */
 export class Nft {
   readonly #components: Components;
-  readonly own = new OwnChanges((netns) => this.#generation(netns));
+  readonly own = new OwnChanges();
 
   constructor(components: Components) {
     this.#components = components;
@@ -46,12 +46,20 @@ export class Nft {
 
   /** See `Kernel.nft`. */
   async run(netns: Netns, script: RuleText): Promise<void> {
-    await this.own.make(netns, async () => {
-      const requests = encodeScript(script);
-      // A failed transaction changes nothing. nft then succeeds, or explains the error.
-      if (requests && (await this.#tryTransaction(netns, requests))) return;
-      await this.#program(netns, ['nft', '-f', '-'], script);
-    });
+    const requests = encodeScript(script);
+    const socket = this.#openSocket(netns);
+    const generation = () =>
+      generationOf(socket.ask(getGeneration, 'reading the nftables generation')) ?? 0;
+    try {
+      await this.own.make(netns, generation, async () => {
+        // A failed transaction changes nothing. nft then succeeds, or explains the error.
+        if (requests && (await tryTransaction(socket, requests))) return;
+        await this.#program(netns, ['nft', '-f', '-'], script);
+      });
+    } finally {
+      if (requests?.some(isDeletion)) await socket.closeAsync();
+      else socket.close();
+    }
   }
 
   /** See `Kernel.nftTables`. */
@@ -157,29 +165,13 @@ export class Nft {
     return code.includes('byteorder');
   }
 
-  async #tryTransaction(netns: Netns, requests: readonly NetlinkRequest[]): Promise<boolean> {
-    let socket: NetlinkSocket | undefined;
-    try {
-      socket = this.#openSocket(netns);
-      await socket.transaction(SUBSYSTEM, requests, 'changing nftables');
-      return true;
-    } catch (error) {
-      if (error instanceof KernelError) return false;
-      throw error;
-    } finally {
-      if (requests.some(isDeletion)) await socket?.closeAsync();
-      else socket?.close();
-    }
-  }
-
   #openSocket(netns: Netns): NetlinkSocket {
     return this.#components.namespaces.inside(netns, () => new NetlinkSocket(NETLINK.NETFILTER));
   }
 
   async #program(netns: Netns, command: readonly string[], input = ''): Promise<string> {
-    const { namespaces, programs } = this.#components;
     try {
-      return await programs.run(namespaces.path(netns), command, input);
+      return await this.#components.programs.run(netns, command, input);
     } catch (error) {
       if (!(error instanceof ProgramCrash)) throw error;
       const where = netns === HOST ? 'on this host' : `in namespace ${netns}`;
@@ -191,15 +183,6 @@ export class Nft {
     }
   }
 
-  /** 0 if the namespace does not exist. */
-  #generation(netns: Netns): number {
-    if (!this.#components.namespaces.exists(netns)) return 0;
-    const answer = this.#read(netns, (socket) =>
-      socket.ask(getGeneration, 'reading the nftables generation'),
-    );
-    return generationOf(answer) ?? 0;
-  }
-
   #read<T>(netns: Netns, use: (socket: NetlinkSocket) => T): T {
     return this.#components.namespaces.inside(netns, () => {
       const socket = new NetlinkSocket(NETLINK.NETFILTER);
@@ -209,5 +192,18 @@ export class Nft {
         socket.close();
       }
     });
+  }
+}
+
+async function tryTransaction(
+  socket: NetlinkSocket,
+  requests: readonly NetlinkRequest[],
+): Promise<boolean> {
+  try {
+    await socket.transaction(SUBSYSTEM, requests, 'changing nftables');
+    return true;
+  } catch (error) {
+    if (error instanceof KernelError) return false;
+    throw error;
   }
 }

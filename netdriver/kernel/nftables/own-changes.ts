@@ -6,23 +6,17 @@ import type { Netns } from '../types.ts';
  * unknown and the namespace counts as changed.
  */
 export class OwnChanges {
-  readonly #generation: (netns: Netns) => number;
   readonly #own = new Map<Netns, Set<number>>();
   readonly #mixed = new Set<Netns>();
 
-  /** `generation` is the number of the last transaction of a namespace. */
-  constructor(generation: (netns: Netns) => number) {
-    this.#generation = generation;
-  }
-
-  /** Runs `change`, which makes one transaction. */
-  async make<T>(netns: Netns, change: () => Promise<T>): Promise<T> {
-    const number = this.#generation(netns) + 1;
+  /** Runs `change`, which makes one transaction. `generation` reads the number of the last one. */
+  async make<T>(netns: Netns, generation: () => number, change: () => Promise<T>): Promise<T> {
+    const number = generation() + 1;
     const own = this.#own.get(netns) ?? new Set();
     this.#own.set(netns, own.add(number));
     try {
       const result = await change();
-      if (this.#generation(netns) !== number) this.#mixed.add(netns);
+      if (generation() !== number) this.#mixed.add(netns);
       return result;
     } catch (error) {
       this.#mixed.add(netns);

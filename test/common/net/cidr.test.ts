@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import ipaddr from 'ipaddr.js';
 import {
   contains,
   formatIp,
+  formatIpv6,
   formatSubnet,
   overlaps,
   parseCidr,
@@ -19,6 +21,15 @@ test('addresses and subnets survive being parsed and written', () => {
   assert.equal(formatSubnet(subnet('10.1.2.3/24')), '10.1.2.0/24');
   assert.equal(formatSubnet(subnet('fd00::abcd/64')), 'fd00::/64');
   assert.equal(subnet('10.0.0.0/8').last, parseIp('10.255.255.255')?.value);
+});
+
+test('IPv6 addresses are compressed as ipaddr.js does it, wherever their zeros are', () => {
+  for (let zeros = 0; zeros < 256; zeros++) {
+    for (const other of ['0001', '00a0', 'ffff']) {
+      const groups = Array.from({ length: 8 }, (_, at) => ((zeros >> at) & 1 ? '0000' : other));
+      assert.equal(formatIpv6(groups.join('')), ipaddr.parse(groups.join(':')).toString());
+    }
+  }
 });
 
 test('what is no address or subnet is refused', () => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
-import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
+import { joined, rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { HOST } from '../../../netdriver/kernel/types.ts';
 import { noRoot } from '../support/hosts.ts';
 
@@ -37,6 +37,14 @@ describe('changes of nftables', { skip: noRoot }, () => {
     await own;
     assert.deepEqual(kernel.firewallChanges(['n']), ['n']);
     assert.deepEqual(kernel.firewallChanges(['n']), []);
+  });
+
+  test('are explained by nft, also after more netlink errors than a socket holds', async () => {
+    const lines = Array.from({ length: 1_000 }, () => rule`add rule ip none none accept`);
+    await assert.rejects(kernel.nft('n', joined(lines, '\n')), /No such file/);
+    const chains = Array.from({ length: 1_000 }, (_, i) => rule`add chain ip late c${i}`);
+    await kernel.nft('n', joined([rule`add table ip late`, ...chains], '\n'));
+    assert.deepEqual(kernel.firewallChanges(['n']), ['n']);
   });
 
   test('that failed leave a doubt', async () => {
@@ -78,4 +86,23 @@ test('peer entries count as changed when their watch starts', { skip: noRoot }, 
   });
   assert.deepEqual(kernel.peerChanges(['n', 'absent']), ['n']);
   assert.deepEqual(kernel.peerChanges(['n', 'absent']), []);
+});
+
+test('a link-local address is a change only when it is removed', { skip: noRoot }, async (t) => {
+  const directory = mkdtempSync(`${tmpdir()}/changes-`);
+  const kernel = new LinuxKernel({ directory });
+  await kernel.createNetns('n');
+  t.after(() => {
+    kernel.removeNetns('n');
+    rmSync(directory, { recursive: true });
+  });
+  const changesAfter = (verb: string, address: string) => {
+    const command = ['ip', 'address', verb, address, 'dev', 'lo'];
+    execFileSync('nsenter', [`--net=${kernel.netnsPath('n')}`, ...command]);
+    return kernel.deviceChanges(['n']);
+  };
+  kernel.deviceChanges(['n']);
+  assert.deepEqual(changesAfter('add', 'fe80::5/64'), []);
+  assert.deepEqual(changesAfter('del', 'fe80::5/64'), ['n']);
+  assert.deepEqual(changesAfter('add', 'fd00::5/64'), ['n']);
 });

@@ -5,15 +5,17 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
+import { Namespaces } from '../../../netdriver/kernel/namespaces.ts';
 import { rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { ProgramRunner } from '../../../netdriver/kernel/process/programs.ts';
-import { isKernelError } from '../../../netdriver/kernel/types.ts';
+import { HOST, isKernelError } from '../../../netdriver/kernel/types.ts';
 import { eventually } from '../../support/eventually.ts';
 import { inside, noRoot } from '../support/hosts.ts';
 
 describe('the kernel adapter', { skip: noRoot }, () => {
   const directory = mkdtempSync(`${tmpdir()}/kernel-`);
   let kernel: LinuxKernel;
+  const runner = new ProgramRunner(new Namespaces({ directory }));
   const failsWith = (code: string) => (error: unknown) => isKernelError(error, code);
 
   before(async () => {
@@ -192,7 +194,7 @@ describe('the kernel adapter', { skip: noRoot }, () => {
     const server = createServer((socket) => socket.end()).listen({ fd });
     await once(server, 'listening');
     const connect = ['bash', '-c', 'exec 3<>"/dev/tcp/127.0.0.1/$0"', `${port}`];
-    await new ProgramRunner().run(kernel.netnsPath('b'), connect);
+    await runner.run('b', connect);
     server.close();
     assert.equal(kernel.acceptedConnections('b'), before + 1);
     assert.ok(kernel.receivedPackets('b', ['lo']) >= packets + 3);
@@ -230,7 +232,7 @@ describe('the kernel adapter', { skip: noRoot }, () => {
     ]);
     assert.deepEqual(await kernel.nftTables('a'), []);
     await assert.rejects(kernel.nft('b', rule`add rule ip none none accept`), /No such file/);
-    await assert.rejects(kernel.nft('gone', rule`add table ip t`), /No such file/);
+    await assert.rejects(kernel.nft('gone', rule`add table ip t`), failsWith('ENOENT'));
     await kernel.deleteFlows('b', [
       { protocol: 'udp', originalPort: 53 },
       { replySource: '1.1.1.1' },
@@ -238,17 +240,19 @@ describe('the kernel adapter', { skip: noRoot }, () => {
   });
 
   test('an argument is data, whatever a shell would make of it', async () => {
-    const runner = new ProgramRunner();
-    const path = kernel.netnsPath('b');
     const canary = `${directory}/canary`;
     const words = [`'; touch ${canary}; '`, `$(touch ${canary})`, `a\ntouch ${canary}`, '', '*'];
-    const output = await runner.run(path, ['printf', '%s\\n--\\n', ...words]);
+    const output = await runner.run('b', ['printf', '%s\\n--\\n', ...words]);
     assert.deepEqual(output.split('\n--\n').slice(0, -1), words);
-    assert.equal(await runner.run(path, ['cat'], words.join('\n')), words.join('\n'));
+    assert.equal(await runner.run('b', ['cat'], words.join('\n')), words.join('\n'));
     assert.ok(!existsSync(canary));
-    await assert.rejects(runner.run(path, ['printf', 'a\0b']), failsWith('EINVAL'));
-    await assert.rejects(runner.run(path, ['no-such-program']), /no-such-program exited with 127/);
-    assert.equal(await runner.run(path, ['false'], '', [1]), '');
+    await assert.rejects(runner.run('b', ['printf', 'a\0b']), failsWith('EINVAL'));
+    await assert.rejects(runner.run('b', ['no-such-program']), /no-such-program exited with 127/);
+    await assert.rejects(runner.run(HOST, ['no-such-program']), {
+      code: 'EIO',
+      message: /cannot run no-such-program/,
+    });
+    assert.equal(await runner.run('b', ['false'], '', [1]), '');
   });
 
   test('the elements of a map read back in parts', async () => {

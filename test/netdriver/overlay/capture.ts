@@ -1,5 +1,5 @@
 import { closeSync, openSync } from 'node:fs';
-import { interfaceIndex, syscall } from '../../../netdriver/kernel/syscalls.ts';
+import { findInterface, syscall } from '../../../netdriver/kernel/syscalls.ts';
 import { isKernelError } from '../../../netdriver/kernel/types.ts';
 
 const AF_PACKET = 17;
@@ -47,7 +47,7 @@ export function sendFrames(netnsPath: string, device: string, frames: readonly B
     const fd = syscall('socket', AF_PACKET, SOCK_RAW, 0);
     const address = Buffer.alloc(20);
     address.writeUInt16LE(AF_PACKET, 0);
-    address.writeInt32LE(interfaceIndex(device), 4);
+    address.writeInt32LE(findInterface(device) ?? -1, 4);
     try {
       for (const frame of frames) {
         syscall('sendto', fd, frame, frame.length, 0, address, address.length);
