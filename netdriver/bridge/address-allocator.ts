@@ -1,7 +1,7 @@
 import { SwarmError } from '../../common/errors.ts';
 import * as cidr from '../../common/net/cidr.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
-import { type EndpointAddresses, endpointIpv6, ipv4For, ipv6For } from '../base/dual-stack.ts';
+import { type EndpointAddresses, ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { contains, ipOf } from '../base/ipv4.ts';
 import type { NetworkConfig, SubnetConfig } from '../types.ts';
 import { nextFreeAddress } from './pools.ts';
@@ -24,19 +24,22 @@ export function allocateAddresses(
     if (wanted.ipv6Address) throw outsideNetwork(wanted.ipv6Address);
     return { address: allocateIpv4(network, others, wanted.address) };
   }
-  const used = new Set([
+  const unpaired = new Set([
     ...[pool.subnet, pool.gateway, ...Object.values(pool.reserved ?? {})].map((one) =>
       canonicalIpv6(ipOf(one)),
     ),
-    ...others.flatMap((one) => endpointIpv6(network, one) ?? []),
+    ...others.flatMap((one) => one.ipv6Address ?? []),
   ]);
+  // By IPv4, because deriving every endpoint's IPv6 address is slow.
+  const pairs = new Set(others.flatMap((one) => (one.ipv6Address ? [] : ipOf(one.address))));
+  const isUsed = (ipv6: string) => unpaired.has(ipv6) || pairs.has(ipv4For(network, ipv6) ?? '');
   const fixed = wanted.ipv6Address && canonicalIpv6(wanted.ipv6Address);
   if (fixed && !isIn(pool.subnet, fixed)) throw outsideNetwork(fixed);
-  if (fixed && used.has(fixed)) throw inUse(fixed);
+  if (fixed && isUsed(fixed)) throw inUse(fixed);
   const address = allocateIpv4(network, others, wanted.address, fixed && ipv4For(network, fixed));
   const paired = ipv6For(network, address);
-  const isUsable = paired && !used.has(paired) && isIn(pool.range ?? pool.subnet, paired);
-  const ipv6Address = fixed || (isUsable ? paired : nextFreeIpv6(pool, used));
+  const isUsable = paired && !unpaired.has(paired) && isIn(pool.range ?? pool.subnet, paired);
+  const ipv6Address = fixed || (isUsable ? paired : nextFreeIpv6(pool, isUsed));
   if (!ipv6Address) throw exhausted(network, `addresses of ${pool.range ?? pool.subnet}`);
   return ipv6Address === paired ? { address } : { address, ipv6Address };
 }
@@ -68,11 +71,11 @@ function allocateIpv4(
   throw exhausted(network, `${used.size} addresses`);
 }
 
-function nextFreeIpv6(pool: Ipv6Subnet, used: ReadonlySet<string>): string | undefined {
+function nextFreeIpv6(pool: Ipv6Subnet, isUsed: (ipv6: string) => boolean): string | undefined {
   const { first = 1n, last = 0n } = cidr.parseSubnet(pool.range ?? pool.subnet) ?? {};
   for (let value = first; value <= last; value++) {
     const address = cidr.formatIp({ family: 6, value });
-    if (!used.has(address)) return address;
+    if (!isUsed(address)) return address;
   }
   return undefined;
 }

@@ -1,7 +1,7 @@
 import type { EndpointEntry } from './endpoint.ts';
 
 /** An entry's claim that an address or name belongs to an endpoint or service. */
-interface Claim {
+export interface Claim {
   readonly to: string;
   readonly holder: string;
 }
@@ -21,11 +21,6 @@ export function holdingTheirAddress(rows: readonly EndpointEntry[]): EndpointEnt
   return rows.filter((row) => holders.get(addressOf(row).to) === addressOf(row).holder);
 }
 
-/** The addresses and the name that an entry claims. Entries conflict only if they share one. */
-export function claimedBy(row: EndpointEntry): string[] {
-  return claimsOf(row).map(({ to }) => to);
-}
-
 /** The latest holder of each claimed address or name. */
 function latestHolders(rows: readonly EndpointEntry[]): ReadonlyMap<string, string> {
   const holders = new Map<string, string>();
@@ -42,7 +37,8 @@ function latestHolders(rows: readonly EndpointEntry[]): ReadonlyMap<string, stri
   return holders;
 }
 
-function claimsOf(row: EndpointEntry): Claim[] {
+/** The addresses and the name that an entry claims. Entries conflict only if they share one. */
+export function claimsOf(row: EndpointEntry): Claim[] {
   const { serviceId, serviceName, virtualIp } = row.record;
   const claims = [addressOf(row)];
   const holder = `service ${serviceId}`;

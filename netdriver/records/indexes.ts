@@ -1,5 +1,5 @@
 import { append } from '../../common/group-by.ts';
-import { claimedBy, holdingTheirAddress, withoutConflicts } from './conflicts.ts';
+import { claimsOf, holdingTheirAddress, withoutConflicts } from './conflicts.ts';
 import type { EndpointEntry } from './endpoint.ts';
 
 /** The verified entries of one gossip table. Writes return the keys whose result they may change. */
@@ -13,11 +13,19 @@ export function groupOf({ key, owner, record }: EndpointEntry): string {
   return record.serviceId || `${owner} ${key}`;
 }
 
+interface Claimant {
+  readonly group: string;
+  readonly holder: string;
+  count: number;
+}
+
 /** The `endpoints` table by group. */
 export class GroupIndex implements EntryIndex {
   readonly #groups = new Map<string, EndpointEntry[]>();
-  /** By address or name: the groups that claim it, and with how many entries. */
-  readonly #claimants = new Map<string, { readonly group: string; count: number }[]>();
+  /** By address or name: the holders that claim it, and with how many entries. */
+  readonly #claimants = new Map<string, Claimant[]>();
+  /** The addresses and names with several claimants. Usually there is none. */
+  readonly #contested = new Set<string>();
 
   keys(): Iterable<string> {
     return this.#groups.keys();
@@ -26,22 +34,15 @@ export class GroupIndex implements EntryIndex {
   add(entry: EndpointEntry): string[] {
     const group = groupOf(entry);
     append(this.#groups, group, entry);
-    for (const claim of claimedBy(entry)) {
-      const claimant = this.#claimants.get(claim)?.find((one) => one.group === group);
-      if (claimant) claimant.count += 1;
-      else append(this.#claimants, claim, { group, count: 1 });
-    }
-    return this.#rivalsOf([entry]);
+    this.#count(entry, 1);
+    return this.#rivalsOf(group, [entry]);
   }
 
   delete(entry: EndpointEntry): string[] {
     const group = groupOf(entry);
-    const affected = this.#rivalsOf([entry]);
+    const affected = this.#rivalsOf(group, [entry]);
     remove(this.#groups, group, entry);
-    for (const claim of claimedBy(entry)) {
-      const claimant = this.#claimants.get(claim)?.find((one) => one.group === group);
-      if (claimant && --claimant.count === 0) remove(this.#claimants, claim, claimant);
-    }
+    this.#count(entry, -1);
     return affected;
   }
 
@@ -52,16 +53,32 @@ export class GroupIndex implements EntryIndex {
 
   /** The group's entries that no later assignment contradicts. */
   get(group: string): EndpointEntry[] {
-    const rivals = this.#rivalsOf(this.#groups.get(group) ?? []);
-    const entries = rivals.flatMap((rival) => this.#groups.get(rival) ?? []);
+    const own = this.#groups.get(group) ?? [];
+    if (this.#contested.size === 0) return [...own];
+    const entries = this.#rivalsOf(group, own).flatMap((rival) => this.#groups.get(rival) ?? []);
     return withoutConflicts(entries).filter((entry) => groupOf(entry) === group);
   }
 
-  /** The groups that claim anything that `entries` claim, their own included. */
-  #rivalsOf(entries: readonly EndpointEntry[]): string[] {
-    const groups = new Set<string>();
-    for (const claim of entries.flatMap(claimedBy)) {
-      for (const { group } of this.#claimants.get(claim) ?? []) groups.add(group);
+  #count(entry: EndpointEntry, change: 1 | -1): void {
+    const group = groupOf(entry);
+    for (const { to, holder } of claimsOf(entry)) {
+      const claimant = this.#claimants
+        .get(to)
+        ?.find((one) => one.holder === holder && one.group === group);
+      if (claimant) claimant.count += change;
+      else if (change > 0) append(this.#claimants, to, { group, holder, count: 1 });
+      if (claimant?.count === 0) remove(this.#claimants, to, claimant);
+      if ((this.#claimants.get(to)?.length ?? 0) > 1) this.#contested.add(to);
+      else this.#contested.delete(to);
+    }
+  }
+
+  /** `group`, and the groups that claim anything that these of its entries claim. */
+  #rivalsOf(group: string, entries: readonly EndpointEntry[]): string[] {
+    if (this.#contested.size === 0) return [group];
+    const groups = new Set([group]);
+    for (const { to } of entries.flatMap(claimsOf)) {
+      for (const claimant of this.#claimants.get(to) ?? []) groups.add(claimant.group);
     }
     return [...groups];
   }
