@@ -36,7 +36,7 @@ export function keysOf(kind: Kind, object: AnyObject): readonly string[] {
   switch (kind) {
     case 'task':
       if ((object as Task).oneOff?.exclusion) keys.push('!');
-      return [...keys, ...taskKeys(object as Task)];
+      return keys.concat(taskKeys(object as Task));
     case 'service':
       return [...keys, ...new Set(serviceKeys(object as Service))];
     case 'node':
@@ -144,10 +144,10 @@ function portKey(protocol: number, port: number): string {
   return `o${protocol}/${port}`;
 }
 
-function* attachmentKeys(attachments: readonly NetworkAttachment[]): Iterable<string> {
-  for (const { network, addresses } of attachments) {
-    for (const address of addresses) yield addressKey(network?.id ?? '', address);
-  }
+function attachmentKeys(attachments: readonly NetworkAttachment[]): string[] {
+  return attachments.flatMap(({ network, addresses }) =>
+    addresses.map((address) => addressKey(network?.id ?? '', address)),
+  );
 }
 
 /** A manager that is down counts too, since it can lead when it returns. */
@@ -189,15 +189,15 @@ function moveKeys({ volumes, fromNodeId, toNodeId }: VolumeMove): string[] {
   return [...volumes.map((volume) => `v${volume}`), `h${fromNodeId}`, `h${toNodeId}`];
 }
 
-function* taskKeys(task: Task): Iterable<string> {
-  yield `s${task.serviceId}`;
-  yield `h${task.nodeId}`;
-  yield slotKey(task.serviceId, task.slot);
-  yield `d${task.desiredState}`;
-  const holdsAddresses = (task.status?.state ?? TaskState.NEW) <= TaskState.RUNNING;
-  if (holdsAddresses) yield* attachmentKeys(task.networks);
-  const attached = task.networks.map(({ network }) => network?.id ?? '');
-  yield* referenceKeys(task.spec, task.spec?.networks ?? [], attached);
+/** No generator, which would allocate for each key: every manager indexes each change of a task twice. */
+function taskKeys(task: Task): string[] {
+  const { desiredState, networks, nodeId, serviceId, slot, spec, status } = task;
+  const holdsAddresses = (status?.state ?? TaskState.NEW) <= TaskState.RUNNING;
+  const attached = networks.map(({ network }) => network?.id ?? '');
+  return [`s${serviceId}`, `h${nodeId}`, slotKey(serviceId, slot), `d${desiredState}`].concat(
+    holdsAddresses ? attachmentKeys(networks) : [],
+    referenceKeys(spec, spec?.networks ?? [], attached),
+  );
 }
 
 function* serviceKeys(service: Service): Iterable<string> {
@@ -234,20 +234,17 @@ function publishedPortKeys({ spec, endpoint }: Service): Set<string> {
 }
 
 /** What a task template refers to, and the networks of which addresses are held. */
-function* referenceKeys(
+function referenceKeys(
   spec: TaskSpec | undefined,
   wanted: readonly NetworkAttachmentConfig[],
   held: readonly string[],
-): Iterable<string> {
-  if (wanted.length || held.length) {
-    for (const id of new Set([...wanted.map(({ target }) => target), ...held])) yield `w${id}`;
-  }
-  const files = new Set<string>();
+): string[] {
+  const keys = wanted.map(({ target }) => `w${target}`).concat(held.map((id) => `w${id}`));
   for (const { secrets, configs, privileges } of containersIn(spec)) {
-    for (const { secretId } of secrets) files.add(`x${secretId}`);
-    for (const { configId } of configs) files.add(`c${configId}`);
+    for (const { secretId } of secrets) keys.push(`x${secretId}`);
+    for (const { configId } of configs) keys.push(`c${configId}`);
     const credential = privileges?.credentialSpec?.source;
-    if (credential?.$case === 'config') files.add(`c${credential.config}`);
+    if (credential?.$case === 'config') keys.push(`c${credential.config}`);
   }
-  yield* files;
+  return keys.length > 1 ? [...new Set(keys)] : keys;
 }
