@@ -196,7 +196,7 @@ export function compose(
   const watched = { ...wired, onRepair, wiring, sandboxes: () => sandboxes.values() };
   const routeReport = new RouteReport({
     ...wired,
-    addresses: () => hostAddresses(kernel.state(HOST)),
+    addresses: (host = kernel.state(HOST)) => hostAddresses(host),
     publicAddresses: () => publicAddressesOf(kernel, firewall),
   });
   const pathRoutes = new PathRoutes({ ...components, file: pathRoutesFile(init.stateDir) });

@@ -242,13 +242,14 @@ export class NetDriver implements NetDriverApi {
     }
   }
 
-  async createSandbox(config: SandboxConfig): Promise<SandboxInfo> {
+  async createSandbox(config: SandboxConfig, { isPending = false } = {}): Promise<SandboxInfo> {
     const { containerId, containerName, mode } = config;
     if (this.#sandboxes.has(containerId)) {
       throw new SwarmError('SWM_CONFLICT', `container ${containerId} already has a sandbox`);
     }
     const isHostDnsOnLoopback = this.#parts.hostResolvConf.isLoopbackOnly;
     const sandbox = new Sandbox(config, { isHostDnsOnLoopback });
+    sandbox.isPending = isPending;
     this.#sandboxes.set(containerId, sandbox);
     try {
       if (mode === 'container') {
@@ -266,6 +267,13 @@ export class NetDriver implements NetDriverApi {
     return this.#stateOf(sandbox).info;
   }
 
+  activate(containerId: string): void {
+    const sandbox = this.#sandboxes.get(containerId);
+    if (!sandbox) return;
+    sandbox.isPending = false;
+    if (sandbox.resolver) this.#components.standby?.containerStarts();
+  }
+
   async connect(containerId: string, config: EndpointConfig): Promise<EndpointInfo> {
     const sandbox = this.#require(containerId);
     const { encryptionStage } = this.#parts.overlays;
@@ -276,7 +284,7 @@ export class NetDriver implements NetDriverApi {
     const { network, taskId = '' } = config;
     if (network.ingress) await this.#parts.wiring.followIngress(sandbox);
     this.#parts.names.assignStack(sandbox);
-    this.#parts.names.invalidate(network.id);
+    this.#parts.names.invalidate(network.id, { isPending: sandbox.isPending });
     // The grant in `config` may have been renewed since it was read, even during the wiring.
     this.#parts.announcer.announce(sandbox, sandbox.endpoints.get(network.id) ?? endpoint);
     this.#parts.announcer.renewGrant(sandbox, network.id, this.#currentGrant(taskId, network.id));

@@ -297,7 +297,13 @@ export interface NetDriverApi {
    */
   setNodeAttachments(attachments: readonly NetworkAttachment[]): Promise<void>;
 
-  createSandbox(config: SandboxConfig): Promise<SandboxInfo>;
+  /**
+   * With `isPending`, what only a running container needs waits for `activate`: the standby resolver and drift
+   * detection. Containers that start together then share that work.
+   */
+  createSandbox(config: SandboxConfig, init?: { isPending?: boolean }): Promise<SandboxInfo>;
+  /** Call before the container of a pending sandbox starts. Does nothing if it has no sandbox. */
+  activate(containerId: string): void;
   /**
    * Attaches immediately, also to a running container. A network is created on the node with its first
    * endpoint.

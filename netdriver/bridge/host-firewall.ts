@@ -168,11 +168,11 @@ export class HostFirewall {
   }
 
   /** Call after the host's addresses, links or routes may have changed. */
-  async follow(): Promise<void> {
+  async follow(host: NamespaceState): Promise<void> {
     const { ip, ip6 } = this.#ipForwarding.restricted;
     this.#dirtyBlocks.add(this.#onDevices);
-    if (ip || ip6 || this.#onDevices.size > 0) await this.#write();
-    if (this.#bridges.size > 0) await this.#syncReturnPath();
+    if (ip || ip6 || this.#onDevices.size > 0) await this.#write(host);
+    if (this.#bridges.size > 0) await this.#syncReturnPath(host);
   }
 
   /**
@@ -184,10 +184,10 @@ export class HostFirewall {
     return this.#syncReturnPath();
   }
 
-  #syncReturnPath(): Promise<void> {
+  #syncReturnPath(host?: NamespaceState): Promise<void> {
     return this.#routing.run(HOST, async () => {
       if (this.#held && !this.#isStopped) return;
-      const state = this.#kernel.state(HOST);
+      const state = host ?? this.#kernel.state(HOST);
       const ops = TABLE_FAMILIES.flatMap((family) =>
         returnPathOps(
           this.#isStopped ? [] : bridgesOf(this, family),
@@ -268,7 +268,7 @@ export class HostFirewall {
     };
   }
 
-  async #write(): Promise<void> {
+  async #write(host?: NamespaceState): Promise<void> {
     if (this.#held) return;
     const resolve = this.resolver();
     await this.#dirtyBlocks.flush((blocks) =>
@@ -276,7 +276,7 @@ export class HostFirewall {
     );
     const filtersBridges = this.#kernel.sysctl(HOST, IPV6_BRIDGE_FILTER) === '1';
     const { restricted } = this.#ipForwarding;
-    const links = restricted.ip || restricted.ip6 ? this.#kernel.links(HOST) : [];
+    const links = restricted.ip || restricted.ip6 ? (host?.links ?? this.#kernel.links(HOST)) : [];
     const policy = { restricted, foreignBridges: foreignBridges(links, [...this.#bridges.keys()]) };
     const rulesetOf = (family: Family) => {
       const filled = MAPS.map(({ name }) => name).filter((name) => this.#filled[family].has(name));

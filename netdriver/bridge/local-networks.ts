@@ -147,11 +147,8 @@ export class LocalNetworks {
   }
 
   /** CIDR: what the host reaches by routes of its own, and not over bridges of ours. */
-  routesElsewhere(): string[] {
-    return prefixesElsewhere(
-      this.#components.kernel.routes(HOST),
-      new Set(this.list().map(deviceOf)),
-    );
+  routesElsewhere(routes = this.#components.kernel.routes(HOST)): string[] {
+    return prefixesElsewhere(routes, new Set(this.list().map(deviceOf)));
   }
 
   /** Forgets a bridge of the swarm. Those of this node alone stay until they are removed. */

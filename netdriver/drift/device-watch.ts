@@ -53,10 +53,13 @@ export function deviceWatch(components: Components): NamespaceWatch {
   return new NamespaceWatch(components, {
     changes: (namespaces) => {
       const watched = new Set(namespaces);
+      // The wiring of a container that has yet to start is no drift.
+      for (const { isPending, netns } of sandboxes())
+        if (isPending && netns !== HOST) watched.delete(netns);
       const all = overlays.list().filter(({ devices }) => watched.has(devices.netns));
       const changed = kernel.peerChanges(all.map(({ devices }) => devices.netns));
       for (const { devices } of all) if (changed.includes(devices.netns)) devices.peers.suspect();
-      return [...changed, ...kernel.deviceChanges(namespaces)];
+      return [...changed, ...kernel.deviceChanges([...watched])];
     },
     guarded: () =>
       [
@@ -66,9 +69,11 @@ export function deviceWatch(components: Components): NamespaceWatch {
         {
           namespaces: [HOST],
           repair: async () => {
-            routeReport.follow();
+            // Read once, because each container's veth changes the host and lengthens the dump.
+            const state = kernel.state(HOST);
+            routeReport.follow(state);
+            await firewall.follow(state);
             await pathRoutes.follow();
-            await firewall.follow();
             return gate.repair();
           },
         },

@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { InterfaceAddress } from '../../proto/gen/swarm/types.ts';
 import { prefixLength } from '../bridge/host-routes.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
+import type { NamespaceState } from '../kernel/types.ts';
 
 /** A router may have a million routes. The shortest prefixes cover most of them. */
 const MAX_ROUTES = 256;
@@ -11,7 +12,7 @@ const REST_MS = 10_000;
 
 interface Components {
   readonly networks: Pick<LocalNetworks, 'routesElsewhere'>;
-  readonly addresses: () => readonly string[];
+  readonly addresses: (host?: NamespaceState) => readonly string[];
   readonly publicAddresses?: () => readonly InterfaceAddress[];
   readonly clock: Clock;
 }
@@ -48,15 +49,15 @@ export class RouteReport {
     this.#listener = listener;
   }
 
-  /** Call after a change in the host's namespace. */
-  follow(): void {
+  /** Call after a change in the host's namespace, with its state if that was just read. */
+  follow(host?: NamespaceState): void {
     if (this.#timer) return;
     const { clock, networks } = this.#components;
     const routes = networks
-      .routesElsewhere()
+      .routesElsewhere(host && [...host.routes, ...host.ipv6.routes])
       .sort((a, b) => prefixLength(a) - prefixLength(b) || (a < b ? -1 : 1))
       .slice(0, MAX_ROUTES);
-    const addresses = this.#components.addresses();
+    const addresses = this.#components.addresses(host);
     if (isDeepStrictEqual([routes, addresses], [this.#routes, this.#addresses])) return;
     const rest = this.#changedAt + REST_MS - clock.monotonic();
     if (rest > 0) {

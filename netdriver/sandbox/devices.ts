@@ -2,7 +2,7 @@ import { devicePrefixOf } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
-import type { Kernel } from '../kernel/types.ts';
+import type { Kernel, Netns } from '../kernel/types.ts';
 import type { EndpointConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
@@ -64,9 +64,13 @@ export function setUpDevice(
 const UNSEEN = /^net.ipv[46].((conf|neigh).(?!(all|default|lo)[./])|route.flush$)/;
 
 /** Throws SWM_INVALID_ARGUMENT for a setting of the container that its new namespace does not have. */
-export function refuseUnknownSysctls(kernel: Kernel, { config, netns }: Sandbox): void {
-  for (const [key, value] of Object.entries(config.sysctls)) {
-    if (!key.startsWith('net.') || UNSEEN.test(key)) continue;
+export function refuseUnknownSysctls(
+  kernel: Kernel,
+  netns: Netns,
+  sysctls: readonly (readonly [string, string])[],
+): void {
+  for (const [key, value] of sysctls) {
+    if (UNSEEN.test(key)) continue;
     if (kernel.sysctl(netns, key) !== undefined) continue;
     throw refusal(key, value, 'no such sysctl in a container network namespace');
   }

@@ -41,9 +41,9 @@ export class NameDirectory {
   }
 
   /** Call after a container of this node was connected, disconnected or renamed. */
-  invalidate(networkId: string): void {
+  invalidate(networkId: string, init?: { isPending: boolean }): void {
     this.#localTables.delete(networkId);
-    this.#components.standby?.containersChanged();
+    this.#components.standby?.containersChanged(init);
   }
 
   /** Call after the records of an overlay changed. */
@@ -79,9 +79,11 @@ export class NameDirectory {
     };
   }
 
-  /** The names of every network that a container of this node can query. */
+  /** The names of every network that a started container of this node can query. */
   async snapshot(): Promise<NetworkNames[]> {
-    const sandboxes = [...this.#components.sandboxes()].filter(({ resolver }) => resolver);
+    const sandboxes = [...this.#components.sandboxes()].filter(
+      ({ isPending, resolver }) => resolver && !isPending,
+    );
     const networks = new Map(
       sandboxes.flatMap(withNames).map(({ network }) => [network.id, network]),
     );

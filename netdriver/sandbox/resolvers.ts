@@ -47,7 +47,7 @@ export class Resolvers {
     if (!sandbox.wantsResolver || sandbox.resolver) return;
     const server = this.#create(sandbox);
     sandbox.resolver = { server, ...(await server.start()) };
-    this.#components.standby?.containersChanged();
+    this.#components.standby?.containersChanged({ isPending: sandbox.isPending });
   }
 
   /** Like `start`, for a container of the previous daemon. Resolves with whether its ports have changed. */

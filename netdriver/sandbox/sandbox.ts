@@ -62,6 +62,8 @@ export class Sandbox {
   readonly endpoints = new Map<string, SandboxEndpoint>();
   ports: readonly PortBinding[] = [];
   egress: DefaultGateway | undefined;
+  /** Its container has yet to start: see `NetDriverApi.createSandbox`. */
+  isPending = false;
   serviceEnabled = false;
   serviceStarting = false;
   /** The task does not listen on its published ports. It is announced as starting. */

@@ -31,9 +31,12 @@ import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 import { ingressSysctls, sandboxPlan } from './sandbox-plan.ts';
 
 /** As Docker sets them: programs bind low ports and ping without privileges. */
-const SYSCTLS = {
+const UNPRIVILEGED = {
   'net.ipv4.ip_unprivileged_port_start': '0',
   'net.ipv4.ping_group_range': '0 2147483647',
+} as const;
+const SYSCTLS = {
+  ...UNPRIVILEGED,
   // Of devices to come: most networks are IPv4, and router solicitations would only be noise on them.
   'net.ipv6.conf.default.disable_ipv6': '1',
 } as const;
@@ -82,7 +85,8 @@ export class Wiring {
     const wanted = Object.entries(sandbox.config.sysctls).filter(([key]) => key.startsWith('net.'));
     try {
       kernel.setSysctls(sandbox.netns, { ...SYSCTLS, ...Object.fromEntries(wanted) });
-      refuseUnknownSysctls(kernel, sandbox);
+      const unusual = wanted.filter(([key]) => !(key in UNPRIVILEGED));
+      refuseUnknownSysctls(kernel, sandbox.netns, unusual);
     } catch (error) {
       kernel.removeNetns(sandbox.netns);
       throw error;

@@ -1,6 +1,14 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
+import type { Steps } from '../../../common/async/time-slices.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { append } from '../../../common/group-by.ts';
 import type { Logger } from '../../../common/logger.ts';
@@ -8,7 +16,7 @@ import * as is from '../../../common/storage/shape.ts';
 import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { NetworkAliases, ServiceNames, StackNames } from '../../../proto/gen/swarm/dns.ts';
-import { CHUNK_SIZE } from '../../base/steps.ts';
+import { CHUNK_SIZE, paced } from '../../base/steps.ts';
 import type { SubnetConfig } from '../../types.ts';
 import type { NamedEndpoint } from '../name-table.ts';
 import type { EndpointGroup, NetworkNames } from '../network-names.ts';
@@ -45,6 +53,9 @@ interface StoredStack {
   readonly names: StackNames;
   readonly containerIds: readonly string[];
 }
+
+/** Characters per write and turn of the event loop. */
+const WRITE_LENGTH = 64 * 1024;
 
 const strings = is.listOf(is.string);
 const dns = is.object<ResolvConf>({ nameservers: strings, search: strings, options: strings });
@@ -148,8 +159,14 @@ export class StandbyFiles {
   async writeNames(networks: readonly NetworkNames[]): Promise<void> {
     if (networks.length === 0) return rmSync(this.#names, { force: true });
     this.create();
-    await writeFile(`${this.#names}.new`, namesJson(networks));
-    await rename(`${this.#names}.new`, this.#names);
+    // Synchronous like the manifest: the run directory is in memory, and the thread pool costs more than a write.
+    const fd = openSync(`${this.#names}.new`, 'w');
+    try {
+      await paced(writeAll(fd, namesJson(networks)));
+    } finally {
+      closeSync(fd);
+    }
+    renameSync(`${this.#names}.new`, this.#names);
   }
 
   #read<T extends object>(name: string, format: StoredFormat<T>): T | undefined {
@@ -184,6 +201,18 @@ function fromStored({ stacks = [], ...manifest }: StoredManifest): Manifest {
     return stack ? { ...held, asker: { ...held.asker, stack } } : held;
   });
   return { ...manifest, resolvers };
+}
+
+function* writeAll(fd: number, pieces: Iterable<string>): Steps<void> {
+  let text = '';
+  for (const piece of pieces) {
+    text += piece;
+    if (text.length < WRITE_LENGTH) continue;
+    writeFileSync(fd, text);
+    text = '';
+    yield;
+  }
+  writeFileSync(fd, text);
 }
 
 /** In chunks, so that a large network does not block the event loop. */

@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, readlinkSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, openSync, readlinkSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +12,7 @@ import type { HolderId } from './files.ts';
 /** Beside this module in the sources, in dist/ and in the bundle. */
 const PROGRAM = new URL(`./standby-main${extname(import.meta.url)}`, import.meta.url);
 const HEARTBEAT_MS = 1_000;
+const BASH = '/bin/bash';
 
 /**
  * A shell that keeps the resolvers' sockets open, so that queries queue instead of being refused. It execs the
@@ -79,14 +80,10 @@ function spawnShell(init: { directory: string; fds: readonly number[] }, stdin: 
   const standby = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
   // Only bash's `read` has a timeout; 3 s is below the 5 s after which glibc gives up on a query.
   // Without --norc, bash reads ~/.bashrc if its stdin is a socket.
-  const argv = [
-    '/bin/sh',
-    '-c',
-    `[ -x /bin/bash ] && exec /bin/bash --norc -c 'while read -t 3 _; do :; done; exec "$@"' "$0" "$@"
-    while read _; do :; done; exec "$@"`,
-    'swarm-dns',
-    ...standby,
-  ];
+  const shell = existsSync(BASH)
+    ? [BASH, '--norc', '-c', 'while read -t 3 _; do :; done; exec "$@"']
+    : ['/bin/sh', '-c', 'while read _; do :; done; exec "$@"'];
+  const argv = [...shell, 'swarm-dns', ...standby];
   const log = openSync(join(init.directory, 'standby.log'), 'a', 0o600);
   try {
     return spawnDetached(argv, [stdin, log, log], init.fds);

@@ -47,6 +47,7 @@ export class ResolverStandby {
   #held: ReadonlySet<ResolverSockets> = new Set();
   #journal: QueryJournal | undefined;
   #endpointCount = 0;
+  #hasPending = false;
   #isRetrying = false;
   #lastError = '';
 
@@ -102,9 +103,17 @@ export class ResolverStandby {
     this.containersChanged();
   }
 
-  containersChanged(): void {
+  /** The change of a container that has yet to start waits for `containerStarts`, so that many share a holder. */
+  containersChanged({ isPending = false } = {}): void {
+    this.#hasPending = isPending;
+    if (isPending) return;
     if (this.#source) void this.#holderUpdates.run();
     this.namesChanged();
+  }
+
+  containerStarts(): void {
+    if (this.#hasPending) this.containersChanged();
+    else this.namesChanged();
   }
 
   namesChanged(): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import type { Random } from '../../../common/random.ts';
-import type { LinkOp } from '../../../netdriver/kernel/types.ts';
+import { HOST, type LinkOp } from '../../../netdriver/kernel/types.ts';
 import { Resolver } from '../../../netdriver/resolver/resolver.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
@@ -66,6 +66,33 @@ describe('what others change in the kernel', () => {
       await twoSeconds(node);
       assertSame(everything(node.kernel), before, `${round}: ${done.join('; ')}`);
     }
+  });
+
+  test('costs the host one dump per bridge, and one for all else', async (t) => {
+    const node = await start();
+    const dumps = (['state', 'links', 'routes'] as const).map((name) =>
+      t.mock.method(node.kernel, name),
+    );
+    await node.kernel.apply(HOST, [{ op: 'add-bridge', name: 'theirs' }]);
+    await twoSeconds(node);
+    const ofHost = dumps.flatMap(({ mock }) =>
+      mock.calls.filter((call) => call.arguments[0] === HOST),
+    );
+    assert.equal(ofHost.length, 3);
+  });
+
+  test('is looked for in a container from its start, and not while it is wired', async (t) => {
+    const node = await start();
+    const config = sandboxConfig('late');
+    const netns = config.containerId.slice(0, 12);
+    const changes = t.mock.method(node.kernel, 'deviceChanges');
+    const isWatched = () => changes.mock.calls.at(-1)?.arguments[0].includes(netns);
+    await node.driver.createSandbox(config, { isPending: true });
+    await twoSeconds(node);
+    assert.equal(isWatched(), false);
+    node.driver.activate(config.containerId);
+    await twoSeconds(node);
+    assert.equal(isWatched(), true);
   });
 
   test('is repaired by the next daemon, when this one is away', async () => {

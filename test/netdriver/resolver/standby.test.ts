@@ -10,6 +10,8 @@ import {
   QueryJournal,
   readQueryJournal,
 } from '../../../netdriver/resolver/standby/query-journal.ts';
+import { ResolverStandby } from '../../../netdriver/resolver/standby/standby.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 function scratch(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'standby-'));
@@ -40,7 +42,7 @@ test('last known names outlast any wait for gossip, and then only those of silen
 
 test('a snapshot of many chunks loads whole, and a damaged or newer one is ignored', async (t) => {
   const files = new StandbyFiles({ logger }, scratch(t));
-  const networks = [250, 0, 100].map((length) => ({
+  const networks = [2_500, 0, 100].map((length) => ({
     id: `${length}`,
     name: 'back',
     driver: 'overlay' as const,
@@ -52,6 +54,25 @@ test('a snapshot of many chunks loads whole, and a damaged or newer one is ignor
   for (const text of ['{', '{"networks":[{}]}', JSON.stringify({ version: 2, networks })]) {
     writeFileSync(join(files.directory, 'names.json'), text);
     assert.deepEqual(files.readNames(), []);
+  }
+});
+
+test('containers that start together share one update of the holder, before the first starts', async (t) => {
+  const clock = new VirtualClock();
+  const standby = new ResolverStandby({ clock, logger }, { runDir: scratch(t) });
+  const resolvers = t.mock.fn(() => []);
+  standby.start({ resolvers, names: async () => [] });
+  await clock.advance(1_000);
+  resolvers.mock.resetCalls();
+  for (let i = 0; i < 8; i++) {
+    standby.containersChanged({ isPending: true });
+    await clock.advance(100);
+  }
+  assert.equal(resolvers.mock.callCount(), 0);
+  for (let i = 0; i < 8; i++) {
+    standby.containerStarts();
+    assert.equal(resolvers.mock.callCount(), 1);
+    await clock.advance(100);
   }
 });
 

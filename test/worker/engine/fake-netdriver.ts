@@ -39,6 +39,8 @@ export class FakeNetDriver implements Partial<NetDriverApi> {
     return info;
   }
 
+  activate(): void {}
+
   async connect(containerId: string, endpoint: EndpointConfig): Promise<EndpointInfo> {
     const state = this.sandboxes.get(containerId);
     if (!state) throw new Error(`no sandbox ${containerId}`);

@@ -195,6 +195,7 @@ export class Starter {
       const pid = await runtime.tasks.create(record.id, { rootfs, fifos: io.paths, terminal });
       sources.release();
       io.handOver();
+      sandboxes.activate(entry);
       const startedAt = this.#parts.clock.now();
       await runtime.tasks.start(record.id);
       this.connectInput(entry, io);
