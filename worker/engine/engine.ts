@@ -298,8 +298,11 @@ export class Engine implements EngineApi {
     await this.runtime.tasks.resize(entry.id, '', { width, height });
   }
 
-  list(): readonly Container[] {
-    return this.#parts.table.all().map((entry) => entry.view(this.#networkIdOf));
+  list(taskId?: string): readonly Container[] {
+    return this.#parts.table
+      .all()
+      .filter(({ record }) => taskId === undefined || record.taskId === taskId)
+      .map((entry) => entry.view(this.#networkIdOf));
   }
 
   get(ref: string): Container {

@@ -353,7 +353,8 @@ export interface EngineApi {
     signal?: AbortSignal,
   ): Promise<{ exitCode: number; error?: string }>;
   resize(ref: string, height: number, width: number): Promise<void>;
-  list(): readonly Container[];
+  /** All containers, or those of one task. */
+  list(taskId?: string): readonly Container[];
   get(ref: string): Container;
   /** GET /containers/{id}/json, whole. */
   inspect(ref: string): Promise<Record<string, unknown>>;

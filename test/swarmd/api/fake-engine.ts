@@ -188,8 +188,9 @@ export class FakeEngine implements EngineApi {
     this.calls.push(`resize ${height}x${width}`);
   }
 
-  list(): readonly Container[] {
-    return [...this.#containers.values()].map(({ container }) => container);
+  list(taskId?: string): readonly Container[] {
+    const all = [...this.#containers.values()].map(({ container }) => container);
+    return all.filter((one) => taskId === undefined || one.taskId === taskId);
   }
 
   get(ref: string): Container {

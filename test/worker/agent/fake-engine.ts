@@ -103,7 +103,10 @@ export class FakeEngine {
         clear: async () => {},
       },
       logDetails: (id) => ({ of: this.#get(id).taskId }),
-      list: () => [...this.containers.values()],
+      list: (taskId?: string) =>
+        [...this.containers.values()].filter(
+          (one) => taskId === undefined || one.taskId === taskId,
+        ),
       attachments: () => this.attachments,
       get: (id) => this.#get(id),
       onEvent: (listener) => {

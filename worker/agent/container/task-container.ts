@@ -236,9 +236,7 @@ export class TaskContainer {
         this.#containerId = '';
       }
     }
-    const found = engine
-      .list()
-      .find((one) => one.taskId === this.#task.id && sidecarOf(one) === this.name);
+    const found = engine.list(this.#task.id).find((one) => sidecarOf(one) === this.name);
     this.#containerId = found?.id ?? '';
     return found;
   }

@@ -69,6 +69,7 @@ export class ContainerEntry {
   /** The mounts of its new snapshot. Set until the first start attempt, which has no leftovers to clean up. */
   freshRootfs: readonly Mount[] | undefined;
   #launch: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
+  #networks: { readonly record: ContainerRecord; readonly view: Container['networks'] } | undefined;
   readonly #exitWaiters = new Set<(result: ExitResult) => void>();
   readonly #removalWaiters = new Set<(result: ExitResult) => void>();
 
@@ -152,7 +153,7 @@ export class ContainerEntry {
       healthLog: record.healthLog,
       restartCount: record.restartCount,
       mounts: shownMounts(record),
-      networks: networksOf(record, networkIdOf),
+      networks: this.#networksOf(networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
       ...(record.stoppedByUser && { stoppedByUser: true }),
@@ -162,6 +163,16 @@ export class ContainerEntry {
       ...(this.record.allowLists && { allowLists: this.record.allowLists }),
       ...(this.seedConflicts.length > 0 && { seedConflicts: this.seedConflicts }),
     };
+  }
+
+  /** A task's controller asks dozens of times per start, and the record changes a few times. */
+  #networksOf(networkIdOf: (network: string) => string): Container['networks'] {
+    const { record } = this;
+    if (this.#networks?.record === record) return this.#networks.view;
+    const view = networksOf(record, networkIdOf);
+    // Without a sandbox, a name may come to mean another network.
+    this.#networks = record.sandbox && { record, view };
+    return view;
   }
 }
 

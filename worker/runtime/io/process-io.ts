@@ -1,5 +1,5 @@
-import { closeSync, constants, existsSync, openSync } from 'node:fs';
-import { mkdir, rm } from 'node:fs/promises';
+import { closeSync, constants, existsSync, mkdirSync, openSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { mkfifo, setPipeSize } from '../libc.ts';
@@ -63,8 +63,9 @@ export class ProcessIo {
 
   async create(): Promise<void> {
     const { dir } = this.#init;
-    const makeDir = () => mkdir(dir, { recursive: true, mode: 0o700 });
-    const isLeftover = (await makeDir()) === undefined;
+    // Synchronous like `mkfifo`: the run directory is in memory.
+    const makeDir = () => mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const isLeftover = makeDir() === undefined;
     if (isLeftover) await rm(dir, { recursive: true, force: true }).then(makeDir);
     for (const path of Object.values(this.paths)) if (path) mkfifo(path, 0o600);
   }
