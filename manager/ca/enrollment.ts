@@ -211,7 +211,9 @@ async function fetchRootCa(
   remote: string,
   signal: AbortSignal | undefined,
 ): Promise<GetRootCACertificateResponse> {
-  const unverified = grpcCredentials.createSsl(null, null, null, { rejectUnauthorized: false });
+  // With `null`, Node.js would parse the system's CAs, and keep them for the life of the process.
+  const noCa = Buffer.alloc(0);
+  const unverified = grpcCredentials.createSsl(noCa, null, null, { rejectUnauthorized: false });
   const credentials = withServerName(unverified, roleToOu(NodeRole.MANAGER));
   const client = new Client(remote, credentials, GRPC_OPTIONS);
   const options = { clock, timeoutMs: RPC_TIMEOUT_MS, signal };
