@@ -4,6 +4,8 @@ import { type Clock, sleep } from '../../common/async/clock.ts';
 const STEP_MS = 5_000;
 /** The next burst of work has to grow the heap again, so memory is reclaimed at most this often. */
 const PERIOD_MS = 10 * 60_000;
+/** The first collection ages unused code, the second drops it, and the third compacts its pages. */
+const COLLECTIONS = 3;
 const GROWTH_MIN_BYTES = 8 * 1024 * 1024;
 
 export interface ProcessMemory {
@@ -29,7 +31,9 @@ export async function reclaimWhenIdle(components: ReclaimComponents): Promise<ne
   let reclaimedTo = 0;
   for (;;) {
     if ((await becomesIdle(components)) && memory.rss() >= reclaimedTo + GROWTH_MIN_BYTES) {
-      await memory.shrinkHeap(() => sleep(clock, STEP_MS));
+      for (let round = 0; round < COLLECTIONS; round++) {
+        await memory.shrinkHeap(() => sleep(clock, STEP_MS));
+      }
       await memory.trim();
       reclaimedTo = memory.rss();
     } else {

@@ -13,6 +13,8 @@ export function tuneForStartup(): void {
   if (!HAS_MAGLEV) setFlagsFromString('--interrupt-budget=540000');
   // Inlining is most of Maglev's compile time while tasks start. TurboFan still inlines hot code.
   else setFlagsFromString('--no-maglev-inlining');
+  // Otherwise a function that the start or a burst made warm keeps its code and bytecode for good.
+  setFlagsFromString('--flush-baseline-code');
   // The only WebAssembly is undici's HTTP parser, which is too little used to be worth optimizing.
   setFlagsFromString('--no-wasm-tier-up');
   setFlagsFromString('--no-wasm-dynamic-tiering');

@@ -5,7 +5,7 @@ import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
-const ALL_STEPS = ['shrink', 'trim'];
+const ALL_STEPS = ['shrink', 'shrink', 'shrink', 'trim'];
 
 function start(isIdle: boolean) {
   const clock = new VirtualClock();
