@@ -16,6 +16,7 @@ export {
 export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './gossip/index.ts';
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';
+export { AddressChanges } from './kernel/netlink/address-changes.ts';
 export { keepFromChildren, sendDatagram, unixSocketPath } from './kernel/sockets/unix-sockets.ts';
 export type { Kernel, Listener } from './kernel/types.ts';
 export { NetDriver } from './net-driver.ts';

@@ -18,7 +18,12 @@ import type {
   SecurityConfig,
   SendProbe,
 } from '../../manager/index.ts';
-import type { ManagerTunnels, MemberLinks, NetDriverApi } from '../../netdriver/index.ts';
+import {
+  AddressChanges,
+  type ManagerTunnels,
+  type MemberLinks,
+  type NetDriverApi,
+} from '../../netdriver/index.ts';
 import { IssuanceState, type NodeDescription, NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
   Agent,
@@ -130,6 +135,7 @@ export class Membership {
     this.#addressWatch = new AddressWatch({
       clock: components.clock,
       interfaces: listInterfaces,
+      changes: new AddressChanges(),
       record: () => this.#record,
       onMoved: (record) => init.restart(this, movedFrom(this.#record, record)),
     });

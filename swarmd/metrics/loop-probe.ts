@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs';
 import {
   constants,
   type PerformanceEntry,
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks';
+import { PolledFile } from '../../common/storage/polled-file.ts';
 
 /** What happened to the event loop between two readings. Times are milliseconds. */
 export interface LoopReading {
@@ -105,20 +105,14 @@ export class NodeLoopProbe implements LoopProbe {
 
 /** Milliseconds of one unit of /proc/stat: USER_HZ is 100 on every Linux that Node runs on. */
 const TICK_MS = 10;
+const SCHEDSTAT = new PolledFile('/proc/self/schedstat');
+const STAT = new PolledFile('/proc/stat');
 
 /** Since the thread and the machine began. */
 function cpuWaitMs(): number {
   // Time on a run queue, see Documentation/scheduler/sched-stats of Linux; of the main thread.
-  const queuedNs = Number(read('/proc/self/schedstat').split(' ')[1] ?? 0);
+  const queuedNs = Number(SCHEDSTAT.read().split(' ')[1] ?? 0);
   // The first line sums up all processors: cpu, user, nice, system, idle, iowait, irq, softirq, steal.
-  const stolen = Number(read('/proc/stat').split('\n', 1)[0]?.split(/ +/)[8] ?? 0);
+  const stolen = Number(STAT.read().split('\n', 1)[0]?.split(/ +/)[8] ?? 0);
   return queuedNs / 1e6 + stolen * TICK_MS;
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -1,9 +1,10 @@
+import { PolledFile } from '../../../common/storage/polled-file.ts';
 import type { Namespaces } from '../namespaces.ts';
 import type { Nft } from '../nftables/nft.ts';
 import type { ProgramRunner } from '../process/programs.ts';
 import { HOST, type Netns } from '../types.ts';
 import { forwardingCalls } from './forwarding.ts';
-import { hasLegacyFilter, legacyFilterDigest } from './legacy-tables.ts';
+import { hasLegacyFilter, legacyFilterDigest, TABLE_LISTS } from './legacy-tables.ts';
 
 /** The filter tables of iptables-nft and ip6tables-nft. */
 const NFT_TABLES = { 'ip filter': 'iptables-nft', 'ip6 filter': 'ip6tables-nft' } as const;
@@ -25,6 +26,7 @@ export class Iptables {
    * reports one.
    */
   #legacy: string | undefined = '';
+  readonly #hostTables = Object.values(TABLE_LISTS).map((path) => new PolledFile(path));
 
   constructor(components: Components) {
     this.#components = components;
@@ -41,7 +43,10 @@ export class Iptables {
   /** Whether the host's legacy tables changed since the previous call. */
   hasLegacyChanged(): boolean {
     const before = this.#legacy;
-    this.#legacy = this.#components.namespaces.inside(HOST, legacyFilterDigest);
+    // Most hosts have no legacy tables at all.
+    this.#legacy = this.#components.namespaces.inside(HOST, () =>
+      this.#hostTables.some((list) => list.read() !== '') ? legacyFilterDigest() : '',
+    );
     return this.#legacy !== before;
   }
 

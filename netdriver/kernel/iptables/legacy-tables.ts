@@ -21,6 +21,12 @@ const LAYOUTS = {
   ip6: { domain: 10, level: 41, nextOffset: 142, counters: 152 },
 } as const;
 
+/** The files that name the legacy tables of the namespace in which they are opened. */
+export const TABLE_LISTS = {
+  ip: '/proc/net/ip_tables_names',
+  ip6: '/proc/net/ip6_tables_names',
+} as const;
+
 /** Whether the current namespace has a filter table of iptables-legacy or ip6tables-legacy. */
 export function hasLegacyFilter(family: Family): boolean {
   return legacyTables(family).includes(TABLE);
@@ -29,7 +35,7 @@ export function hasLegacyFilter(family: Family): boolean {
 /** The iptables-legacy or ip6tables-legacy tables of the current namespace. */
 export function legacyTables(family: Family): string[] {
   try {
-    return readFileSync(`/proc/net/${family}_tables_names`, 'utf8').split('\n').filter(Boolean);
+    return readFileSync(TABLE_LISTS[family], 'utf8').split('\n').filter(Boolean);
   } catch {
     return []; // The kernel has no such tables.
   }

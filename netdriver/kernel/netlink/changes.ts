@@ -87,6 +87,8 @@ export class ChangeFeed {
   readonly #source: ChangeSource;
   readonly #sockets = new Map<Netns, number>();
   readonly #received = Buffer.alloc(RECEIVE_BYTES);
+  /** The argument of `poll` for all sockets, until one is opened or closed. */
+  #polled: Buffer | undefined;
 
   constructor(namespaces: Namespaces, source: ChangeSource) {
     this.#namespaces = namespaces;
@@ -121,6 +123,7 @@ export class ChangeFeed {
     const fd = this.#sockets.get(name);
     if (fd === undefined) return;
     this.#sockets.delete(name);
+    this.#polled = undefined;
     closeSync(fd);
   }
 
@@ -128,6 +131,7 @@ export class ChangeFeed {
     if (!this.#namespaces.exists(name)) return;
     const fd = listenToGroups(this.#namespaces, name, this.#source);
     this.#sockets.set(name, fd);
+    this.#polled = undefined;
     try {
       syscall('setsockopt', fd, SOL_SOCKET, SO_RCVBUFFORCE, u32(QUEUE_BYTES), 4);
     } catch (error) {
@@ -137,9 +141,10 @@ export class ChangeFeed {
   }
 
   #readable(): Netns[] {
+    this.#polled ??= pollfds([...this.#sockets.values()]);
+    const [polled, { size }] = [this.#polled, this.#sockets];
+    if (size === 0 || syscall('poll', polled, size, 0) === 0) return [];
     const names = [...this.#sockets.keys()];
-    const polled = pollfds([...this.#sockets.values()]);
-    if (syscall('poll', polled, names.length, 0) === 0) return [];
     return names.filter((_, index) => polled.readUInt16LE(index * POLLFD_BYTES + 6) !== 0);
   }
 
@@ -169,6 +174,10 @@ export function listenToGroups(
   { groups, protocol }: Pick<ChangeSource, 'groups' | 'protocol'>,
 ): number {
   const fd = namespaces.inside(name, () => openNetlink(protocol));
+  return joinGroups(fd, groups);
+}
+
+export function joinGroups(fd: number, groups: number): number {
   // struct sockaddr_nl: the kernel chooses the port.
   const address = Buffer.alloc(12);
   address.writeUInt16LE(AF_NETLINK, 0);
@@ -178,7 +187,7 @@ export function listenToGroups(
 }
 
 /** struct pollfd, one after the other. */
-function pollfds(fds: readonly number[]): Buffer {
+export function pollfds(fds: readonly number[]): Buffer {
   const result = Buffer.alloc(fds.length * POLLFD_BYTES);
   for (const [index, fd] of fds.entries()) {
     result.writeInt32LE(fd, index * POLLFD_BYTES);

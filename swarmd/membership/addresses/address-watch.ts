@@ -9,6 +9,8 @@ const POLL_MS = 1_000;
 export interface AddressWatchComponents {
   readonly clock: Clock;
   readonly interfaces: () => readonly InterfaceAddress[];
+  /** Listing the interfaces is costly, so a poll does it only after a change. */
+  readonly changes: { take(): boolean; close(): void };
   readonly record: () => NodeRecord;
   /** Called on every poll until the watch is stopped. */
   readonly onMoved: (record: NodeRecord) => void;
@@ -19,6 +21,7 @@ export class AddressWatch {
   readonly #components: AddressWatchComponents;
   /** Addresses that the host had beside the node's, such as a floating IP: none is its successor. */
   #others: ReadonlySet<string> = new Set();
+  #present: readonly InterfaceAddress[] | undefined;
   #timer: Timer | undefined;
   /** The advertised address was local, and is gone. */
   isLost = false;
@@ -38,6 +41,7 @@ export class AddressWatch {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#components.changes.close();
   }
 
   #schedule(): void {
@@ -52,7 +56,7 @@ export class AddressWatch {
     const record = this.#components.record();
     let present: readonly InterfaceAddress[];
     try {
-      present = this.#components.interfaces().filter(({ address }) => !this.#others.has(address));
+      present = this.#addresses();
     } catch {
       return; // Out of file descriptors, for example: the next poll tries again.
     }
@@ -60,5 +64,12 @@ export class AddressWatch {
     this.isLost = !!record.advertiseInterface && !present.some(({ address }) => address === host);
     const followed = followInterface(record, present);
     if (!hasSameAddresses(followed, record)) this.#components.onMoved(followed);
+  }
+
+  #addresses(): readonly InterfaceAddress[] {
+    const { changes, interfaces } = this.#components;
+    if (changes.take()) this.#present = undefined;
+    this.#present ??= interfaces().filter(({ address }) => !this.#others.has(address));
+    return this.#present;
   }
 }

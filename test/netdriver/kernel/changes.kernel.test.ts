@@ -4,6 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
+import { Namespaces } from '../../../netdriver/kernel/namespaces.ts';
+import { AddressChanges } from '../../../netdriver/kernel/netlink/address-changes.ts';
 import { joined, rule } from '../../../netdriver/kernel/nftables/rule-text.ts';
 import { HOST } from '../../../netdriver/kernel/types.ts';
 import { noRoot } from '../support/hosts.ts';
@@ -105,4 +107,26 @@ test('a link-local address is a change only when it is removed', { skip: noRoot 
   assert.deepEqual(changesAfter('add', 'fe80::5/64'), []);
   assert.deepEqual(changesAfter('del', 'fe80::5/64'), ['n']);
   assert.deepEqual(changesAfter('add', 'fd00::5/64'), ['n']);
+});
+
+test('address changes are reported once, and routes are ignored', { skip: noRoot }, async (t) => {
+  const directory = mkdtempSync(`${tmpdir()}/changes-`);
+  const kernel = new LinuxKernel({ directory });
+  const namespaces = new Namespaces({ directory });
+  const changes = new AddressChanges();
+  await kernel.createNetns('n');
+  t.after(() => {
+    changes.close();
+    kernel.removeNetns('n');
+    rmSync(directory, { recursive: true });
+  });
+  const take = () => namespaces.inside('n', () => changes.take());
+  const takeAfter = (line: string) => {
+    execFileSync('nsenter', [`--net=${kernel.netnsPath('n')}`, 'ip', ...line.split(' ')]);
+    return [take(), take()];
+  };
+  assert.deepEqual([take(), take()], [true, false]);
+  assert.deepEqual(takeAfter('address add 10.1.0.5/24 dev lo'), [true, false]);
+  assert.deepEqual(takeAfter('route add blackhole 10.2.0.0/24'), [false, false]);
+  assert.deepEqual(takeAfter('address del 10.1.0.5/24 dev lo'), [true, false]);
 });

@@ -89,6 +89,7 @@ test('a running node waits for its next lease, and ignores a floating or link-lo
   const watch = new AddressWatch({
     clock,
     interfaces: () => [at('eth0', '10.1.0.200'), at('eth0', own)],
+    changes: { take: () => true, close: () => {} },
     record: () => RECORD,
     onMoved: ({ advertiseAddr }) => moves.add(advertiseAddr),
   });
@@ -99,6 +100,26 @@ test('a running node waits for its next lease, and ignores a floating or link-lo
   own = '10.1.0.77';
   await clock.advance(2_000);
   assert.deepEqual([...moves], ['10.1.0.77:2377']);
+});
+
+test('the interfaces are listed only after a change, and again if that fails', async (t) => {
+  const clock = new VirtualClock();
+  const interfaces = t.mock.fn(() => [at('eth0', '10.1.0.5')]);
+  const pending = [true];
+  const watch = new AddressWatch({
+    clock,
+    interfaces,
+    changes: { take: () => pending.pop() ?? false, close: () => {} },
+    record: () => RECORD,
+    onMoved: () => assert.fail('the address is unchanged'),
+  });
+  watch.start();
+  await clock.advance(60_000);
+  assert.equal(interfaces.mock.callCount(), 2);
+  pending.push(true);
+  interfaces.mock.mockImplementationOnce(() => assert.fail('too many open files'));
+  await clock.advance(60_000);
+  assert.equal(interfaces.mock.callCount(), 4);
 });
 
 test('only a clone without state replaces an original that stays silent', () => {
