@@ -1,4 +1,4 @@
-import { createRequire } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import type { Plugin } from 'esbuild';
 
 const NAMESPACE = 'builtin';
@@ -11,9 +11,10 @@ const require = createRequire(import.meta.url);
 export const builtinsByRequire: Plugin = {
   name: 'builtins-by-require',
   setup({ onLoad, onResolve }) {
-    onResolve({ filter: /^node:/ }, ({ kind, path }) =>
-      kind === 'import-statement' ? { path, namespace: NAMESPACE } : undefined,
-    );
+    onResolve({ filter: /^(node:)?[\w/]+$/ }, ({ kind, path }) => {
+      if (kind !== 'import-statement' || !isBuiltin(path)) return undefined;
+      return { path: path.replace(/^(node:)?/, 'node:'), namespace: NAMESPACE };
+    });
     onLoad({ filter: /^node:/, namespace: NAMESPACE }, ({ path }) => ({ contents: facade(path) }));
   },
 };

@@ -3,6 +3,10 @@ import type { BuildOptions, Plugin } from 'esbuild';
 /** Where an installation has its own Node.js. */
 export const INTERPRETER = '/usr/lib/swarm-ts/node';
 
+/** The banner of an ES module: bundled CommonJS packages call `require`, which it lacks. */
+export const REQUIRE =
+  "import { createRequire as _r } from 'node:module'; const require = _r(import.meta.url);";
+
 /** The esbuild options of both programs. */
 export const SHARED = {
   bundle: true,

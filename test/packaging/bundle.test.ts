@@ -5,7 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { UNUSED } from '../../packaging/bundle.ts';
+import { UNUSED } from '../../packaging/daemon/bundle-daemon.ts';
 import { writeBundled } from '../support/bundled.ts';
 
 test('the bundled programs need nothing but themselves', async (t) => {
@@ -36,13 +36,9 @@ test('the bundled programs need nothing but themselves', async (t) => {
   const notAscii = modules.filter((name) => !isAscii(readFileSync(join(folder, name))));
   assert.deepEqual(notAscii, [], 'escape the characters in regular expressions');
   // These come from `nativeBeside`, which matches nothing once a package moves its loader.
-  const code = modules.map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+  const code = readFileSync(join(folder, 'swarmd.modules'), 'latin1');
   for (const addon of ['classic-level', 'koffi'])
     assert.ok(code.includes(`("./${addon}.node")`), addon);
-  const parts = readdirSync(folder).filter((name) => /^run-\w+\.mjs$/.test(name));
-  assert.equal(parts.length, 2, 'the daemon, and the relay');
-  // To tell its options, swarmd loads no more than it must.
-  for (const part of parts) rmSync(join(folder, part));
   assert.match(help('swarmd.mjs'), /--state-dir/);
 });
 

@@ -24,6 +24,9 @@ const BUDGETS = {
   'task start': { RPCs: 6, 'programs started': 0 },
   'task start on an overlay': { RPCs: 6, 'programs started': 0 },
   'node ls': { 'kB of code': 190 },
+  // test/e2e/loaded-code.test.ts
+  'follower with one task': { 'kB of code': 5_650 },
+  'worker with one task': { 'kB of code': 5_020 },
 } as const satisfies Record<string, Counts>;
 
 export type Action = keyof typeof BUDGETS;
