@@ -170,7 +170,8 @@ async function coreEntry(root: string, shared: readonly string[]): Promise<strin
 
 async function exportsOf(root: string, id: string): Promise<string[]> {
   const options = { absWorkingDir: root, format: 'esm', write: false } as const;
-  const { metafile } = await build({ ...SHARED, ...options, entryPoints: [id] });
+  const plugins = [splitDynamicImports(root, {})];
+  const { metafile } = await build({ ...SHARED, ...options, entryPoints: [id], plugins });
   return Object.values(metafile.outputs).flatMap(({ exports }) => exports);
 }
 

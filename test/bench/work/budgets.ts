@@ -23,7 +23,7 @@ const BUDGETS = {
   },
   'task start': { RPCs: 6, 'programs started': 0 },
   'task start on an overlay': { RPCs: 6, 'programs started': 0 },
-  'node ls': { 'kB of code': 190 },
+  'node ls': { 'kB of code': 120 },
   // test/e2e/loaded-code.test.ts
   'follower with one task': { 'kB of code': 5_650 },
   'worker with one task': { 'kB of code': 5_020 },
