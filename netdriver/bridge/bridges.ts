@@ -19,6 +19,7 @@ import {
   type Kernel,
   type LinkOp,
   LOCAL_TABLE,
+  type NamespaceState,
   type Netns,
 } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
@@ -69,6 +70,8 @@ export class Bridges {
   readonly #endpoints = new Map<string, Map<string, BridgeEndpointRequest>>();
   /** Endpoints that keep their address until their devices are gone, and are not repaired. */
   readonly #leaving = new Set<string>();
+  /** Counts the finished operations that may have changed the host's devices. */
+  #changes = 0;
 
   constructor(components: { kernel: Kernel; firewall: HostFirewall; networks: LocalNetworks }) {
     this.#kernel = components.kernel;
@@ -105,7 +108,7 @@ export class Bridges {
   }
 
   attach(wanted: NetworkConfig, request: BridgeEndpointRequest): Promise<BridgeEndpoint> {
-    return this.#lock.run(wanted.id, () =>
+    return this.#change(wanted.id, () =>
       undoing(async (undo) => {
         const network = await this.#networks.provide(wanted);
         undo.push(() => this.#dismissUnused(network.id));
@@ -120,22 +123,35 @@ export class Bridges {
 
   /** Takes over an endpoint of an earlier life, whose devices are there already. */
   adopt(network: NetworkConfig, endpoint: BridgeEndpointRequest): Promise<BridgeEndpoint> {
-    return this.#lock.run(network.id, async () => {
+    return this.#change(network.id, async () => {
       const isFirst = this.#add(network.id, endpoint);
       if (isFirst) await this.#configure(network);
       return endpointOf(network, endpoint);
     });
   }
 
-  /** Puts back what others changed of the bridge, its ports and its pairs of devices. */
-  repair(network: NetworkConfig): Promise<Repair[]> {
+  /**
+   * Reads the host for one pass of repairs: once, and again only after a bridge has changed. Each container's
+   * veth causes such a pass, and lengthens the dump.
+   */
+  hostReader(): () => NamespaceState {
+    let last: { changes: number; state: NamespaceState } | undefined;
+    return () => {
+      if (last?.changes !== this.#changes)
+        last = { changes: this.#changes, state: this.#kernel.state(HOST) };
+      return last.state;
+    };
+  }
+
+  /** Reconciles the bridge, its ports and its veth pairs. `readHost` is a `hostReader`. */
+  repair(network: NetworkConfig, readHost: () => NamespaceState): Promise<Repair[]> {
     return this.#lock.run(network.id, async () => {
       const endpoints = [...(this.#endpoints.get(network.id)?.values() ?? [])].filter(
         ({ endpointId }) => !this.#leaving.has(endpointId),
       );
       if (endpoints.length === 0) return [];
       await this.#firewall.prepareForwarding();
-      const state = this.#kernel.state(HOST);
+      const state = readHost();
       const present = new Set(state.links.map(({ name }) => name));
       const ports = endpoints.map((endpoint) => portOf(network, endpoint));
       const plan = {
@@ -152,6 +168,7 @@ export class Bridges {
       const cutOff = endpoints.filter(
         (e) => !present.has(hostVeth(e.endpointId)) && isDetached(this.#kernel, e),
       );
+      if (repairs.length + cutOff.length > 0) this.#changes++;
       for (const endpoint of cutOff) await this.#wire(network, endpoint);
       return [...repairs, ...cutOff.flatMap((e) => repairsOf(e.netns, [pairOp(network, e)]))];
     });
@@ -163,10 +180,14 @@ export class Bridges {
     await this.#lock.run(network.id, () => this.#leaving.add(endpointId));
     try {
       await this.#removeVeth(endpointId);
-      await this.#lock.run(network.id, () => this.#release(network, endpointId));
+      await this.#change(network.id, () => this.#release(network, endpointId));
     } finally {
       this.#leaving.delete(endpointId);
     }
+  }
+
+  #change<T>(networkId: string, change: () => Promise<T>): Promise<T> {
+    return this.#lock.run(networkId, () => change().finally(() => this.#changes++));
   }
 
   /** Answers with the endpoint as it is to be, with an address. */

@@ -61,16 +61,16 @@ export function deviceWatch(components: Components): NamespaceWatch {
       for (const { devices } of all) if (changed.includes(devices.netns)) devices.peers.suspect();
       return [...changed, ...kernel.deviceChanges([...watched])];
     },
-    guarded: () =>
-      [
+    guarded: () => {
+      const readHost = bridges.hostReader();
+      return [
         ...networks.list().map((network): Reconciled => {
-          return { namespaces: [HOST], repair: () => bridges.repair(network) };
+          return { namespaces: [HOST], repair: () => bridges.repair(network, readHost) };
         }),
         {
           namespaces: [HOST],
           repair: async () => {
-            // Read once, because each container's veth changes the host and lengthens the dump.
-            const state = kernel.state(HOST);
+            const state = readHost();
             routeReport.follow(state);
             await firewall.follow(state);
             await pathRoutes.follow();
@@ -96,6 +96,7 @@ export function deviceWatch(components: Components): NamespaceWatch {
               wiring.repair(sandbox, { isNew: earlier.some((repair) => repair.netns === netns) }),
           };
         }),
-      ].map(named),
+      ].map(named);
+    },
   });
 }

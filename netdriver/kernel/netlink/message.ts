@@ -91,21 +91,15 @@ export function decodeAttributes(data: Buffer): Attributes {
   };
 }
 
-/** Of the last attribute of this type; -1 without one. */
+/** -1 without one. Reads the bytes itself, because the argument checks of `readUInt16LE` cost more than that. */
 function offsetOf(data: Buffer, type: number): number {
-  let found = -1;
-  for (let at = 0; at + 4 <= data.length; ) {
-    const size = u16At(data, at);
+  for (let at = 0, size = 0; at + 4 <= data.length; at += align(size)) {
+    size = (data[at] as number) | ((data[at + 1] as number) << 8);
     if (size < 4) break;
-    if ((u16At(data, at + 2) & NLA_TYPE_MASK) === type) found = at;
-    at += align(size);
+    const found = (data[at + 2] as number) | ((data[at + 3] as number) << 8);
+    if ((found & NLA_TYPE_MASK) === type) return at;
   }
-  return found;
-}
-
-/** `readUInt16LE` without its argument checks, which cost more than the read. */
-function u16At(data: Buffer, at: number): number {
-  return (data[at] as number) | ((data[at + 1] as number) << 8);
+  return -1;
 }
 
 /** The payloads of attributes that all have one type. */

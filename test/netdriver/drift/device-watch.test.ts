@@ -68,7 +68,7 @@ describe('what others change in the kernel', () => {
     }
   });
 
-  test('costs the host one dump per bridge, and one for all else', async (t) => {
+  test('costs one dump of the host, whatever the number of bridges', async (t) => {
     const node = await start();
     const dumps = (['state', 'links', 'routes'] as const).map((name) =>
       t.mock.method(node.kernel, name),
@@ -78,7 +78,7 @@ describe('what others change in the kernel', () => {
     const ofHost = dumps.flatMap(({ mock }) =>
       mock.calls.filter((call) => call.arguments[0] === HOST),
     );
-    assert.equal(ofHost.length, 3);
+    assert.equal(ofHost.length, 1);
   });
 
   test('is looked for in a container from its start, and not while it is wired', async (t) => {
