@@ -1,13 +1,15 @@
 import {
   closeSync,
   mkdirSync,
-  openSync,
+  open,
   readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { append } from '../../../common/group-by.ts';
@@ -56,6 +58,8 @@ interface StoredStack {
 
 /** Characters per write and turn of the event loop. */
 const WRITE_LENGTH = 64 * 1024;
+
+const openFile = promisify(open);
 
 const strings = is.listOf(is.string);
 const dns = is.object<ResolvConf>({ nameservers: strings, search: strings, options: strings });
@@ -159,14 +163,13 @@ export class StandbyFiles {
   async writeNames(networks: readonly NetworkNames[]): Promise<void> {
     if (networks.length === 0) return rmSync(this.#names, { force: true });
     this.create();
-    // Synchronous like the manifest: the run directory is in memory, and the thread pool costs more than a write.
-    const fd = openSync(`${this.#names}.new`, 'w');
+    const fd = await openFile(`${this.#names}.new`, 'w');
     try {
       await paced(writeAll(fd, namesJson(networks)));
     } finally {
       closeSync(fd);
     }
-    renameSync(`${this.#names}.new`, this.#names);
+    await rename(`${this.#names}.new`, this.#names);
   }
 
   #read<T extends object>(name: string, format: StoredFormat<T>): T | undefined {
@@ -203,6 +206,7 @@ function fromStored({ stacks = [], ...manifest }: StoredManifest): Manifest {
   return { ...manifest, resolvers };
 }
 
+/** Synchronous: a write only copies into the page cache, which costs less than a trip to the thread pool. */
 function* writeAll(fd: number, pieces: Iterable<string>): Steps<void> {
   let text = '';
   for (const piece of pieces) {
