@@ -105,7 +105,9 @@ function hasConstantScript(shell: ts.StringLiteralLike): boolean {
   return next !== undefined && ts.isArrayLiteralExpression(next) && isConstantScript(next.elements);
 }
 
-function isConstantScript([flag, script]: readonly ts.Expression[]): boolean {
-  const isFlag = flag !== undefined && ts.isStringLiteralLike(flag) && flag.text === '-c';
-  return isFlag && script !== undefined && ts.isStringLiteralLike(script);
+/** Bash takes `--norc` only before `-c`. */
+function isConstantScript(words: readonly ts.Expression[]): boolean {
+  const texts = words.map((word) => (ts.isStringLiteralLike(word) ? word.text : undefined));
+  const [flag, script] = texts[0] === '--norc' ? texts.slice(1) : texts;
+  return flag === '-c' && script !== undefined;
 }

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fstatSync, openSync, readlinkSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readlinkSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,12 +7,12 @@ import { ignoringErrors } from '../../../common/system-errors.ts';
 import { exitOf } from '../../kernel/process/exits.ts';
 import { spawnDetached } from '../../kernel/process/spawn.ts';
 import { socketPair } from '../../kernel/sockets/shared-sockets.ts';
+import { isKernelError } from '../../kernel/types.ts';
 import type { HolderId } from './files.ts';
 
 /** Beside this module in the sources, in dist/ and in the bundle. */
 const PROGRAM = new URL(`./standby-main${extname(import.meta.url)}`, import.meta.url);
 const HEARTBEAT_MS = 1_000;
-const BASH = '/bin/bash';
 
 /**
  * A shell that keeps the resolvers' sockets open, so that queries queue instead of being refused. It execs the
@@ -80,13 +80,16 @@ function spawnShell(init: { directory: string; fds: readonly number[] }, stdin: 
   const standby = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
   // Only bash's `read` has a timeout; 3 s is below the 5 s after which glibc gives up on a query.
   // Without --norc, bash reads ~/.bashrc if its stdin is a socket.
-  const shell = existsSync(BASH)
-    ? [BASH, '--norc', '-c', 'while read -t 3 _; do :; done; exec "$@"']
-    : ['/bin/sh', '-c', 'while read _; do :; done; exec "$@"'];
-  const argv = [...shell, 'swarm-dns', ...standby];
+  const bash = ['/bin/bash', '--norc', '-c', 'while read -t 3 _; do :; done; exec "$@"'];
+  const sh = ['/bin/sh', '-c', 'while read _; do :; done; exec "$@"'];
   const log = openSync(join(init.directory, 'standby.log'), 'a', 0o600);
+  const spawn = (argv: readonly string[]) =>
+    spawnDetached([...argv, 'swarm-dns', ...standby], [stdin, log, log], init.fds);
   try {
-    return spawnDetached(argv, [stdin, log, log], init.fds);
+    return spawn(bash);
+  } catch (error) {
+    if (!isKernelError(error, 'ENOENT', 'EACCES')) throw error;
+    return spawn(sh);
   } finally {
     closeSync(log);
   }
