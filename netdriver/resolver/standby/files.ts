@@ -206,7 +206,7 @@ function fromStored({ stacks = [], ...manifest }: StoredManifest): Manifest {
   return { ...manifest, resolvers };
 }
 
-/** Synchronous: a write only copies into the page cache, which costs less than a trip to the thread pool. */
+/** Synchronous like the manifest: the run directory is in memory, so the thread pool would cost more. */
 function* writeAll(fd: number, pieces: Iterable<string>): Steps<void> {
   let text = '';
   for (const piece of pieces) {

@@ -1,6 +1,8 @@
+import { writeFile } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { UndoStack } from '../../../common/async/undo.ts';
 import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
 import { isSwarmError, SwarmError } from '../../../common/errors.ts';
@@ -25,7 +27,6 @@ import type { ContainerEntry } from '../container/container.ts';
 import { isLinkedTo, linkedHosts, parseLink } from '../container/links.ts';
 import type { ContainerRecord, SwarmAttachment } from '../container/record.ts';
 import { sharedNamespace, sharedWith } from '../container/shared-namespaces.ts';
-import { writeSmallFile } from '../container/small-file.ts';
 import type { ContainerTable } from '../container/table.ts';
 import type { EndpointSettings, HostConfig } from '../types.ts';
 import {
@@ -40,6 +41,8 @@ import {
 import type { SwarmAttachments } from './swarm-attachments.ts';
 
 const SHORT_ID = 12;
+/** Costs less CPU time than the function of node:fs/promises, which makes a FileHandle. */
+const write = promisify(writeFile);
 /** Docker's defaults: in a private network namespace, any user may bind low ports and ping. */
 export const UNPRIVILEGED_SYSCTLS = {
   'net.ipv4.ip_unprivileged_port_start': '0',
@@ -200,9 +203,9 @@ export class Sandboxes {
     const inherited = sandboxMode(record.hostConfig) === 'host' ? await hostsOfHost() : '';
     const writeAll = () =>
       Promise.all([
-        writeSmallFile(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`),
-        writeSmallFile(join(dir, 'hosts'), inherited + info.hosts + links),
-        writeSmallFile(join(dir, 'resolv.conf'), info.resolvConf),
+        write(join(dir, 'hostname'), `${this.hostnameOf(record)}\n`),
+        write(join(dir, 'hosts'), inherited + info.hosts + links),
+        write(join(dir, 'resolv.conf'), info.resolvConf),
       ]);
     await writeAll().catch(async (error: unknown) => {
       if (errorCode(error) !== 'ENOENT') throw error;
