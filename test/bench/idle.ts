@@ -16,7 +16,8 @@ const WINDOWS = Number(process.argv[4] ?? 5);
 /** Lets the JIT compiler and the garbage collector finish with the start. */
 const SETTLE_MS = 60_000;
 const TARGETS: Readonly<Record<string, string>> = {
-  'follower, CPU': '≤ 2 × Docker',
+  'follower, CPU': '≤ 1.5 × Docker',
+  'follower, anonymous memory': '≤ 1.1 × Docker',
   'follower, RSS': '≤ 1.1 × Docker',
 };
 
