@@ -31,7 +31,8 @@ export async function reclaimWhenIdle(components: ReclaimComponents): Promise<ne
   let reclaimedTo = 0;
   for (;;) {
     if ((await becomesIdle(components)) && memory.rss() >= reclaimedTo + GROWTH_MIN_BYTES) {
-      for (let round = 0; round < COLLECTIONS; round++) {
+      // A collection during a burst would drop code that the burst needs.
+      for (let round = 0; round < COLLECTIONS && (await becomesIdle(components)); round++) {
         await memory.shrinkHeap(() => sleep(clock, STEP_MS));
       }
       await memory.trim();

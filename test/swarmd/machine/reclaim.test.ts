@@ -7,13 +7,16 @@ const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 const ALL_STEPS = ['shrink', 'shrink', 'shrink', 'trim'];
 
-function start(isIdle: boolean) {
+function start(isIdle: boolean, onShrink = () => {}) {
   const clock = new VirtualClock();
   const state = { isIdle, rss: 100 * MIB };
   const steps: string[] = [];
   const memory: ProcessMemory = {
     rss: () => state.rss,
-    shrinkHeap: async () => void steps.push('shrink'),
+    shrinkHeap: async () => {
+      steps.push('shrink');
+      onShrink();
+    },
     trim: async () => void steps.push('trim'),
   };
   void reclaimWhenIdle({ clock, isIdle: () => state.isIdle, memory });
@@ -43,4 +46,13 @@ test('the heap shrinks again only after growth, and at most every ten minutes', 
 test('a daemon that stays busy keeps its heap, and only trims', async () => {
   const { stepsWithin } = start(false);
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
+});
+
+test('a burst between two collections delays the second', async () => {
+  const { state, stepsWithin } = start(true, () => {
+    state.isIdle = false;
+  });
+  assert.deepEqual(await stepsWithin(MINUTE_MS), ['shrink']);
+  state.isIdle = true;
+  assert.deepEqual(await stepsWithin(MINUTE_MS), ['shrink']);
 });
