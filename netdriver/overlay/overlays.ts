@@ -71,6 +71,7 @@ export class Overlays {
   readonly #droppedFrames: DroppedFrames;
   readonly #balancers: Balancers;
   readonly #ingressChanged = new Listeners();
+  readonly #settled = new Listeners<[networkId: string]>();
   #attachments = new Map<string, OverlayAttachment>();
   #identity: SwarmIdentity | undefined;
   /** As the managers named it. */
@@ -104,6 +105,11 @@ export class Overlays {
   /** Calls `listener` when the ingress network, its load balancer or its reachable endpoints may have changed. */
   onIngressChange(listener: () => void): void {
     this.#ingressChanged.add(listener);
+  }
+
+  /** Calls `listener` when an overlay's first exchange with the other nodes has ended. */
+  onSettled(listener: (networkId: string) => void): () => void {
+    return this.#settled.add(listener);
   }
 
   hasEncrypted(encryption: Encryption): boolean {
@@ -410,7 +416,11 @@ export class Overlays {
   #announce(overlay: Overlay, identity: SwarmIdentity): void {
     const settling = overlay.announce(identity);
     const refresh = () => this.refresh(overlay.network.id);
-    settling.then(refresh, refresh);
+    const onSettled = () => {
+      this.#settled.emit(overlay.network.id);
+      return refresh();
+    };
+    settling.then(onSettled, refresh);
     void refresh();
   }
 

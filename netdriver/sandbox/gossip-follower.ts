@@ -22,20 +22,23 @@ export class GossipFollower {
   readonly #components: Components;
   /** Incremented when gossip stops, which invalidates pending updates. */
   #stay = 0;
-  #unsubscribe: () => void = () => {};
+  #unsubscribes: (() => void)[] = [];
 
   constructor(components: Components) {
     this.#components = components;
   }
 
   start(): void {
-    this.#unsubscribe = this.#components.gossip.subscribe((networkId, changes) =>
-      this.follow(networkId, changes),
-    );
+    const { gossip, overlays } = this.#components;
+    this.#unsubscribes = [
+      gossip.subscribe((networkId, changes) => this.follow(networkId, changes)),
+      // Return routes ignore the entries that arrive until then, and no other may follow.
+      overlays.onSettled((networkId) => this.#syncClientRoutes(networkId)),
+    ];
   }
 
   stop(): void {
-    this.#unsubscribe();
+    for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe();
     this.forget();
   }
 
@@ -75,13 +78,12 @@ export class GossipFollower {
     const overlay = overlays.get(networkId);
     if (overlay && endpointsChanged) names.follow(overlay.network);
     void overlays.refresh(networkId);
-    if (!endpointsChanged || networkId !== overlays.ingress?.network.id) return;
-    this.#syncClientRoutes(networkId);
+    if (endpointsChanged) this.#syncClientRoutes(networkId);
   }
 
   #syncClientRoutes(ingressId: string): void {
     const { logger, overlays, sandboxes, wiring } = this.#components;
-    if (!overlays.get(ingressId)?.settled) return;
+    if (ingressId !== overlays.ingress?.network.id || !overlays.ingress.settled) return;
     const addresses = wiring.ingressEndpoints(ingressId);
     for (const sandbox of sandboxes()) {
       const endpoint = sandbox.endpoints.get(ingressId);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { deferred } from '../../common/async/deferred.ts';
 import { isSwarmError } from '../../common/errors.ts';
 import { LOCAL_TABLE } from '../../netdriver/kernel/types.ts';
 import { NetDriver } from '../../netdriver/net-driver.ts';
@@ -295,6 +296,28 @@ describe('the driver of a node', () => {
     await other.driver.removeSandbox(sandboxConfig('tool').containerId);
     await pass(node, other);
     assert.equal(node.kernel.peerEntries(overlay, 'vxlan0').neighbours.length, 0);
+  });
+
+  test('a restarted driver adds the return routes that it learns during its first exchange', async () => {
+    const bus = new GossipBus();
+    const [node, other] = [await newNode(1, bus), await newNode(2, bus)];
+    await node.driver.setNodeAttachments(attachments);
+    const state = node.driver.sandbox(await runTask(node));
+    assert.ok(state, 'no sandbox');
+    await node.driver.stop();
+    await node.renew().start([state]);
+    const exchange = deferred<void>();
+    bus.heard = exchange.promise;
+    await node.driver.joinSwarm(node.identity);
+    await pass(node, other);
+    const routes = () =>
+      clientRoutesIn(node.kernel.state(state.config.containerId.slice(0, 12)).rules).size;
+    const before = routes();
+    await other.driver.setNodeAttachments([attachment(ingressNetwork, '10.0.0.8/24')]);
+    await pass(node, other);
+    exchange.resolve();
+    await pass(node, other);
+    assert.equal(routes(), before + 1);
   });
 
   test('a container is found by its new name, by others too, and after a restart', async () => {
