@@ -4,6 +4,8 @@ import { type Clock, sleep } from '../../common/async/clock.ts';
 const STEP_MS = 5_000;
 /** The next burst of work has to grow the heap again, so memory is reclaimed at most this often. */
 const PERIOD_MS = 10 * 60_000;
+/** Collections drop compiled code, which a burst after a short pause would have to compile again. */
+const REST_MS = 30_000;
 /** The first collection ages unused code, the second drops it, and the third compacts its pages. */
 const COLLECTIONS = 3;
 const GROWTH_MIN_BYTES = 8 * 1024 * 1024;
@@ -30,9 +32,8 @@ export async function reclaimWhenIdle(components: ReclaimComponents): Promise<ne
   const { clock, memory } = components;
   let reclaimedTo = 0;
   for (;;) {
-    if ((await becomesIdle(components)) && memory.rss() >= reclaimedTo + GROWTH_MIN_BYTES) {
-      // A collection during a burst would drop code that the burst needs.
-      for (let round = 0; round < COLLECTIONS && (await becomesIdle(components)); round++) {
+    if ((await comesToRest(components)) && memory.rss() >= reclaimedTo + GROWTH_MIN_BYTES) {
+      for (let round = 0; round < COLLECTIONS; round++) {
         await memory.shrinkHeap(() => sleep(clock, STEP_MS));
       }
       await memory.trim();
@@ -44,10 +45,12 @@ export async function reclaimWhenIdle(components: ReclaimComponents): Promise<ne
   }
 }
 
-/** Resolves with false if the process stays busy for a whole period. */
-async function becomesIdle({ clock, isIdle }: ReclaimComponents): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < PERIOD_MS && !isIdle(); waitedMs += STEP_MS) {
+/** Resolves with false if the process has not stayed idle for `REST_MS` within a whole period. */
+async function comesToRest({ clock, isIdle }: ReclaimComponents): Promise<boolean> {
+  let restedMs = 0;
+  for (let waitedMs = 0; waitedMs < PERIOD_MS && restedMs < REST_MS; waitedMs += STEP_MS) {
     await sleep(clock, STEP_MS);
+    restedMs = isIdle() ? restedMs + STEP_MS : 0;
   }
-  return isIdle();
+  return restedMs >= REST_MS;
 }

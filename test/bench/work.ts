@@ -20,7 +20,7 @@ type Rows = Record<string, Counts>;
 const TASKS = 24;
 const MINUTE_MS = 60_000;
 /** Until the daemon counts as idle, and has returned its memory. */
-const SETTLE_MS = 45_000;
+const SETTLE_MS = 60_000;
 /** `idle` is first, because it is about a new swarm. */
 const PARTS = { idle, command, tasks, writes };
 

@@ -7,16 +7,13 @@ const MIB = 1024 * 1024;
 const MINUTE_MS = 60_000;
 const ALL_STEPS = ['shrink', 'shrink', 'shrink', 'trim'];
 
-function start(isIdle: boolean, onShrink = () => {}) {
+function start(isIdle: boolean) {
   const clock = new VirtualClock();
   const state = { isIdle, rss: 100 * MIB };
   const steps: string[] = [];
   const memory: ProcessMemory = {
     rss: () => state.rss,
-    shrinkHeap: async () => {
-      steps.push('shrink');
-      onShrink();
-    },
+    shrinkHeap: async () => void steps.push('shrink'),
     trim: async () => void steps.push('trim'),
   };
   void reclaimWhenIdle({ clock, isIdle: () => state.isIdle, memory });
@@ -40,7 +37,7 @@ test('the heap shrinks again only after growth, and at most every ten minutes', 
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
   state.rss += 20 * MIB;
   assert.deepEqual(await stepsWithin(7 * MINUTE_MS), []);
-  assert.deepEqual(await stepsWithin(2 * MINUTE_MS), ALL_STEPS);
+  assert.deepEqual(await stepsWithin(3 * MINUTE_MS), ALL_STEPS);
 });
 
 test('a daemon that stays busy keeps its heap, and only trims', async () => {
@@ -48,11 +45,12 @@ test('a daemon that stays busy keeps its heap, and only trims', async () => {
   assert.deepEqual(await stepsWithin(11 * MINUTE_MS), ['trim']);
 });
 
-test('a burst between two collections delays the second', async () => {
-  const { state, stepsWithin } = start(true, () => {
+test('short pauses between bursts drop no code', async () => {
+  const { state, stepsWithin } = start(false);
+  for (let pause = 0; pause < 5; pause++) {
+    state.isIdle = true;
+    assert.deepEqual(await stepsWithin(20_000), []);
     state.isIdle = false;
-  });
-  assert.deepEqual(await stepsWithin(MINUTE_MS), ['shrink']);
-  state.isIdle = true;
-  assert.deepEqual(await stepsWithin(MINUTE_MS), ['shrink']);
+    await stepsWithin(10_000);
+  }
 });
