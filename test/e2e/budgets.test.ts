@@ -10,6 +10,8 @@ import { image, Lab, noLab } from './lab.ts';
 /** The budgets that need real daemons: their disks, containerd and the bundled client. */
 const skip = noLab;
 const TASKS = 24;
+/** A manager that was not needed for the quorum may still lack the last write. */
+const LAG = 0.01;
 let swarm: SwarmUnderTest;
 
 before(async () => {
@@ -23,7 +25,9 @@ after(() => swarm?.down());
 
 /** Rounds down, which leaves out what is done once per node or per second, and not for each unit. */
 function ofEach(counts: Counts): Counts {
-  const whole = Object.entries(counts).map(([name, count]) => [name, Math.floor(count)] as const);
+  const whole = Object.entries(counts).map(
+    ([name, count]) => [name, Math.floor(count + LAG)] as const,
+  );
   const methods = Object.fromEntries(whole.filter(([name]) => name.startsWith('RPC ')));
   return { ...Object.fromEntries(whole), RPCs: total(methods) };
 }

@@ -10,8 +10,8 @@ const BUDGETS = {
   'API request that creates a config': { 'function calls': 745 },
   'simulated write at the leader': { 'function calls': 2_630, messages: 4 },
   'simulated write at a follower': { 'function calls': 2_980, messages: 5.2 },
-  'simulated task start': { 'function calls': 4_730, messages: 2.2 },
-  'simulated task start on an overlay': { 'function calls': 5_850, messages: 2.2 },
+  'simulated task start': { 'function calls': 4_510, messages: 2.2 },
+  'simulated task start on an overlay': { 'function calls': 5_590, messages: 2.2 },
   'simulated idle minute': { 'function calls': 210_000, messages: 1_190 },
   // test/e2e/budgets.test.ts
   write: {
@@ -22,7 +22,8 @@ const BUDGETS = {
     'programs started': 0,
   },
   'task start': { RPCs: 6, 'programs started': 0 },
-  'task start on an overlay': { RPCs: 6, 'programs started': 0 },
+  // How many containers share a new DNS holder depends on timing.
+  'task start on an overlay': { RPCs: 6 },
   'node ls': { 'kB of code': 120 },
   // test/e2e/loaded-code.test.ts
   'follower with one task': { 'kB of code': 5_650 },
