@@ -1,8 +1,11 @@
 import { runCommandLine } from './program.ts';
 
-// A reader that went away (`swarmctl … | head`) is no error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  // A reader that went away (`swarmctl … | head`) is no error.
   if (error.code === 'EPIPE' || error.code === 'EOF') process.exit(0);
+  // A full disk must not abort a deploy halfway, nor pass for success.
+  if (!process.exitCode) process.stderr.write(`cannot write the output: ${error.message}\n`);
+  process.exitCode ||= 1;
 });
 
 // Windows would prefer an ssh.exe in the project's directory to the one in PATH.
@@ -23,5 +26,5 @@ const done = runCommandLine(process.argv.slice(2), {
 });
 // Not awaited here: the package has this as a CommonJS module, which starts faster.
 void done.then((exitCode) => {
-  process.exitCode = exitCode;
+  process.exitCode = exitCode || process.exitCode;
 });

@@ -153,3 +153,20 @@ test('commands work without a home directory, and share error classes with the c
     stderr: 'Error: no such node: nobody\n',
   });
 });
+
+test('a command fails if its output cannot be written', async () => {
+  const line = [
+    '-c',
+    'exec "$@" >/dev/full',
+    'sh',
+    process.execPath,
+    join(directory, 'swarmctl.cjs'),
+    'node',
+    'ls',
+  ];
+  const env = { HOME: newHome(), SWARM_HOST: engine.host };
+  await assert.rejects(promisify(execFile)('/bin/sh', line, { env }), {
+    code: 1,
+    stderr: /^cannot write the output: ENOSPC[^\n]*\n$/,
+  });
+});
