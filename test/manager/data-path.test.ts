@@ -5,6 +5,7 @@ import { admitDataPath } from '../../manager/admission/data-path.ts';
 import { checkCanEncrypt } from '../../manager/dispatcher/data-path-condition.ts';
 import { dataPathStatus, dataPathWarnings } from '../../manager/findings/data-path.ts';
 import { advanceDataPath, isSwitching } from '../../manager/model/data-path.ts';
+import { mayLead } from '../../manager/store/index-keys.ts';
 import type { ReadTx } from '../../manager/store/types.ts';
 import { DataPathObstacle, DataPathReport } from '../../proto/gen/swarm/data_path.ts';
 import { Cluster, Network, Node } from '../../proto/gen/swarm/objects.ts';
@@ -33,6 +34,7 @@ function world(nodes: Node[], network: Network[] = []) {
   type Kind = keyof typeof objects;
   const tx = {
     all: (kind: Kind) => objects[kind],
+    find: () => nodes.filter(mayLead),
     get: (kind: Kind, id: string) => objects[kind].find((one) => one.id === id),
   } as unknown as ReadTx;
   const cluster = () => objects.cluster[0] as Cluster;
