@@ -1,8 +1,10 @@
-// The file of the daemon's modules: a table of 32-bit offsets, then each module's name and source.
+// The file of the daemon's modules: a table of 32-bit offsets, then each module's checksum, name and source.
 
 import { openSync, readSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
 
 const OFFSET_BYTES = 4;
+const CHECKSUM_BYTES = 4;
 
 export interface ArchivedModule {
   /** The file name in stack traces. */
@@ -12,7 +14,9 @@ export interface ArchivedModule {
 }
 
 export function encodeArchive(modules: readonly ArchivedModule[]): Buffer {
-  const records = modules.map(({ name, source }) => Buffer.from(`${name}\n${source}`));
+  const records = modules.map(({ name, source }) =>
+    withChecksum(Buffer.from(`${name}\n${source}`)),
+  );
   const table = Buffer.alloc((records.length + 1) * OFFSET_BYTES);
   let offset = table.length;
   for (const [id, record] of records.entries()) {
@@ -21,6 +25,12 @@ export function encodeArchive(modules: readonly ArchivedModule[]): Buffer {
   }
   table.writeUInt32LE(offset, records.length * OFFSET_BYTES);
   return Buffer.concat([table, ...records]);
+}
+
+function withChecksum(body: Buffer): Buffer {
+  const checksum = Buffer.alloc(CHECKSUM_BYTES);
+  checksum.writeUInt32LE(crc32(body));
+  return Buffer.concat([checksum, body]);
 }
 
 /** Keeps the file open, so that a running daemon reads its own release after a package upgrade. */
@@ -34,7 +44,9 @@ export class ModuleArchive {
   }
 
   read(id: number): ArchivedModule {
-    const record = this.#bytes(this.#offset(id), this.#offset(id + 1));
+    const bytes = this.#bytes(this.#offset(id), this.#offset(id + 1));
+    const record = bytes.subarray(CHECKSUM_BYTES);
+    if (crc32(record) !== bytes.readUInt32LE()) throw changedArchive();
     const newline = record.indexOf('\n');
     return {
       name: record.toString('utf8', 0, newline),
@@ -48,9 +60,13 @@ export class ModuleArchive {
 
   #bytes(start: number, end: number): Buffer {
     const bytes = Buffer.allocUnsafe(end - start);
-    if (readSync(this.#fd, bytes, 0, bytes.length, start) < bytes.length) {
-      throw new Error("swarmd's module archive is truncated: reinstall the package");
-    }
+    if (readSync(this.#fd, bytes, 0, bytes.length, start) < bytes.length) throw changedArchive();
     return bytes;
   }
+}
+
+function changedArchive(): Error {
+  return new Error(
+    'swarmd.modules was overwritten or is damaged: restart swarmd, and reinstall the package if that fails',
+  );
 }

@@ -75,6 +75,19 @@ test('a module still loads after an upgrade has removed the archive', async (t) 
   assert.deepEqual(output, ['removed', 'loading late', 'late']);
 });
 
+test('an archive that was overwritten in place is refused, not run', async (t) => {
+  const [message] = await outputOf(t, {
+    'main.ts': `
+      import { readFileSync, writeFileSync } from 'node:fs';
+      import { late } from './late.ts';
+      const archive = new URL('swarmd.modules', import.meta.url);
+      writeFileSync(archive, readFileSync(archive, 'latin1').replaceAll('loading ', 'LOADING '), 'latin1');
+      try { late(); } catch (error) { console.log(error.message); }`,
+    'late.ts': announcing('late'),
+  });
+  assert.match(message ?? '', /swarmd\.modules was overwritten or is damaged/);
+});
+
 test('a failed load is retried, and its stack names the function and the file', async (t) => {
   const [frame, retried] = await outputOf(t, {
     'main.ts': `
