@@ -32,8 +32,8 @@ const ROUNDS = Number(process.argv[2] ?? 5);
 const SECONDS = Number(process.argv[3] ?? 1.5);
 const VALUE = Buffer.alloc(256, 'a');
 const LOADS: readonly Load[] = [
-  { role: 'leader', clients: 1 },
-  { role: 'follower', clients: 1, target: '≥ 0.8 × Docker' },
+  { role: 'leader', clients: 1, target: '> Docker' },
+  { role: 'follower', clients: 1, target: '> Docker' },
   { role: 'leader', clients: 32, target: '> Docker' },
   { role: 'leader', clients: 128, target: '> Docker' },
   { role: 'follower', clients: 128 },
