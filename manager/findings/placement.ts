@@ -37,7 +37,6 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
     label: 'replicas per node',
     advice: 'Raise --replicas-max-per-node, scale down, or add a node.',
   },
-  Volumes: { label: 'cluster volume', advice: 'Use a volume that a node can access.' },
   VolumeHold: {
     label: 'volume hold',
     advice: 'Wait for the move, backup or restore; "swarmctl volume moves" shows moves.',

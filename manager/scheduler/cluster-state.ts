@@ -153,7 +153,7 @@ export class ClusterState {
       if (change.object.oneOff?.exclusion) this.#retryAll = true;
       if (change.type === 'remove') this.#removeTask(change.object);
       else this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
-    } else if (change.kind === 'volume' || change.kind === 'network' || mayUnpin(change)) {
+    } else if (change.kind === 'network' || mayUnpin(change)) {
       this.#retryAll = true;
     } else if (change.kind === 'hold' && change.type === 'remove') {
       this.#retryAll = true;

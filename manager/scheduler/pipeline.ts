@@ -14,7 +14,6 @@ import { pluginFilter } from './filters/plugin.ts';
 import { readyFilter } from './filters/ready.ts';
 import { resourceFilter } from './filters/resource.ts';
 import { routesFilter } from './filters/routes.ts';
-import { volumeFilter } from './filters/volume.ts';
 import { volumeClaimFilter } from './filters/volume-claim.ts';
 import { volumeOwnerFilter } from './filters/volume-owner.ts';
 import type { NodeInfo } from './node-info.ts';
@@ -34,7 +33,6 @@ const FILTERS: readonly Filter[] = [
   allowListsFilter,
   hostPortFilter,
   maxReplicasFilter,
-  volumeFilter,
   addressFilter,
   capacityFilter,
 ];

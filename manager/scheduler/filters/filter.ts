@@ -1,11 +1,9 @@
-import type { Task, Volume, VolumeHold } from '../../../proto/gen/swarm/objects.ts';
+import type { Task, VolumeHold } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeInfo } from '../node-info.ts';
 import type { VolumeAffinity } from '../volume-affinity.ts';
 
 /** What filters need to know besides the node and the task. */
 export interface FilterContext {
-  /** Volumes of the cluster by id, name or, as `group:NAME`, group. */
-  volumes(source: string): readonly Volume[];
   /** False when one more node on this overlay would find no address left. */
   hasFreeAddress(networkId: string, task: Task): boolean;
   mayBeHeld(task: Task): boolean;

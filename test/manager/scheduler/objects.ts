@@ -43,7 +43,6 @@ export function infos(...nodes: Node[]): NodeInfo[] {
 }
 
 export const noContext: FilterContext = {
-  volumes: () => [],
   hasFreeAddress: () => true,
   holdAgainst: () => undefined,
   mayBeHeld: () => false,

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { faultKey } from '../../../manager/scheduler/node-info.ts';
 import { confirm, explainTask, schedule } from '../../../manager/scheduler/schedule.ts';
-import { Volume } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType, NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import {
   DiskFault,
@@ -157,37 +156,6 @@ test('max replicas per node', () => {
   assert.equal(
     result.explanation?.summary,
     'no suitable node (max replicas per node limit exceed)',
-  );
-});
-
-test('cluster volumes must all be usable on the node', () => {
-  const volume = (id: string, zone: string) =>
-    Volume.fromPartial({
-      id,
-      spec: { driver: { name: 'csi' } },
-      volumeInfo: { accessibleTopology: [{ segments: { zone } }] },
-    });
-  const volumes = [volume('v1', 'x'), volume('v2', 'y')];
-  const context = {
-    ...noContext,
-    volumes: (source: string) => volumes.filter(({ id }) => id === source),
-  };
-  const inZone = (id: string, zone: string) =>
-    node(id, {
-      description: {
-        csiInfo: [{ pluginName: 'csi', accessibleTopology: { segments: { zone } } }],
-      },
-    });
-  const nodes = infos(inZone('a', 'x'), inZone('b', 'y'), node('c'));
-  const using = (...sources: string[]) => {
-    const mounts = sources.map((source) => ({ type: Mount_MountType.CLUSTER, source }));
-    const spec = { runtime: { $case: 'container' as const, container: { mounts } } };
-    return schedule(nodes, [waiting(`t${sources}`, { spec })], context, 0);
-  };
-  assert.equal(using('v2').assigned[0]?.info.node.id, 'b');
-  assert.equal(
-    using('v1', 'v2').explanation?.summary,
-    'no suitable node (cannot fulfill requested CSI volume mounts on 3 nodes)',
   );
 });
 
