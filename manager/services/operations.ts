@@ -10,15 +10,13 @@ import {
   UpdateServiceRequest_Rollback,
 } from '../../proto/gen/swarm/control.ts';
 import { Service } from '../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState } from '../../proto/gen/swarm/types.ts';
+import type { LiteralLabels } from '../../proto/gen/swarm/specs.ts';
 import { auditChange } from '../admission/audit.ts';
 import { restrictedCaller } from '../admission/origin.ts';
-import { withOwner } from '../admission/owner.ts';
 import { required } from '../admission/required.ts';
-import { withWaitingClaims } from '../admission/routes/handovers.ts';
 import { refuseRestartForPort, refuseUnservedRoutes } from '../admission/routes/old-tasks.ts';
 import { withCurrentRules } from '../admission/routes/rollback.ts';
-import { admitService, type ServiceWrite, takingOf } from '../admission/service/admit.ts';
+import { admitService, type ServiceWrite } from '../admission/service/admit.ts';
 import { portsOf, withKeptAllowLists } from '../admission/service/allow-lists.ts';
 import { limitRefusal } from '../admission/service/stack-limits.ts';
 import { recordMounts, revokeGrants } from '../admission/service/volume-access.ts';
@@ -31,27 +29,16 @@ import {
   writeOnce,
 } from '../admission/write.ts';
 import { allocateService } from '../allocator/service.ts';
-import { withCanary } from '../canary/spec-writes.ts';
-import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { withCurrentAllowLists } from '../model/allow-lists.ts';
-import { withCurrentScaleStatus } from '../model/autoscale.ts';
 import { hasStableVersion } from '../model/canary.ts';
 import { raiseRequiredLevel } from '../model/cluster-level.ts';
-import { nextIteration } from '../model/jobs.ts';
-import { nextLogicalTime } from '../model/logical-time.ts';
-import { isJob } from '../model/modes.ts';
-import { withRouteClaims } from '../model/routes/claims.ts';
 import { begunHandovers, handoverDetails } from '../model/routes/handovers.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { hasEarlierTargets } from '../model/routes/task-targets.ts';
 import { serviceChanges } from '../model/spec-changes.ts';
-import { withTargetCheck } from '../response-checks/spec-write.ts';
 import { sizeOf } from '../store/sizes.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { withDeployerNames } from './deployer-names.ts';
-import { afterFailedUpdate } from './failed-update.ts';
-import { recordLiteralLabels } from './literal-labels.ts';
-import { withWakingUpdate } from './woken.ts';
+import { applyWriteSteps } from './write-steps.ts';
 
 /**
  * Makes a service, with its virtual IPs and published ports.
@@ -125,6 +112,21 @@ export function writeUpdate(
   return updated;
 }
 
+/** Notes which labels the file of a `docker stack deploy` spelled out, so that the next one can drop them. */
+function recordLiteralLabels(
+  tx: WriteTx,
+  written: Service,
+  sent: LiteralLabels | undefined,
+): Service {
+  const stored = sent && tx.get('service', written.id);
+  if (!stored?.stackStamp) return written;
+  const literalLabels = sent?.ids.length ? sent : undefined;
+  if (literalLabels) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  const service = { ...stored, stackStamp: { ...stored.stackStamp, literalLabels } };
+  tx.update('service', service);
+  return service;
+}
+
 /** For the audit log. */
 export function updateDetail(before: Service, after: Service): string {
   const changes = after.spec && serviceChanges(before.spec, after.spec);
@@ -156,22 +158,7 @@ export function putService(
     throw new SwarmError('SWM_FAILED_PRECONDITION', 'a one-off job cannot be updated');
   const now = context.clock.now();
   const admitted = admitService(tx, stored?.id ?? newId(context.random), write, now);
-  let service: Service;
-  if (!stored) service = created(admitted, now);
-  else if (write.source === 'rollback') service = rolledBack(tx, admitted, now);
-  else service = afterFailedUpdate(tx, stored, updated(admitted, now), now);
-  if (service.isRestart) service = { ...service, isRestart: undefined };
-  if (stored) service = withCanary({ tx, stored, write, now, random: context.random }, service);
-  if (stored) service = withWakingUpdate(tx, stored, service, now);
-  if (stored && !write.isStackRollback) service = withTargetCheck(tx, stored, service, now);
-  service = withCurrentScaleStatus(service, stored);
-  service = withOwner(tx, 'service', service, context.origin);
-  service = withCronStatus(tx, stored, service, now);
-  if (write.source !== 'rollback' && !write.isStackRollback)
-    service = withDayRule(tx, stored, service);
-  service = withDeployerNames(tx, stored, service, write.caller?.Stacks);
-  service = withRouteClaims(tx, service, new Date(now));
-  service = withWaitingClaims(tx, service, takingOf(write), now);
+  const service = applyWriteSteps({ context, tx, stored, write, now }, admitted);
   if (stored) refuseUnservedRoutes(tx, stored, service);
   if (stored && write.source === 'client' && write.readVersion !== undefined)
     refuseRestartForPort(tx, stored, service, now);
@@ -203,39 +190,6 @@ function withStableAllowLists(service: Service): Service {
   const { stableEndpoint, endpoint } = service;
   if (!stableEndpoint) return service;
   return { ...service, stableEndpoint: withCurrentAllowLists(stableEndpoint, endpoint) };
-}
-
-function created(service: Service, now: number): Service {
-  const firstRun = { jobIteration: { index: 0 }, lastExecution: new Date(now) };
-  return {
-    ...service,
-    specVersion: { index: 0 },
-    jobStatus: isJob(service) ? firstRun : undefined,
-  };
-}
-
-function updated(service: Service, now: number): Service {
-  return {
-    ...service,
-    specVersion: service.meta?.version,
-    previousSpecVersion: service.specVersion,
-    updateStatus: undefined,
-    jobStatus: isJob(service) ? nextIteration(service, now) : undefined,
-  };
-}
-
-function rolledBack(tx: ReadTx, service: Service, now: number): Service {
-  return {
-    ...service,
-    specVersion: service.previousSpecVersion,
-    previousSpecVersion: service.specVersion,
-    updateStatus: {
-      state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
-      startedAt: new Date(now),
-      logicalTime: nextLogicalTime(service, tx.find('task', { serviceId: service.id }), now),
-      message: 'manually requested rollback',
-    },
-  };
 }
 
 /** Drops the previous spec if there is no space for both, as with one stored before specs had a limit. */
