@@ -3,6 +3,7 @@
 import { HOOK_PHASES } from '../../../common/docker/hooks.ts';
 import type { LabelledKind } from '../../../common/docker/labels.ts';
 import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
+import { uploadOwner } from '../../../common/docker/uploaded-images.ts';
 import {
   type ContainerSpec,
   type Mount,
@@ -11,7 +12,6 @@ import {
   type VolumeOptions,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver } from '../../../proto/gen/swarm/types.ts';
-import { imageViolations } from './images.ts';
 import { labelViolations } from './labels.ts';
 import { fileViolations } from './ownership.ts';
 import {
@@ -25,8 +25,15 @@ import {
   privilegedIf,
   type Rule,
 } from './rules.ts';
-import type { Context, Labels } from './scope.ts';
+import { type Context, type Labels, owns } from './scope.ts';
 import { volumeViolations } from './volumes.ts';
+
+/** The name is enough: nodes refuse an uploaded image under any other (`checkImageOwner`). */
+const imageViolations: Rule<string> = (image, context) => {
+  const owner = uploadOwner(image);
+  if (owner === undefined || owns(context, owner)) return [];
+  return [privilege('image', image, `its image was uploaded for stack ${owner}`)];
+};
 
 /** Those of the IPC and network namespaces. */
 const NAMESPACED_SYSCTL = /^(kernel\.(msg\w+|sem|shm\w+)|(fs\.mqueue|net)(\.[\w-]+)+)$/;

@@ -1,15 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../common/access.ts';
 import { PRE_START_LABEL } from '../../../common/docker/api-stack.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { LABEL_TABLE } from '../../../common/docker/labels.ts';
+import { activeOptions } from '../../../common/docker/service-option-labels.ts';
+import { invalid, SwarmError } from '../../../common/errors.ts';
 import { routeName } from '../../../common/routes/route.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
+import { isJob } from '../../model/modes.ts';
+import { driverOf } from '../../model/networks.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
+import { containerOf } from '../../model/specs.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
-import type { WriteTx } from '../../store/types.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { admitFeatures } from '../feature-gate.ts';
 import { protectionViolations } from '../protection/service.ts';
 import { refuseRouteConflicts } from '../routes/conflicts.ts';
@@ -17,13 +22,11 @@ import { withClientRoutes } from '../routes/derive.ts';
 import { refuseDroppingTakenRoutes, type Taking } from '../routes/handovers.ts';
 import { withSparePorts } from '../routes/old-tasks.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
-import { refuseUnroutable } from '../routes/spec.ts';
-import { refuseNew, type Violations } from '../violations.ts';
+import { refuseNew, type Violations, violation } from '../violations.ts';
 import { autoscaleViolations, withAdmittedCount } from './autoscale.ts';
 import { admitCanary } from './canary.ts';
 import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
-import { serverLabelViolations } from './labels.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
 import { withDerivedPolicies } from './policy-labels.ts';
 import {
@@ -160,4 +163,26 @@ function refuseFixedChanges(current: ServiceSpec | undefined, wanted: ServiceSpe
   if (moved === 0 && before.length > 0 && !isDeepStrictEqual(before, wanted.networks)) {
     throw refuse('networks must be migrated to TaskSpec before being changed');
   }
+}
+
+/** The service labels that no client may write, not even an admin's. */
+function* serverLabelViolations({ annotations }: ServiceSpec): Violations {
+  for (const [key, value] of Object.entries(annotations?.labels ?? {})) {
+    if (LABEL_TABLE.get(key)?.writer !== 'server') continue;
+    const message = `the label ${key} is reserved: only the managers write it`;
+    yield violation(invalid(message, 'Remove the label.'), value);
+  }
+}
+
+/** Throws SWM_INVALID_ARGUMENT for routes to tasks that entry nodes cannot reach. */
+function refuseUnroutable(tx: ReadTx, spec: ServiceSpec): void {
+  if (!spec.routing) return;
+  if (isJob({ spec }))
+    throw invalid('a job cannot have routes', 'Give them to a replicated or global service.');
+  const hint = 'Entry nodes reach tasks over the ingress network. Remove the routes, or';
+  if (attachmentsOf(tx, spec).some(({ network }) => driverOf(network) === 'host'))
+    throw invalid('a service on the host network cannot have routes', `${hint} the host network.`);
+  const container = containerOf(spec);
+  if (container && activeOptions(container).includes('network-mode'))
+    throw invalid('a service with network-mode none cannot have routes', `${hint} the option.`);
 }
