@@ -51,7 +51,16 @@ export function matchingRoute(
   { host, path }: Pick<Route, 'host' | 'path'>,
 ): Route | undefined {
   const served = routes.some((route) => route.host === host) ? host : wildcardOf(host);
-  return routes
-    .filter((route) => route.host === served && matchesPath(route.path, path))
-    .sort((a, b) => b.path.length - a.path.length)[0];
+  const entries = routes.filter((route) => route.host === served).map((route) => ({ route }));
+  return longestMatch(entries, path)?.route;
+}
+
+/** Among the routes of one host, the one with the longest prefix of `path`. */
+export function longestMatch<T extends { readonly route: Route }>(
+  entries: readonly T[],
+  path: string,
+): T | undefined {
+  return entries
+    .filter(({ route }) => matchesPath(route.path, path))
+    .sort((a, b) => b.route.path.length - a.route.path.length)[0];
 }

@@ -1,8 +1,9 @@
 import { wildcardOf } from '../../common/routes/route.ts';
+import { longestMatch } from '../../common/routes/target.ts';
 import { replicasOf } from '../model/modes.ts';
 import { certificateStatus } from '../model/routes/certificate-status.ts';
 import { pending, type RouteFault } from '../model/routes/fault.ts';
-import { isAnswered, longestMatch } from '../model/routes/handovers.ts';
+import { isAnswered } from '../model/routes/handovers.ts';
 import { claimOf, routesOfHost, type ServiceRoute } from '../model/routes/hosts.ts';
 import { asServed } from '../model/routes/redirects.ts';
 import { certificateFault } from '../model/routes/status.ts';

@@ -1,10 +1,10 @@
 import { FLAWS, type Flaw } from '../../../common/routes/chain.ts';
 import { ROUTES_LABEL, routeName, wildcardOf } from '../../../common/routes/route.ts';
+import { longestMatch } from '../../../common/routes/target.ts';
 import { closestWord } from '../../../common/spelling.ts';
 import { truncatedList } from '../../../common/text.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';
-import { longestMatch } from '../../model/routes/handovers.ts';
 import { hostSourceOf } from '../../model/routes/host-certificate.ts';
 import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { certificateIn } from '../../model/routes/secret-certificate.ts';

@@ -1,7 +1,6 @@
-import { targetOf } from '../../../common/routes/target.ts';
+import { longestMatch, targetOf } from '../../../common/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { absorbedRoutesOf } from '../../model/routes/absorbed.ts';
-import { longestMatch } from '../../model/routes/handovers.ts';
 import type { ServiceRoute } from '../../model/routes/hosts.ts';
 import { withVersions } from '../../model/routes/task-targets.ts';
 

@@ -2,8 +2,9 @@
 
 import { commonRanges } from '../../../common/routes/ranges.ts';
 import { type Route, wildcardOf } from '../../../common/routes/route.ts';
+import { longestMatch } from '../../../common/routes/target.ts';
 import type { HostRoute, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
-import { establishedRoutes, longestMatch } from '../../model/routes/handovers.ts';
+import { establishedRoutes } from '../../model/routes/handovers.ts';
 import { claimOf, routesOfHost, type ServiceRoute } from '../../model/routes/hosts.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { hostRouteOf } from './host-route.ts';

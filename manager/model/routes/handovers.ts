@@ -1,5 +1,7 @@
 // Routes that another service serves until their own service is ready.
-import { matchesPath, type Route, routeName, wildcardOf } from '../../../common/routes/route.ts';
+
+import { type Route, routeName, wildcardOf } from '../../../common/routes/route.ts';
+import { longestMatch } from '../../../common/routes/target.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { TakenRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -54,14 +56,6 @@ export function isAnswered(tx: ReadTx, target: ServiceRoute, now: number): boole
 /** The routes of `host` that have no stand-in. */
 export function establishedRoutes(tx: ReadTx, host: string): ServiceRoute[] {
   return routesOfHost(tx, host).filter((one) => !claimOf(one).hasStandIn);
-}
-
-/** `routes` are sorted by path. */
-export function longestMatch(
-  routes: readonly ServiceRoute[],
-  path: string,
-): ServiceRoute | undefined {
-  return routes.findLast(({ route }) => matchesPath(route.path, path));
 }
 
 /** Whether a new route takes requests from a shorter prefix or a wildcard. */
