@@ -3,7 +3,7 @@ import { humanSize } from '../common/docker/units.ts';
 import { filtersQuery } from './client.ts';
 import { type Context, print } from './context.ts';
 import { collect } from './options/parse.ts';
-import { prompt } from './options/prompt.ts';
+import { askYesNo } from './options/prompt.ts';
 
 export interface PruneFlags {
   readonly all?: boolean;
@@ -32,7 +32,10 @@ export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T
     .option('-f, --force', 'do not prompt for confirmation');
   if (init.all) command.option('-a, --all', init.all);
   return command.action(async (flags: PruneFlags) => {
-    if (!flags.force && !(await confirm(context, `WARNING! ${init.warning(flags)}`))) return;
+    if (!flags.force) {
+      context.out.write(`WARNING! ${init.warning(flags)}\n`);
+      if (!(await askYesNo(context, 'Are you sure you want to continue?'))) return;
+    }
     const filters = [...(init.filters?.(flags) ?? []), ...flags.filter];
     const answer = await context.api.post<T>(init.path, { query: filtersQuery(filters) });
     for (const line of init.report(answer)) print(context, line);
@@ -41,11 +44,4 @@ export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T
 
 export function reclaimed(bytes: number): string {
   return `Total reclaimed space: ${humanSize(bytes)}`;
-}
-
-/** Anything but y or yes is no. */
-async function confirm(context: Context, warning: string): Promise<boolean> {
-  context.out.write(`${warning}\n`);
-  const answer = await prompt(context, 'Are you sure you want to continue? [y/N] ');
-  return /^y(es)?$/i.test(answer.trim());
 }

@@ -23,6 +23,16 @@ export async function promptSecret(
   return answer;
 }
 
+/** Any answer but y, yes or `alsoYes` is no. */
+export async function askYesNo(
+  context: Context,
+  question: string,
+  alsoYes?: string,
+): Promise<boolean> {
+  const answer = (await prompt(context, `${question} [y/N] `)).trim();
+  return /^y(es)?$/i.test(answer) || answer === alsoYes;
+}
+
 /** Throws unless the command has `--yes`, or the answer is y or yes. */
 export async function confirm(
   context: Context,
@@ -30,10 +40,10 @@ export async function confirm(
   question = 'Are you sure you want to continue?',
 ): Promise<void> {
   if (flags.yes) return;
-  const answer = await prompt(context, `${question} [y/N] `).catch(() => {
+  const isYes = await askYesNo(context, question).catch(() => {
     throw new CliError('no input received: use --yes to confirm');
   });
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
+  if (!isYes) throw new CliError('Nothing was changed.');
 }
 
 async function readAnswer(

@@ -9,7 +9,7 @@ import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { nextRunText } from '../output/job-list.ts';
 import { Lines } from '../output/lines.ts';
-import { Reconnect } from '../reconnect.ts';
+import { Reconnect } from '../poll.ts';
 import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
 import { warnOfCutRequests } from './cut-requests.ts';
 import { fetchDiagnosis, stableAfterMs } from './findings.ts';

@@ -4,7 +4,7 @@ import { CliError } from '../cli-error.ts';
 import { isNotFound } from '../client.ts';
 import { type Context, describeError } from '../context.ts';
 import { jsonLines } from '../output/json-lines.ts';
-import { Reconnect } from '../reconnect.ts';
+import { Reconnect } from '../poll.ts';
 import { CANARY_POLL_MS } from '../service/canary-watch.ts';
 import { stackPath } from './api.ts';
 

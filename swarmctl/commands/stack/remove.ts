@@ -3,7 +3,7 @@ import type { StackRemoval } from '../../../common/docker/api-stack.ts';
 import { isNotFound } from '../../client.ts';
 import { type Context, forEachName, print } from '../../context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { Reconnect } from '../../reconnect.ts';
+import { Reconnect } from '../../poll.ts';
 import { untilLoaded } from '../../service/route-wait.ts';
 import { findStack, stackPath } from '../../stack/api.ts';
 

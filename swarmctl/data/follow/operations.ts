@@ -2,7 +2,7 @@
 
 import type { Context } from '../../context.ts';
 import { Lines } from '../../output/lines.ts';
-import { watch } from './watch.ts';
+import { poll, THROUGH_RESTART } from '../../poll.ts';
 
 export interface OperationKind<T> {
   pathOf(operation: T): string;
@@ -24,11 +24,11 @@ export async function follow<T>(
   const screen = new Lines(context, { quiet });
   const ended: T[] = [];
   let running: readonly T[] = begun;
-  const states = watch(async () => {
+  const states = poll(async () => {
     const current: T[] = [];
     for (const one of running) current.push(await context.api.get<T>(kind.pathOf(one)));
     return current;
-  });
+  }, THROUGH_RESTART);
   for (;;) {
     for (const operation of running.filter(kind.hasEnded)) {
       if (context.isTerminal) screen.show([]);

@@ -8,6 +8,7 @@ import { CliError } from '../../cli-error.ts';
 import { filtersQuery, ignoreNotFound } from '../../client.ts';
 import { type Context, print } from '../../context.ts';
 import { Lines } from '../../output/lines.ts';
+import { poll, THROUGH_RESTART } from '../../poll.ts';
 import {
   describeFinding,
   fetchDiagnosis,
@@ -15,7 +16,6 @@ import {
   stableAfterMs,
 } from '../../service/findings.ts';
 import { awaitServing } from '../../service/serving.ts';
-import { watch } from './watch.ts';
 
 export interface Resumption {
   readonly slots: readonly VolumeSlot[];
@@ -68,7 +68,8 @@ export async function waitUntilResumed(
   const began = performance.now();
   const runningSince = new Map<string, number>();
   const readers = resumption.slots.map((slot) => slotReader(context, resumption, slot));
-  for await (const all of watch(() => Promise.all(readers.map((read) => read())))) {
+  const readAll = () => Promise.all(readers.map((read) => read()));
+  for await (const all of poll(readAll, THROUGH_RESTART)) {
     const now = performance.now();
     const states = all.filter((state) => state !== undefined);
     const waiting = states.filter(({ runningId, verifyMs }) => {

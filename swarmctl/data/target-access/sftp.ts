@@ -6,7 +6,7 @@ import type { TargetCredentialsObject } from '../../../common/docker/api-backups
 import { decodeText, PEM } from '../../../common/text-file.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { prompt } from '../../options/prompt.ts';
+import { askYesNo } from '../../options/prompt.ts';
 import { homeDirectory } from '../../platform/paths.ts';
 import { type HostKey, hostKeysIn, knownHostName } from './known-hosts.ts';
 import { pemBlocks } from './pem.ts';
@@ -86,8 +86,7 @@ async function confirmKey(context: Context, name: string, offered: HostKey[]): P
   if (!context.input.isTTY || !context.isTerminal)
     throw new CliError(`${unknown} Then pass it with --host-key, or use --known-hosts FILE.`);
   print(context, unknown);
-  const answer = (await prompt(context, 'Trust this key? [y/N] ')).trim();
-  if (/^y(es)?$/i.test(answer) || answer === key.fingerprint) return key;
+  if (await askYesNo(context, 'Trust this key?', key.fingerprint)) return key;
   throw new CliError('Nothing was changed.');
 }
 

@@ -4,7 +4,7 @@ import { formatDuration } from '../../../common/docker/duration.ts';
 import { capitalize } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
-import { prompt } from '../../options/prompt.ts';
+import { askYesNo } from '../../options/prompt.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { slotsNamed, waitUntilResumed } from '../follow/slots.ts';
 
@@ -37,7 +37,11 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
   let begun = plan;
   if (plan.Phase === 'planned') {
     printPlan(context, plan);
-    if (!flags.yes) await confirm(context);
+    if (!flags.yes) {
+      if (!context.input.isTTY)
+        throw new CliError('a promotion requires confirmation: run it in a terminal, or add --yes');
+      if (!(await askYesNo(context, 'Promote?'))) throw new CliError('Nothing was changed.');
+    }
     begun = await context.api.post(`${path}/start`, {
       body: { NotBefore: plan.TakenAt, Force: flags.force },
     });
@@ -79,13 +83,6 @@ function printPlan(context: Context, plan: VolumePromotion): void {
       `Power ${plan.From.Name} off first. If it is only cut off, it still accepts writes from its own clients, and they are lost too.`,
     );
   for (const warning of Warnings) context.err.write(`Warning: ${warning}\n`);
-}
-
-async function confirm(context: Context): Promise<void> {
-  if (!context.input.isTTY)
-    throw new CliError('a promotion requires confirmation: run it in a terminal, or add --yes');
-  const answer = await prompt(context, 'Promote? [y/N] ');
-  if (!/^y(es)?$/i.test(answer.trim())) throw new CliError('Nothing was changed.');
 }
 
 function promotionAt(path: string): OperationKind<VolumePromotion> {
