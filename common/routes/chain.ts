@@ -1,7 +1,9 @@
 // What clients will make of a certificate chain, as far as its own content tells.
+
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import type { KeyPair } from '../../proto/gen/swarm/routes.ts';
+import { splitPemBundle } from '../crypto/pem.ts';
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const ANY_USAGE = '2.5.29.37.0';
@@ -51,8 +53,7 @@ export type Flaw = keyof typeof FLAWS;
 export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 
 export function certificatesOf(chainPem: string): X509Certificate[] {
-  const blocks = chainPem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
+  return splitPemBundle(chainPem).map((block) => new X509Certificate(block));
 }
 
 export function parseChain({ chainPem }: KeyPair): Chain {

@@ -1,14 +1,15 @@
 // A user's certificate and key in one PEM file. No message quotes the file, which is a secret.
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { KeyPair } from '../../proto/gen/swarm/routes.ts';
+import { rewrappedBlocks } from '../crypto/pem.ts';
 import { invalid } from '../errors.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { ROUTE_LIMITS } from '../limits/routes.ts';
 import { elide } from '../text.ts';
 import { isIssuedBy } from './chain.ts';
 
-const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^-]*)(-----END \1-----)?/g;
 const ENCRYPTED = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: *4,ENCRYPTED/;
 const RSA_BITS_MIN = 2048;
 const CURVES = ['prime256v1', 'secp384r1', 'secp521r1'];
@@ -87,18 +88,8 @@ function refuseOtherFormats(file: string): void {
   refuse('binary DER, not PEM', 'x509 -inform der -in FILE');
 }
 
-/** The blocks whose label ends with `type`, without the white space that editors add. */
-function blocksOf(pem: string, type: string): string[] {
-  return [...pem.matchAll(BLOCK)]
-    .filter(([, label]) => label?.endsWith(type))
-    .map(([, label, body = '', end = '']) => {
-      const lines = body.replace(/\s/g, '').replace(/.{1,64}/g, '$&\n');
-      return `-----BEGIN ${label}-----\n${lines}${end}\n`;
-    });
-}
-
 function readCertificates(pem: string): X509Certificate[] {
-  const blocks = [...new Set(blocksOf(pem, 'CERTIFICATE'))];
+  const blocks = [...new Set(rewrappedBlocks(pem, 'CERTIFICATE'))];
   if (blocks.length === 0) throw invalid('there is no certificate in PEM format', ONE_FILE);
   checkLimit(ROUTE_LIMITS.chain, 'certificates', blocks.length);
   return blocks.map((block, index) => {
@@ -113,7 +104,7 @@ function readCertificates(pem: string): X509Certificate[] {
 function readKey(pem: string): KeyObject {
   if (ENCRYPTED.test(pem))
     throw invalid('the private key is encrypted', 'Decrypt it with "openssl pkey -in KEY".');
-  const [block, second] = new Set(blocksOf(pem, 'PRIVATE KEY'));
+  const [block, second] = new Set(rewrappedBlocks(pem, 'PRIVATE KEY'));
   if (!block) throw invalid('there is no private key in PEM format', ONE_FILE);
   if (second) throw invalid('there is more than one private key', "Keep only the certificate's.");
   let key: KeyObject;

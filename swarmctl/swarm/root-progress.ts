@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import { splitPemBundle } from '../../common/crypto/pem.ts';
 import type { NodeObject, Swarm, TlsInfo } from '../../common/docker/api-types.ts';
 import { ApiError } from '../client.ts';
 import { type Context, isConnectionLost } from '../context.ts';
@@ -69,8 +70,7 @@ function unreachableLines(late: readonly NodeObject[]): string[] {
 
 /** While roots are rotated both are trusted, and the desired one comes last. */
 function desiredDigest(trustRoot: string): string {
-  const roots = trustRoot.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/g);
-  const pem = roots?.at(-1) ?? trustRoot;
+  const pem = splitPemBundle(trustRoot).at(-1) ?? trustRoot;
   return `sha256:${createHash('sha256').update(pem).digest('hex')}`;
 }
 

@@ -1,7 +1,8 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { errorMessage } from '../../../common/errors.ts';
 import { groupBy } from '../../../common/group-by.ts';
+import { certificatesOf } from '../../../common/routes/chain.ts';
 import { wildcardOf } from '../../../common/routes/route.ts';
 import type { KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { digest, FILES, fileOf } from './syntax.ts';
@@ -31,8 +32,7 @@ export function compileCertificate({
 
 /** Encodes the pair anew, since an empty line would end the payload of a runtime command. */
 function certificateFile(host: string, { chainPem, keyPem }: KeyPair): CertificateFile {
-  const blocks = chainPem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  const chain = blocks.map((block) => new X509Certificate(block));
+  const chain = certificatesOf(chainPem);
   const key = createPrivateKey(keyPem);
   if (!chain[0]?.checkPrivateKey(key)) throw new Error('no certificate matches the key');
   const cert = chain.join('');

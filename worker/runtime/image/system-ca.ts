@@ -1,6 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
+import { rewrappedBlocks, splitPemBundle } from '../../../common/crypto/pem.ts';
 
 /** The CA bundles of Debian, Fedora, openSUSE, RHEL and Alpine. The first that exists is used. */
 const BUNDLES = [
@@ -32,11 +33,7 @@ export async function trustedRoots(env: NodeJS.ProcessEnv): Promise<readonly str
 
 /** The certificates in a PEM file, with uniform line breaks so that duplicates are equal. */
 export function splitPem(text: string): string[] {
-  const blocks = text.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g);
-  return [...blocks].map(([, body = '']) => {
-    const lines = body.replace(/\s/g, '').match(/.{1,64}/g) ?? [];
-    return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----'].join('\n');
-  });
+  return rewrappedBlocks(splitPemBundle(text).join(''), 'CERTIFICATE').map((pem) => pem.trim());
 }
 
 async function readRoots(files: string[], directories: string[]): Promise<string[]> {
