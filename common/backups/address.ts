@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net';
 import { invalid, type SwarmError } from '../errors.ts';
 import { BACKUP_ACCESS_LIMITS } from '../limits/backup-access.ts';
 import { checkLimit } from '../limits/limit.ts';
+import { isPort } from '../net/port.ts';
 
 export interface S3Address {
   readonly kind: 's3';
@@ -109,7 +110,7 @@ function parseSftp(text: string): SftpAddress {
   if (!USER.test(user)) throw refusal('its user name is not valid', hint);
   if (v6 ? !isIPv6(v6) || v6.includes('%') : !HOST.test(name))
     throw refusal('its host is not valid', hint);
-  if (Number(port) < 1 || Number(port) > 65_535) throw refusal('its port is not valid', hint);
+  if (!isPort(Number(port))) throw refusal('its port is not valid', hint);
   if (!isUrl && /^\d+[:/]/.test(path)) throw refusal('a port requires the sftp:// form', hint);
   // SFTP servers do not expand a tilde.
   const cleaned = cleanPath((isUrl ? decodePath(path) : path).replace(/^~\/+/, ''));

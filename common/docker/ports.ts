@@ -1,6 +1,6 @@
 // Docker's port notation, as the CLI, Compose files, Dockerfiles and the Engine API share it.
 
-const PORT_MAX = 65_535;
+import { PORT_MAX } from '../net/port.ts';
 
 export type PortProtocol = 'tcp' | 'udp' | 'sctp';
 

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { isPort } from './port.ts';
 
 /** Parses `1.2.3.4:7946` or `[2001:db8::1]:7946`; undefined for anything else, including host names. */
 export function parseIpPort(text: string): { ip: string; port: number } | undefined {
@@ -6,7 +7,7 @@ export function parseIpPort(text: string): { ip: string; port: number } | undefi
   const ip = match?.[1] ?? match?.[2] ?? '';
   const port = Number(match?.[3]);
   if (isIP(ip) !== (match?.[1] === undefined ? 4 : 6)) return undefined;
-  return port >= 1 && port <= 65_535 ? { ip, port } : undefined;
+  return isPort(port) ? { ip, port } : undefined;
 }
 
 /** The host of `host:port`, without IPv6 brackets; '' for ''. */

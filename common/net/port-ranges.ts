@@ -1,6 +1,5 @@
 import { invalid } from '../errors.ts';
-
-export const PORT_MAX = 65_535;
+import { PORT_MAX } from './port.ts';
 
 /** Inclusive. */
 export interface PortRange {

@@ -1,9 +1,8 @@
 import type { RoutedPort } from '../../proto/gen/swarm/gossip.ts';
 import type { Endpoint, Task } from '../../proto/gen/swarm/objects.ts';
 import type { EndpointSpec } from '../../proto/gen/swarm/specs.ts';
+import { PORT_MAX } from './port.ts';
 import { isIngressPort } from './published-ports.ts';
-
-const PORT_MAX = 65_535;
 
 /** The TCP ports on which tasks accept connections from entry nodes. */
 export function routedPortsOf(spec: EndpointSpec | undefined): readonly number[] {

@@ -1,4 +1,5 @@
 // Parsers for the values of a route's options.
+
 import { booleanOf } from '../boolean.ts';
 import { parseDurationNs } from '../docker/duration.ts';
 import { parseSize } from '../docker/units.ts';
@@ -6,6 +7,7 @@ import { invalid, type SwarmError } from '../errors.ts';
 import { checkLimit, type Limit } from '../limits/limit.ts';
 import { ROUTE_LIMITS } from '../limits/routes.ts';
 import { formatSubnet, parseIp, parseSubnet, subnetAt } from '../net/cidr.ts';
+import { isPort } from '../net/port.ts';
 import { quoted } from './address.ts';
 
 const DAY_MS = 86_400_000;
@@ -18,7 +20,7 @@ export function expected(key: string, value: string, form: string): SwarmError {
 
 export function portOf(value: string): number {
   const port = /^\d{1,5}$/.test(value) ? Number(value) : 0;
-  if (port < 1 || port > 65_535) throw expected('port', value, 'a number from 1 to 65535');
+  if (!isPort(port)) throw expected('port', value, 'a number from 1 to 65535');
   return port;
 }
 

@@ -1,6 +1,8 @@
 // Finds the field of each error: syntax here, and everything else from the manager's refusal.
+
 import { isReference } from '../../common/docker/image-reference.ts';
 import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../common/docker/units.ts';
+import { isPort } from '../../common/net/port.ts';
 import { shellWords } from '../../common/shell-words.ts';
 import {
   type Form,
@@ -27,10 +29,12 @@ const ROW_CHECKS: Readonly<Record<ListKey, (cells: string[]) => string | false>>
   routes: ([address = '', port = '', options = '']) =>
     (!/^[^\s;,]+$/.test(address) && 'Enter one host name, such as shop.example.com.') ||
     (options.includes(';') && 'Separate the options with commas.') ||
-    (port !== '' && !isPort(port) && PORT_RANGE),
+    (port !== '' && !isPortText(port) && PORT_RANGE),
   ports: ([published = '', target = '']) =>
-    !((published === '' || isPort(published)) && isPort(target.replace(/\/(tcp|udp|sctp)$/, ''))) &&
-    PORT_RANGE,
+    !(
+      (published === '' || isPortText(published)) &&
+      isPortText(target.replace(/\/(tcp|udp|sctp)$/, ''))
+    ) && PORT_RANGE,
   volumes: ([name = '', path = '']) =>
     (!/^[a-z\d][\w.{}-]+$/i.test(name) && 'Enter the name of a volume, such as data.') ||
     (!path.startsWith('/') && 'Enter an absolute path in the container.'),
@@ -102,6 +106,6 @@ function changedRows(initial: Form, form: Form, list: ListKey): Row[] {
   return filled(form[list]).filter(({ cells }) => !stored.has(cells));
 }
 
-function isPort(text: string): boolean {
-  return /^[1-9]\d*$/.test(text) && Number(text) <= 65_535;
+function isPortText(text: string): boolean {
+  return /^[1-9]\d*$/.test(text) && isPort(Number(text));
 }

@@ -4,14 +4,13 @@ import { groupBy } from '../../common/group-by.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits/users.ts';
 import { isCertificateHost } from '../../common/net/certificate-names.ts';
+import { isPort, PORT_MAX } from '../../common/net/port.ts';
 import { PortConfig_Protocol as Protocol } from '../../proto/gen/swarm/types.ts';
 import type { NodeHost, UpdateUserPortRequest, UserPort } from '../../proto/gen/swarm/users.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
 import { nodeName } from '../model/node-name.ts';
 import { entryListenersOf } from '../model/routes/config.ts';
 import type { ReadTx } from '../store/types.ts';
-
-const PORT_MAX = 65_535;
 
 /** Throws SWM_INVALID_ARGUMENT, and SWM_CONFLICT for a port that has another use. */
 export async function updateUserPort(
@@ -39,7 +38,7 @@ export async function updateUserPort(
 
 function patched(tx: ReadTx, old: UserPort | undefined, request: UpdateUserPortRequest): UserPort {
   const port = request.port ?? old?.port ?? DEFAULT_USER_PORT;
-  if (port < 1 || port > PORT_MAX) throw invalid(`invalid port ${port}: use 1 to ${PORT_MAX}`);
+  if (!isPort(port)) throw invalid(`invalid port ${port}: use 1 to ${PORT_MAX}`);
   checkLimit(LIMITS.serverNames, 'Names', request.names.length);
   for (const host of [...request.names, ...request.nodeHosts.map((each) => each.host)]) {
     if (!isCertificateHost(host))

@@ -2,6 +2,7 @@ import { isAlias } from '../../common/docker/container-names.ts';
 import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { parseSubnet } from '../../common/net/cidr.ts';
+import { isPort, PORT_MAX } from '../../common/net/port.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { isCanaryId } from '../../common/samples/canary-id.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
@@ -58,7 +59,6 @@ export interface Endpoint {
 }
 
 const CONTAINER_ID = /^([0-9a-f]{64})?$/;
-const PORT_MAX = 65_535;
 const PROTOCOLS = 3;
 
 /** An endpoint as its node announced it. */
@@ -100,10 +100,9 @@ export function endpointOf(grant: EndpointGrant, record: EndpointRecord): Endpoi
     require(allow.length > 0 && allow.every((cidr) => parseSubnet(cidr)), 'allow list', allow);
   require(isIp(address), 'address', address);
   require(virtualIp === '' || isIp(virtualIp), 'VIP', virtualIp);
-  for (const port of ingressPorts) require(isPort(port), 'port', port.publishedPort);
+  for (const port of ingressPorts) require(isGossipPort(port), 'port', port.publishedPort);
   const routedPorts = service?.routedPorts ?? [];
-  for (const { dialPort } of routedPorts)
-    require(dialPort > 0 && dialPort <= PORT_MAX, 'routed port', dialPort);
+  for (const { dialPort } of routedPorts) require(isPort(dialPort), 'routed port', dialPort);
   require(CONTAINER_ID.test(containerId), 'container id', containerId);
   require(!canary || isCanaryId(canary.id), 'canary ID', canary?.id);
   // The container's short ID is an alias too.
@@ -143,7 +142,7 @@ function withHostname(
   return { fallbackNames: fallbackNames.map(expand), privateNames: privateNames.map(expand) };
 }
 
-function isPort(port: GossipPort): boolean {
+function isGossipPort(port: GossipPort): boolean {
   const { protocol, publishedPort, targetPort, on } = port;
   const isNumber = publishedPort <= PORT_MAX && targetPort <= PORT_MAX;
   return protocol < PROTOCOLS && isNumber && on.every(isBindTarget);

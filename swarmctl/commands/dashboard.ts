@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ROLES } from '../../common/access.ts';
 import { type DashboardLogin, LOGIN_FRAGMENT } from '../../common/dashboard.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
+import { PORT_MAX } from '../../common/net/port.ts';
 import { type Context, print } from '../context.ts';
 import { openInBrowser } from '../dashboard/browser.ts';
 import { holdLogin, LOGINS_PATH } from '../dashboard/login.ts';
@@ -66,6 +67,6 @@ async function serve(context: Context, { open, port = 0, role }: DashboardFlags)
 
 function parsePort(text: string): number {
   const port = parseCount(text);
-  if (port > 65_535) throw new InvalidArgumentError('A port is at most 65535.');
+  if (port > PORT_MAX) throw new InvalidArgumentError('A port is at most 65535.');
   return port;
 }

@@ -1,4 +1,5 @@
 import { PORT_FORWARD_LIMITS } from '../../common/limits/port-forward.ts';
+import { PORT_MAX } from '../../common/net/port.ts';
 import { CliError } from '../cli-error.ts';
 
 export interface PortMapping {
@@ -27,7 +28,7 @@ function parseMapping(text: string): PortMapping {
   const [, local, remote] = MAPPING.exec(text) ?? [];
   if (!remote) throw refuse('use LOCAL:REMOTE, PORT or :REMOTE');
   const mapping = { local: Number(local ?? remote), remote: Number(remote) };
-  if (mapping.remote === 0 || Math.max(mapping.local, mapping.remote) > 65_535)
+  if (mapping.remote === 0 || Math.max(mapping.local, mapping.remote) > PORT_MAX)
     throw refuse('a port is from 1 to 65535');
   return mapping;
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { IssuedCertificate, UserEndpoint } from '../../common/docker/api-users.ts';
+import { isPort } from '../../common/net/port.ts';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import {
@@ -100,6 +101,6 @@ export async function issueContext(
 function hostOf(endpoint: string): string {
   const address = /^(?:tcp:\/\/)?((?:\[[\da-f:.]+\]|[\w.-]+):\d{1,5})$/i.exec(endpoint)?.[1];
   const port = Number(address?.slice(address.lastIndexOf(':') + 1));
-  if (port >= 1 && port <= 65_535) return `tcp://${address}`;
+  if (isPort(port)) return `tcp://${address}`;
   throw new CliError(`invalid --endpoint ${endpoint}: use host:port`);
 }

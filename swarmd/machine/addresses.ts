@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { invalid } from '../../common/errors.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
+import { isPort } from '../../common/net/port.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 
 const DEFAULT_PORT = 2377;
@@ -83,7 +84,7 @@ export function splitHostPort(text: string, defaultPort: number): HostPort | und
   const match = bracketed ?? plain;
   if (!match) return undefined;
   const port = match[2] === undefined ? defaultPort : Number(match[2]);
-  if (port < 1 || port > 65535) return undefined;
+  if (!isPort(port)) return undefined;
   return { host: canonicalHost(match[1] ?? ''), port };
 }
 

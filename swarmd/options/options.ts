@@ -2,6 +2,7 @@ import { Argument, type Command } from 'commander';
 import ipaddr from 'ipaddr.js';
 import { PflagCommand } from '../../common/cli/pflag-command.ts';
 import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
+import { isPort } from '../../common/net/port.ts';
 import { VERSION } from '../../common/version.ts';
 import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
@@ -269,7 +270,7 @@ function checkRegistry(value: string): void {
 
 function checkPort(value: string): void {
   const number = Number(value);
-  if (/^\d+$/.test(value) && number >= 1 && number <= 65535) return;
+  if (/^\d+$/.test(value) && isPort(number)) return;
   throw new Error('Expected a port from 1 to 65535.');
 }
 

@@ -1,4 +1,5 @@
 import { SwarmError } from '../../errors.ts';
+import { isPort } from '../../net/port.ts';
 import { parseDurationNs } from '../duration.ts';
 import type { OptionReader } from './option-reader.ts';
 
@@ -198,7 +199,7 @@ function parseAddress(
     /^(?:\[([\da-f:.]{2,45})\]|([\w.-]{1,253}))(?::(\d+))?\/?$/i.exec(rest) ?? [];
   const host = ipv6 ?? name;
   const port = Number(digits ?? defaultPort);
-  return host && port >= 1 && port <= 65535 ? { transport, host, port } : undefined;
+  return host && isPort(port) ? { transport, host, port } : undefined;
 }
 
 export function addressText(address: CollectorAddress): string {

@@ -3,6 +3,7 @@ import { checkListenTimeout, LISTEN_TIMEOUT_LABEL } from '../../../common/docker
 import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
 import { checkTimeout } from '../../../common/docker/timeout-label.ts';
 import { invalid } from '../../../common/errors.ts';
+import { isPort, PORT_MAX } from '../../../common/net/port.ts';
 import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
 import { RESPONSE_TIMEOUT } from '../../../common/routes/response-timeout.ts';
 import {
@@ -29,8 +30,6 @@ import { taskViolations } from './task.ts';
 import { templateViolations } from './templates.ts';
 import { volumePolicyViolations } from './volume-policy.ts';
 import { writersLabelViolations } from './volume-writers.ts';
-
-const MAX_PORT = 65_535;
 
 /** Limits come first: they bound the work of the other checks, and what their messages quote. */
 export function* serviceViolations(spec: ServiceSpec): Violations {
@@ -93,10 +92,10 @@ function* endpointViolations(endpoint: EndpointSpec | undefined): Violations {
 
 function validatePort(port: PortConfig): void {
   const { targetPort, publishedPort } = port;
-  if (targetPort < 1 || targetPort > MAX_PORT) {
+  if (!isPort(targetPort)) {
     throw invalid(`EndpointSpec: invalid target port ${targetPort}: must be between 1 and 65535`);
   }
-  if (publishedPort > MAX_PORT) {
+  if (publishedPort > PORT_MAX) {
     throw invalid(`EndpointSpec: invalid published port ${publishedPort}: must be 65535 or less`);
   }
   if (port.preferLocal && !isIngressPort(port)) {

@@ -1,9 +1,9 @@
 // The published port ranges that admins have given to stacks.
+import { PORT_MAX } from '../../../common/net/port.ts';
 import {
   formatPortRange,
   inRanges,
   mergeRanges,
-  PORT_MAX,
   type PortRange,
 } from '../../../common/net/port-ranges.ts';
 import { truncatedList } from '../../../common/text.ts';

@@ -1,5 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { isDeviceName } from '../../../common/docker/network-options.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import { KernelError } from '../errors.ts';
 import type { L4Protocol } from '../l4-protocol.ts';
 import { ipBytes } from '../netlink/message.ts';
@@ -16,7 +17,6 @@ export type RuleText = string & { readonly [checked]: true };
 const WORD = /^[\w.-]+$/;
 const WORDS = /^[\w.:@+"/-]+( [\w.:@+"/-]+)*$/;
 const PROTOCOLS: readonly string[] = ['tcp', 'udp', 'sctp'] satisfies L4Protocol[];
-const PORT_MAX = 65_535;
 const PREFIX_MAX = 32;
 const IPV6_PREFIX_MAX = 128;
 

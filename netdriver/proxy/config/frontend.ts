@@ -1,3 +1,4 @@
+import { isPort } from '../../../common/net/port.ts';
 import { keepAliveSecondsOf } from '../../../common/routes/entry-settings.ts';
 import { ACME_CHALLENGE_PATH } from '../../../common/routes/route.ts';
 import { EntryListeners, type EntrySettings } from '../../../proto/gen/swarm/routes.ts';
@@ -14,7 +15,6 @@ import { RELAY_RULES, RELAYED_CONNECTION_RULES } from './relay.ts';
 import { splitRules } from './split.ts';
 import { FILES, respond, section, when, word } from './syntax.ts';
 import type { Backend, ProxyEnvironment } from './types.ts';
-import { isPort } from './validate.ts';
 import { supports } from './version.ts';
 
 /** `entry` serves clients, and `relayed` the requests that old workers pass on. */

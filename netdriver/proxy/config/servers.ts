@@ -1,10 +1,11 @@
 import { isIpv4 } from '../../../common/net/ipv4.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { pathRulesKey } from '../../../common/routes/target.ts';
 import type { TrafficSplit } from '../../../proto/gen/swarm/canary.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { targetOfTask, targetsOf } from './targets.ts';
 import type { Backend, KnownTask, Server } from './types.ts';
-import { isId, isPort } from './validate.ts';
+import { isId } from './validate.ts';
 
 /**
  * A POST cannot be retried if the task closes an idle connection just as it is reused. So HAProxy

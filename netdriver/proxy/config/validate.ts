@@ -1,4 +1,5 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { type Route, TLS_MODES } from '../../../common/routes/route.ts';
 import { PROTOCOLS, type RouteTarget } from '../../../common/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
@@ -7,10 +8,6 @@ import { targetsOf } from './targets.ts';
 
 // Admission has checked all of this. It is checked again because HAProxy refuses a whole
 // configuration for one bad value.
-
-export function isPort(port: number): boolean {
-  return port > 0 && isUpTo(port, 65_535);
-}
 
 export function isHost(host: string): boolean {
   return host.length <= ROUTE_LIMITS.host.max && /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/.test(host);

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { UserEndpoint, UserPortStatus } from '../../../common/docker/api-users.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
 import { collect, parseCount } from '../../options/parse.ts';
@@ -94,6 +95,6 @@ function describe({ Enabled, Port, Names, Managers }: UserPortStatus): string {
 
 function parsePort(text: string): number {
   const port = parseCount(text);
-  if (port >= 1 && port <= 65_535) return port;
+  if (isPort(port)) return port;
   throw new InvalidArgumentError('A port is 1 to 65535.');
 }

@@ -1,5 +1,6 @@
 /** The schema of the larger sections of a service. */
 
+import { PORT_MAX } from '../../../common/net/port.ts';
 import { capitalize } from '../../../common/text.ts';
 import type { BlkioLimit, ModelPath } from '../project.ts';
 import {
@@ -274,7 +275,7 @@ export const ports = list(
       name: string,
       mode: string,
       host_ip: ipAddress,
-      target: integerIn(0, 65_535, 'a port up to 65535'),
+      target: integerIn(0, PORT_MAX, 'a port up to 65535'),
       published: text,
       protocol: string,
       app_protocol: string,

@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { MANAGER_OF_HEADER, MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import { CliError, ConnectionError } from '../../cli-error.ts';
 import { ApiClient, ApiError } from '../../client.ts';
 import { parseDestination } from '../../ssh/destination.ts';
@@ -100,7 +101,7 @@ export async function isPortOpen(host: string, timeoutMs: number): Promise<boole
   const [, v6, name = v6, port] = /^tcp:\/\/(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(host) ?? [];
   const tcp = name && { host: name, port: Number(port) };
   const target = host.startsWith('ssh:') ? directTarget(parseDestination(host)) : tcp;
-  if (!target || target.port > 65_535) return undefined;
+  if (!target || target.port > PORT_MAX) return undefined;
   const socket = connect({ ...target, timeout: timeoutMs });
   return new Promise<boolean>((resolve) => {
     socket.once('connect', () => resolve(true));

@@ -3,6 +3,7 @@ import type { EndpointPort, EndpointSpec } from '../../../common/docker/api-serv
 import { isDeviceName } from '../../../common/docker/network-options.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { parseAllowList } from '../../../common/net/allow-lists.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
 import type { Port } from '../../compose/project.ts';
 import { EXTENSION, optionsOf } from './extensions.ts';
@@ -78,7 +79,7 @@ function convertPort(port: Port, report: Report): EndpointPort {
 function publishedPort(text: string | undefined, report: Report): number | undefined {
   if (!text) return undefined;
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
-  if (!(Number(first) <= 65_535)) return report.refuse(`${JSON.stringify(text)} is not a port`);
+  if (!(Number(first) <= PORT_MAX)) return report.refuse(`${JSON.stringify(text)} is not a port`);
   if (last !== first) report.warn(`only port ${first} is published, for all replicas`);
   return Number(first) || undefined;
 }

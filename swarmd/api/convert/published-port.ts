@@ -1,6 +1,7 @@
 import type * as Api from '../../../common/docker/api-types.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { allowListOf, hasAllowList, parseAllowList } from '../../../common/net/allow-lists.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import {
   bindTargetsOf,
   isAddress,
@@ -97,5 +98,5 @@ function proxyVersion(json: JsonReader): number | undefined {
 
 function portNumber(json: JsonReader, key: string): number {
   const port = json.count(key);
-  return port <= 65_535 ? port : json.fail(key, 'a port number up to 65535');
+  return port <= PORT_MAX ? port : json.fail(key, 'a port number up to 65535');
 }

@@ -3,6 +3,7 @@ import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { quoted } from '../../../common/routes/address.ts';
 import {
   type ReadTx,
@@ -20,7 +21,7 @@ const list: Read = (body, key) => body.strings(key);
 const flag: Read = (body, key) => body.boolean(key);
 const port: Read = (body, key) => {
   const value = body.integer(key);
-  return value >= 1 && value <= 65_535 ? value : body.fail(key, 'a port from 1 to 65535');
+  return isPort(value) ? value : body.fail(key, 'a port from 1 to 65535');
 };
 /** Checked here too, because the field has 32 bits on its way to the leader. */
 const upTo =

@@ -1,6 +1,7 @@
 import { invalid } from '../../../common/errors.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { PORT_FORWARD_LIMITS } from '../../../common/limits/port-forward.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { Tunnel } from '../../../common/port-forward/tunnel.ts';
 import type { RouteGroup } from '../components.ts';
 import { addressesOf, ContainerPorts } from '../container-ports.ts';
@@ -37,7 +38,7 @@ function portsIn(query: Query, key: string): number[] {
   const texts = query.strings(key);
   checkLimit(PORT_FORWARD_LIMITS.ports, key, texts.length);
   return texts.map((text) => {
-    if (/^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65_535) return Number(text);
+    if (/^[1-9]\d{0,4}$/.test(text) && isPort(Number(text))) return Number(text);
     throw invalid(`invalid value for ${key}: expected a port from 1 to 65535, found "${text}"`);
   });
 }

@@ -6,6 +6,7 @@ import {
 } from '../../../common/docker/api-users.ts';
 import type { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
@@ -13,8 +14,6 @@ import type { UpdateUserPortRequest, UserPort } from '../../../proto/gen/swarm/u
 import { hostOf, joinHostPort } from '../../machine/addresses.ts';
 import { refuseOtherFields } from '../convert/user.ts';
 import { clusterOf } from '../lookup.ts';
-
-const PORT_MAX = 65_535;
 
 /** `optionHost` is where this node serves users by its own option. */
 export function userPortStatus(

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { invalid } from '../../../common/errors.ts';
 import { canonicalIpv6 } from '../../../common/net/dual-stack.ts';
+import { isPort, PORT_MAX } from '../../../common/net/port.ts';
 import type { TracedFamily, TracedProtocol } from '../../../netdriver/index.ts';
 
 /** The destination of a trace, as the user wrote it. */
@@ -13,8 +14,6 @@ export interface Target {
   /** The IP version. */
   readonly family: TracedFamily;
 }
-
-const PORT_MAX = 65_535;
 
 /**
  * Parses `NAME`, `NAME:PORT` or `:PORT`, with an optional `/tcp` or `/udp`. An IPv6 address with a
@@ -37,7 +36,7 @@ export function parseTarget(
     );
   }
   if (wanted === 6 && isIP(name) === 4) throw invalid(`${name} is not an IPv6 address`);
-  if (digits !== undefined && (port === 0 || port > PORT_MAX)) {
+  if (digits !== undefined && !isPort(port)) {
     throw invalid(`invalid port ${digits}: must be between 1 and ${PORT_MAX}`);
   }
   if (!name && !port) throw invalid('a destination is required: NAME, NAME:PORT or :PORT');

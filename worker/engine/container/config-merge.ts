@@ -2,9 +2,8 @@ import { posix } from 'node:path';
 import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { PORT_MAX } from '../../../common/net/port.ts';
 import type { ContainerConfig, HealthcheckConfig } from '../types.ts';
-
-const PORT_MAX = 65_535;
 
 /**
  * Merges a container's configuration over its image's. A command alone keeps the image's

@@ -7,6 +7,7 @@ import { SwarmError } from '../../../common/errors.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { linkLocalCidr } from '../../../common/net/link-local.ts';
+import { isPort } from '../../../common/net/port.ts';
 import { canonicalBindTarget } from '../../../common/net/published-ports.ts';
 import type {
   EndpointConfig,
@@ -248,7 +249,7 @@ export function checkIpv6Ports(
 function parsePort(spec: string): { port: number; protocol: PortBinding['protocol'] } {
   const [number, protocol] = splitPortKey(spec);
   const port = Number(number);
-  if (!isPortProtocol(protocol) || !Number.isInteger(port) || port < 1 || port > 65_535) {
+  if (!isPortProtocol(protocol) || !isPort(port)) {
     throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${spec}"`);
   }
   return { port, protocol };
