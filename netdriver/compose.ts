@@ -44,10 +44,10 @@ import type { NamespaceWatch } from './reconcile/namespace-watch.ts';
 import type { Repair } from './reconcile/reconciler.ts';
 import { RepairLog } from './reconcile/repair-log.ts';
 import { Records } from './records/records.ts';
+import type { FallbackResolver } from './resolver/fallback/fallback-resolver.ts';
 import { Forwarder } from './resolver/forwarder.ts';
 import { HostResolvConf } from './resolver/host-resolv-conf.ts';
 import type { ResolvConf } from './resolver/resolv-conf.ts';
-import type { ResolverStandby } from './resolver/standby/standby.ts';
 import { Announcer } from './sandbox/announcer.ts';
 import { DirectTraffic } from './sandbox/direct-traffic.ts';
 import { GossipFollower } from './sandbox/gossip-follower.ts';
@@ -70,7 +70,7 @@ export interface NetDriverComponents {
   readonly onRepair?: (kind: string) => void;
   readonly relay: PortRelay;
   /** Without it, DNS lookups fail while the driver is stopped. */
-  readonly standby?: ResolverStandby;
+  readonly fallbackResolver?: FallbackResolver;
 }
 
 export interface NetDriverInit {
@@ -174,7 +174,7 @@ export function compose(
   const routedTasks = new IngressRoutedTasks({ kernel, overlays, records });
   const wakes = new WakeTable({ gossip: components.gossip, overlays });
   const names = new NameDirectory({
-    standby: components.standby,
+    fallbackResolver: components.fallbackResolver,
     records,
     sandboxes: () => sandboxes.values(),
     ingressId: () => overlays.ingress?.network.id,

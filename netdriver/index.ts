@@ -23,5 +23,5 @@ export { NetDriver } from './net-driver.ts';
 export { ProxyDirectory } from './proxy/directory.ts';
 export type * from './proxy/types.ts';
 export { RelayProcess } from './relay/relay-process.ts';
-export { ResolverStandby } from './resolver/standby/standby.ts';
+export { FallbackResolver } from './resolver/fallback/fallback-resolver.ts';
 export type * from './types.ts';

@@ -271,7 +271,7 @@ export class NetDriver implements NetDriverApi {
     const sandbox = this.#sandboxes.get(containerId);
     if (!sandbox) return;
     sandbox.isPending = false;
-    if (sandbox.resolver) this.#components.standby?.containerStarts();
+    if (sandbox.resolver) this.#components.fallbackResolver?.containerStarts();
   }
 
   async connect(containerId: string, config: EndpointConfig): Promise<EndpointInfo> {

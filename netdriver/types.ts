@@ -298,7 +298,7 @@ export interface NetDriverApi {
   setNodeAttachments(attachments: readonly NetworkAttachment[]): Promise<void>;
 
   /**
-   * With `isPending`, what only a running container needs waits for `activate`: the standby resolver and drift
+   * With `isPending`, what only a running container needs waits for `activate`: the fallback resolver and drift
    * detection. Containers that start together then share that work.
    */
   createSandbox(config: SandboxConfig, init?: { isPending?: boolean }): Promise<SandboxInfo>;

@@ -8,10 +8,10 @@ import { isSocketListening } from '../common/net/socket-probe.ts';
 import { systemRandom } from '../common/random.ts';
 import {
   clearKernel,
+  FallbackResolver,
   LinuxKernel,
   ProxyDirectory,
   RelayProcess,
-  ResolverStandby,
 } from '../netdriver/index.ts';
 import { endContainers } from '../worker/index.ts';
 import type { DaemonOptions } from './options/options.ts';
@@ -34,7 +34,7 @@ export async function tearDown(options: DaemonOptions): Promise<void> {
   // First, because `endContainers` unmounts the tmpfs with HAProxy's PID files.
   await new ProxyDirectory(runDir).remove();
   await endContainers(components, { stateDir, runDir, cgroupParent, ...address });
-  new ResolverStandby(components, { runDir }).endPredecessor();
+  new FallbackResolver(components, { runDir }).endPredecessor();
   const nothing = { netns: '', scheduler: 'rr', ports: [] } as const;
   await new RelayProcess(components, { runDir }).apply(nothing);
   await clearKernel(new LinuxKernel(), { stateDir: join(stateDir, 'network') });

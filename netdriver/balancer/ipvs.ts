@@ -33,7 +33,7 @@ function servicesOf(plan: Omit<BalancerPlan, 'ipv6'>, isIpv6: boolean): IpvsServ
   const service = (mark: number, backends: readonly Backend[]) => ({
     mark,
     isIpv6,
-    weights: new Map(backends.map(({ ip, weight, standby }) => [ip, standby ? 0 : weight])),
+    weights: new Map(backends.map(({ ip, weight, backup }) => [ip, backup ? 0 : weight])),
   });
   return [
     ...plan.services.map(({ vip, backends }) => service(markOfService(vip), backends)),

@@ -289,6 +289,6 @@ function weightedSlots(backends: readonly Backend[]): string[] {
   return backends.flatMap(({ ip, weight }) => Array<string>(weight).fill(ip));
 }
 
-function takesConnections({ standby, weight }: Backend): boolean {
-  return weight > 0 && !standby;
+function takesConnections({ backup, weight }: Backend): boolean {
+  return weight > 0 && !backup;
 }

@@ -144,19 +144,19 @@ function restrictionOf(claims: readonly Claim[]): Pick<PublishedPort, 'allow'> {
   return { allow: allow ?? [] };
 }
 
-/** With those of other nodes on standby while this one has a task that takes connections. */
+/** Backends on other nodes are backups while this node has a task that takes connections. */
 function nearestOf(members: readonly Claim[], nodeId: string): Backend[] {
   return awakened(
     members.map((member) =>
-      member.row.owner === nodeId ? memberOf(member) : { ...memberOf(member), standby: true },
+      member.row.owner === nodeId ? memberOf(member) : { ...memberOf(member), backup: true },
     ),
   );
 }
 
-/** Those on standby serve when nobody else does. */
+/** Backups take connections when no other backend does. */
 function awakened(backends: Backend[]): Backend[] {
-  const isServed = backends.some(({ weight, standby }) => weight > 0 && !standby);
-  return isServed ? backends : backends.map(({ standby: _, ...backend }) => backend);
+  const isServed = backends.some(({ weight, backup }) => weight > 0 && !backup);
+  return isServed ? backends : backends.map(({ backup: _, ...backend }) => backend);
 }
 
 function memberOf({ port: { proxyProtocol }, row }: Claim): Backend {

@@ -5,7 +5,7 @@ export interface Backend {
   /** Shares of new connections; 0 drains: what is established goes on. */
   readonly weight: number;
   /** Others are nearer: it gets no new connections while they can take them, and keeps what it has. */
-  readonly standby?: true;
+  readonly backup?: true;
   /** Its connections begin with a header of the PROXY protocol, of this version. */
   readonly proxyProtocol?: number;
 }
@@ -41,7 +41,7 @@ export function isRelayed({ backends }: Pick<PublishedPort, 'backends'>): boolea
 
 /** A relay has something to do for the port: a task behind it takes connections. */
 export function needsRelay(port: Pick<PublishedPort, 'backends'>): boolean {
-  return isRelayed(port) && port.backends.some(({ weight, standby }) => weight > 0 && !standby);
+  return isRelayed(port) && port.backends.some(({ weight, backup }) => weight > 0 && !backup);
 }
 
 /** Several services may publish one port, each on other addresses of the node. */

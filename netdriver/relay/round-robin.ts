@@ -11,7 +11,7 @@ export class RoundRobin {
 
   constructor({ backends }: PublishedPort, scheduler: BalancerScheduler) {
     this.#scheduler = scheduler;
-    const live = backends.filter(({ weight, standby }) => weight > 0 && !standby);
+    const live = backends.filter(({ weight, backup }) => weight > 0 && !backup);
     const byIp = new Map(live.map((backend) => [backend.ip, backend]));
     this.#slots =
       scheduler === 'sh' && live.length > 0

@@ -16,7 +16,7 @@ import {
 import { StackScope } from './stack-scope.ts';
 
 /**
- * The facts about a container that its answers depend on. The daemon and the standby resolver both apply
+ * The facts about a container that its answers depend on. The daemon and the fallback resolver both apply
  * the rules of this file to them.
  */
 export interface Asker {

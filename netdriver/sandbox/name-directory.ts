@@ -4,6 +4,7 @@ import { endpointIpv6 } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
 import type { Records } from '../records/records.ts';
+import type { FallbackResolver } from '../resolver/fallback/fallback-resolver.ts';
 import type { NameTable } from '../resolver/name-table.ts';
 import {
   type EndpointGroup,
@@ -13,7 +14,6 @@ import {
 } from '../resolver/network-names.ts';
 import { OverlayNames } from '../resolver/overlay-names.ts';
 import type { NetworkTable } from '../resolver/selections.ts';
-import type { ResolverStandby } from '../resolver/standby/standby.ts';
 import { type Asker, type TableSource, visibleTables } from '../resolver/view.ts';
 import type { EndpointConfig, NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
@@ -24,7 +24,9 @@ interface Components {
   readonly sandboxes: () => Iterable<Sandbox>;
   /** The ingress network, where published ports have their names. */
   readonly ingressId: () => string | undefined;
-  readonly standby?: Pick<ResolverStandby, 'containersChanged' | 'namesChanged'> | undefined;
+  readonly fallbackResolver?:
+    | Pick<FallbackResolver, 'containersChanged' | 'namesChanged'>
+    | undefined;
 }
 
 /** The name tables of all networks. That of a bridge is built at the first query after a change. */
@@ -43,14 +45,14 @@ export class NameDirectory {
   /** Call after a container of this node was connected, disconnected or renamed. */
   invalidate(networkId: string, init?: { isPending: boolean }): void {
     this.#localTables.delete(networkId);
-    this.#components.standby?.containersChanged(init);
+    this.#components.fallbackResolver?.containersChanged(init);
   }
 
   /** Call after the records of an overlay changed. */
   follow({ id, ingress, name }: NetworkConfig): void {
     if (ingress) this.#ingressVersion += 1;
     else this.ofOverlay({ id, name }).follow();
-    this.#components.standby?.namesChanged();
+    this.#components.fallbackResolver?.namesChanged();
   }
 
   setStacks(stacks: readonly StackNames[]): void {
@@ -59,7 +61,7 @@ export class NameDirectory {
       stacks.flatMap((stack) => stack.services.map(({ name }) => [name, stack] as const)),
     );
     for (const sandbox of this.#components.sandboxes()) this.assignStack(sandbox);
-    this.#components.standby?.containersChanged();
+    this.#components.fallbackResolver?.containersChanged();
   }
 
   /** The task of a removed service keeps its last names while it stops, as do all under an older leader. */

@@ -5,11 +5,11 @@ import type { GossipApi } from '../gossip/types.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { Records } from '../records/records.ts';
+import type { FallbackResolver } from '../resolver/fallback/fallback-resolver.ts';
+import type { HeldResolver } from '../resolver/fallback/files.ts';
 import type { Forwarder } from '../resolver/forwarder.ts';
 import type { HostResolvConf } from '../resolver/host-resolv-conf.ts';
 import { type PendingQuery, Resolver, type ResolverSockets } from '../resolver/resolver.ts';
-import type { HeldResolver } from '../resolver/standby/files.ts';
-import type { ResolverStandby } from '../resolver/standby/standby.ts';
 import { viewOf } from '../resolver/view.ts';
 import { askerOf, type NameDirectory } from './name-directory.ts';
 import type { Sandbox } from './sandbox.ts';
@@ -28,13 +28,13 @@ interface Components {
   readonly overlays: Pick<Overlays, 'get' | 'list'>;
   readonly records: Pick<Records, 'of'>;
   readonly sandboxes: () => Iterable<Sandbox>;
-  readonly standby?: ResolverStandby;
+  readonly fallbackResolver?: FallbackResolver;
 }
 
 /** Each container that has a network with names gets a resolver of its own, which answers inside it. */
 export class Resolvers {
   readonly #components: Components;
-  /** The standby resolver answers on these until `takeOver`. */
+  /** The fallback resolver answers on these until `takeOver`. */
   readonly #inherited = new Map<Resolver, ResolverSockets>();
   #expiry: Timer | undefined;
 
@@ -47,16 +47,16 @@ export class Resolvers {
     if (!sandbox.wantsResolver || sandbox.resolver) return;
     const server = this.#create(sandbox);
     sandbox.resolver = { server, ...(await server.start()) };
-    this.#components.standby?.containersChanged({ isPending: sandbox.isPending });
+    this.#components.fallbackResolver?.containersChanged({ isPending: sandbox.isPending });
   }
 
   /** Like `start`, for a container of the previous daemon. Resolves with whether its ports have changed. */
   async adopt(sandbox: Sandbox): Promise<boolean> {
     if (!sandbox.wantsResolver) return false;
-    const { kernel, names, standby } = this.#components;
+    const { kernel, names, fallbackResolver } = this.#components;
     // A container that was adopted earlier may have queried these networks already.
     for (const networkId of sandbox.endpoints.keys()) names.invalidate(networkId);
-    const sockets = standby?.inherit(sandbox.id, kernel.netnsPath(sandbox.netns));
+    const sockets = fallbackResolver?.inherit(sandbox.id, kernel.netnsPath(sandbox.netns));
     if (!sockets) {
       await this.start(sandbox);
       return true;
@@ -71,36 +71,36 @@ export class Resolvers {
     if (!sandbox.resolver) return;
     sandbox.resolver.server.stop();
     sandbox.resolver = undefined;
-    this.#components.standby?.containersChanged();
+    this.#components.fallbackResolver?.containersChanged();
   }
 
-  /** Replaces the standby resolver. Call when all containers are adopted, so that no name is missing. */
+  /** Replaces the fallback resolver. Call when all containers are adopted, so that no name is missing. */
   async takeOver(): Promise<void> {
-    const { names, overlays, standby } = this.#components;
-    if (!standby) return;
-    names.setStacks(standby.lastKnownStacks());
-    for (const network of standby.lastKnownNames()) {
+    const { names, overlays, fallbackResolver } = this.#components;
+    if (!fallbackResolver) return;
+    names.setStacks(fallbackResolver.lastKnownStacks());
+    for (const network of fallbackResolver.lastKnownNames()) {
       if (overlays.get(network.id)) await names.ofOverlay(network).restore(network.groups);
     }
     for (const [server, sockets] of this.#inherited) await server.start(sockets);
     this.#inherited.clear();
-    standby.start({ resolvers: () => this.#held(), names: () => names.snapshot() });
+    fallbackResolver.start({ resolvers: () => this.#held(), names: () => names.snapshot() });
     this.#expireLastKnown();
   }
 
-  /** Stops all resolvers, once the standby resolver answers in their place. */
+  /** Stops all resolvers, once the fallback resolver answers in their place. */
   async handOver(): Promise<void> {
-    const { sandboxes, standby } = this.#components;
+    const { sandboxes, fallbackResolver } = this.#components;
     this.#expiry?.cancel();
-    await standby?.handOver();
+    await fallbackResolver?.handOver();
     const servers = [...sandboxes()].flatMap(({ resolver }) => resolver?.server ?? []);
-    await Promise.all(servers.map((server) => (standby ? server.drain() : server.stop())));
+    await Promise.all(servers.map((server) => (fallbackResolver ? server.drain() : server.stop())));
   }
 
   #create(sandbox: Sandbox): Resolver {
-    const { hostResolvConf, names, standby } = this.#components;
+    const { hostResolvConf, names, fallbackResolver } = this.#components;
     const view = viewOf(() => askerOf(sandbox), names.sourceFor(sandbox), hostResolvConf);
-    const journal = (query: PendingQuery) => standby?.journal(query);
+    const journal = (query: PendingQuery) => fallbackResolver?.journal(query);
     return new Resolver(
       { ...this.#components, journal },
       { containerId: sandbox.id, netns: sandbox.netns, view },
@@ -116,7 +116,7 @@ export class Resolvers {
 
   /** Repeats until no overlay has names of the previous daemon. */
   #expireLastKnown(): void {
-    const { clock, gossip, names, overlays, records, standby } = this.#components;
+    const { clock, gossip, names, overlays, records, fallbackResolver } = this.#components;
     const pending = overlays
       .list()
       .filter(({ network }) => !network.ingress && names.ofOverlay(network).hasLastKnown);
@@ -125,7 +125,7 @@ export class Resolvers {
     for (const { network, settled } of pending) {
       const heard = new Set(records.of(network.id).peerNodes().keys());
       const progress = { now: clock.monotonic(), isSynced: settled, silent, heard };
-      if (names.ofOverlay(network).expire(progress)) standby?.namesChanged();
+      if (names.ofOverlay(network).expire(progress)) fallbackResolver?.namesChanged();
     }
     const delay = untilNextTick(clock, EXPIRY_CHECK_MS);
     this.#expiry = clock.setTimer(delay, () => this.#expireLastKnown());

@@ -12,7 +12,8 @@ await build({
     swarmctl: 'swarmctl/main.ts',
     'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
     'grep-main': 'worker/engine/logs/grep/grep-main.ts',
-    'standby-main': 'netdriver/resolver/standby/standby-main.ts',
+    // The released name stays: running holders exec it after an upgrade.
+    'standby-main': 'netdriver/resolver/fallback/fallback-main.ts',
     'transfer-main': 'worker/engine/data/transfer/transfer-main.ts',
     'watchdog-main': 'worker/engine/data/snapshot/watchdog-main.ts',
   },

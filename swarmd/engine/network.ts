@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import {
   createGossip,
+  FallbackResolver,
   type GossipApi,
   LinuxKernel,
   ManagerTunnels,
   MemberLinks,
   NetDriver,
   RelayProcess,
-  ResolverStandby,
 } from '../../netdriver/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import { hasStartedBefore } from '../machine/system-info.ts';
@@ -33,7 +33,7 @@ export function createNetwork(context: DaemonContext): Network {
       gossip,
       onRepair: (kind) => context.metrics.repaired(kind),
       relay: new RelayProcess(context.base('relay'), { runDir }),
-      standby: new ResolverStandby(context.base('resolver'), { runDir, dns: resolvConf }),
+      fallbackResolver: new FallbackResolver(context.base('resolver'), { runDir, dns: resolvConf }),
     },
     {
       stateDir: join(stateDir, 'network'),

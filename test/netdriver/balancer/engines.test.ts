@@ -209,7 +209,7 @@ function afterChanges(old: readonly IpvsService[], ops: readonly IpvsOp[]): Ipvs
 describe('balancing with IPVS', () => {
   const backends = [
     { ip: '10.0.1.10', weight: 1 },
-    { ip: '10.0.1.11', weight: 1, standby: true } as const,
+    { ip: '10.0.1.11', weight: 1, backup: true } as const,
   ];
 
   test('changes lead to the same services as starting anew', () => {

@@ -110,9 +110,9 @@ describe('the plan of a balancer', () => {
     }
   });
 
-  test('a port that prefers local tasks leaves others on standby while there are any', () => {
+  test('a port that prefers local tasks keeps others as backups while there are any', () => {
     const ingressPorts = [port({ publishedPort: 80, targetPort: 80, preferLocal: true })];
-    const standbys = (serviceDisabled: boolean) => {
+    const backups = (serviceDisabled: boolean) => {
       const rows = [
         endpointRow(
           { serviceId: 'web', endpointIp: '10.0.1.3', ingressPorts, serviceDisabled },
@@ -121,10 +121,10 @@ describe('the plan of a balancer', () => {
         task(4, { ingressPorts }),
       ];
       const [web] = planBalancer(rows, onIngress).ports;
-      return web?.backends.map(({ standby = false }) => standby);
+      return web?.backends.map(({ backup = false }) => backup);
     };
-    assert.deepEqual(standbys(false), [false, true]);
-    assert.deepEqual(standbys(true), [false, false]);
+    assert.deepEqual(backups(false), [false, true]);
+    assert.deepEqual(backups(true), [false, false]);
   });
 
   test('backends of two generations of a service differ in whether they want a header', () => {

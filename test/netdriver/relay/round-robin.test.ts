@@ -7,7 +7,7 @@ const backends: Backend[] = [
   { ip: '10.0.0.3', weight: 1 },
   { ip: '10.0.0.4', weight: 0 },
   { ip: '10.0.0.5', weight: 1 },
-  { ip: '10.0.0.6', weight: 1, standby: true },
+  { ip: '10.0.0.6', weight: 1, backup: true },
 ];
 const turns = (scheduler: BalancerScheduler, of = backends) =>
   new RoundRobin({ protocol: 'tcp', port: 80, snat: false, backends: of }, scheduler);

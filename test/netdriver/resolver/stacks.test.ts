@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import type { RecordType } from 'dns-packet';
 import { silentLogger } from '../../../common/logger.ts';
 import { resolveQuery } from '../../../netdriver/resolver/answer.ts';
+import { FallbackFiles } from '../../../netdriver/resolver/fallback/files.ts';
 import type { NamedEndpoint } from '../../../netdriver/resolver/name-table.ts';
 import { networkTable } from '../../../netdriver/resolver/network-names.ts';
-import { StandbyFiles } from '../../../netdriver/resolver/standby/files.ts';
 import { visibleTables } from '../../../netdriver/resolver/view.ts';
 import { StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { tempDir } from '../../support/cleanup.ts';
@@ -115,8 +115,8 @@ test("an own task on a bridge wins over another stack's on an overlay", () => {
   assert.deepEqual([ask('db'), ask('shop_db')], [local.ip, local.ip]);
 });
 
-test("the standby's manifest keeps each asker's stack, and stores it once", async (t) => {
-  const files = new StandbyFiles({ logger: silentLogger }, await tempDir(t));
+test("the fallback resolver's manifest keeps each asker's stack, and stores it once", async (t) => {
+  const files = new FallbackFiles({ logger: silentLogger }, await tempDir(t));
   const socket = { fd: 3, port: 53, inode: 1 };
   const dns = { nameservers: [], search: [], options: [] };
   const resolvers = [shop, undefined, shop].map((stack, index) => ({

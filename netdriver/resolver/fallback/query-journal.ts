@@ -8,7 +8,7 @@ const SLOT_BYTES = 1_024;
 const SLOTS_MAX = 1_024;
 
 /**
- * The UDP queries that the daemon is forwarding, so that the standby resolver can answer them after a crash. Each
+ * The UDP queries that the daemon is forwarding, so that the fallback resolver can answer them after a crash. Each
  * slot of the file begins with a line of JSON, or an empty line. A query that is not recorded is left to its
  * client's retry.
  */

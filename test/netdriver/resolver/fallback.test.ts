@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { silentLogger as logger } from '../../../common/logger.ts';
-import { LastKnownNames } from '../../../netdriver/resolver/last-known-names.ts';
-import { StandbyFiles } from '../../../netdriver/resolver/standby/files.ts';
+import { FallbackResolver } from '../../../netdriver/resolver/fallback/fallback-resolver.ts';
+import { FallbackFiles } from '../../../netdriver/resolver/fallback/files.ts';
 import {
   QueryJournal,
   readQueryJournal,
-} from '../../../netdriver/resolver/standby/query-journal.ts';
-import { ResolverStandby } from '../../../netdriver/resolver/standby/standby.ts';
+} from '../../../netdriver/resolver/fallback/query-journal.ts';
+import { LastKnownNames } from '../../../netdriver/resolver/last-known-names.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
 
 function scratch(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'standby-'));
+  const directory = mkdtempSync(join(tmpdir(), 'fallback-'));
   t.after(() => rmSync(directory, { recursive: true }));
   return directory;
 }
@@ -41,7 +41,7 @@ test('last known names outlast any wait for gossip, and then only those of silen
 });
 
 test('a snapshot of many chunks loads whole, and a damaged or newer one is ignored', async (t) => {
-  const files = new StandbyFiles({ logger }, scratch(t));
+  const files = new FallbackFiles({ logger }, scratch(t));
   const networks = [2_500, 0, 100].map((length) => ({
     id: `${length}`,
     name: 'back',
@@ -59,18 +59,18 @@ test('a snapshot of many chunks loads whole, and a damaged or newer one is ignor
 
 test('containers that start together share one update of the holder, before the first starts', async (t) => {
   const clock = new VirtualClock();
-  const standby = new ResolverStandby({ clock, logger }, { runDir: scratch(t) });
+  const fallback = new FallbackResolver({ clock, logger }, { runDir: scratch(t) });
   const resolvers = t.mock.fn(() => []);
-  standby.start({ resolvers, names: async () => [] });
+  fallback.start({ resolvers, names: async () => [] });
   await clock.advance(1_000);
   resolvers.mock.resetCalls();
   for (let i = 0; i < 8; i++) {
-    standby.containersChanged({ isPending: true });
+    fallback.containersChanged({ isPending: true });
     await clock.advance(100);
   }
   assert.equal(resolvers.mock.callCount(), 0);
   for (let i = 0; i < 8; i++) {
-    standby.containerStarts();
+    fallback.containerStarts();
     assert.equal(resolvers.mock.callCount(), 1);
     await clock.advance(100);
   }

@@ -9,7 +9,7 @@ import { installOn } from '../upgrade-steps.ts';
 
 const skip = noLab;
 const WORKER = 'worker-1';
-/** 0.2.0, which has no standby resolver. */
+/** 0.2.0, which has no fallback resolver. */
 const OLD_RELEASE = '691a74de';
 const PROBE = [
   ...[process.execPath, '--import', import.meta.resolve('tsx')],
@@ -48,10 +48,10 @@ async function kill(host: string): Promise<void> {
   await lab.verb('kill', host);
 }
 
-/** The names of the holders and standby resolvers of a host. */
+/** The names of the holders and fallback resolvers of a host. */
 async function assertProcesses(host: string, names: string[]): Promise<void> {
   await converges(async () => {
-    const { stdout } = await lab.tryExec(host, 'pgrep', '-lf', 'standby-main');
+    const { stdout } = await lab.tryExec(host, 'pgrep', '-lf', '(fallback|standby)-main');
     assert.deepEqual(
       lines(stdout).map((line) => line.split(' ')[1]),
       names,
@@ -171,7 +171,7 @@ test('a name that was removed during the outage expires after it', { skip }, asy
   });
 });
 
-test('a downgrade ends the standby resolver, and an upgrade covers its containers', {
+test('a downgrade ends the fallback resolver, and an upgrade covers its containers', {
   skip: skip ?? noHistory(OLD_RELEASE),
 }, async () => {
   await tell('pause');

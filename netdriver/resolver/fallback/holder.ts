@@ -10,17 +10,20 @@ import { socketPair } from '../../kernel/sockets/shared-sockets.ts';
 import { isKernelError } from '../../kernel/types.ts';
 import type { HolderId } from './files.ts';
 
+const EXTENSION = extname(import.meta.url);
+/** Bundles keep the released name: an old daemon's holder execs that path after the package was upgraded. */
+const PROGRAM_NAME = EXTENSION === '.mjs' ? 'standby-main' : 'fallback-main';
 /** Beside this module in the sources, in dist/ and in the bundle. */
-const PROGRAM = new URL(`./standby-main${extname(import.meta.url)}`, import.meta.url);
+const PROGRAM = new URL(`./${PROGRAM_NAME}${EXTENSION}`, import.meta.url);
 const HEARTBEAT_MS = 1_000;
 
 /**
  * A shell that keeps the resolvers' sockets open, so that queries queue instead of being refused. It execs the
- * standby resolver when the daemon's heartbeats end. An idle Node.js process would need ten times its memory.
+ * fallback resolver when the daemon's heartbeats end. An idle Node.js process would need ten times its memory.
  */
 export class Holder {
   readonly id: HolderId;
-  /** Resolves when it has become the standby resolver and answers, or has exited. */
+  /** Resolves when it has become the fallback resolver and answers, or has exited. */
   readonly ended: Promise<void>;
   readonly #link: Socket;
   #heartbeat: Timer | undefined;
@@ -54,7 +57,7 @@ export class Holder {
     schedule();
   }
 
-  /** Makes it the standby resolver now. */
+  /** Makes it the fallback resolver now. */
   async activate(): Promise<void> {
     this.#heartbeat?.cancel();
     this.#link.ref().end();
@@ -70,21 +73,21 @@ export function isRunning({ pid, stdinInode }: HolderId): boolean {
   return stdin === `socket:[${stdinInode}]`;
 }
 
-/** A standby resolver first answers the queries that it has read. */
+/** A fallback resolver first answers the queries that it has read. */
 export function terminate(holder: HolderId): void {
   if (isRunning(holder)) ignoringErrors(['ESRCH'], () => process.kill(holder.pid, 'SIGTERM'));
 }
 
 function spawnShell(init: { directory: string; fds: readonly number[] }, stdin: number): number {
   const loader = PROGRAM.pathname.endsWith('.ts') ? ['--import', 'tsx'] : [];
-  const standby = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
+  const fallback = [process.execPath, ...loader, fileURLToPath(PROGRAM), init.directory];
   // Only bash's `read` has a timeout; 3 s is below the 5 s after which glibc gives up on a query.
   // Without --norc, bash reads ~/.bashrc if its stdin is a socket.
   const bash = ['/bin/bash', '--norc', '-c', 'while read -t 3 _; do :; done; exec "$@"'];
   const sh = ['/bin/sh', '-c', 'while read _; do :; done; exec "$@"'];
   const log = openSync(join(init.directory, 'standby.log'), 'a', 0o600);
   const spawn = (argv: readonly string[]) =>
-    spawnDetached([...argv, 'swarm-dns', ...standby], [stdin, log, log], init.fds);
+    spawnDetached([...argv, 'swarm-dns', ...fallback], [stdin, log, log], init.fds);
   try {
     return spawn(bash);
   } catch (error) {

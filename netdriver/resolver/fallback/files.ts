@@ -118,10 +118,10 @@ const network = is.object<NetworkNames>({
 const NAMES_FORMAT = new StoredFormat({ shape: is.object({ networks: is.listOf(network) }) });
 
 /**
- * What a daemon leaves for the standby resolver and for the next daemon. The files are replaced atomically,
+ * What a daemon leaves for the fallback resolver and for the next daemon. The files are replaced atomically,
  * but not synced: they mean nothing after a reboot.
  */
-export class StandbyFiles {
+export class FallbackFiles {
   readonly directory: string;
   readonly #logger: Logger;
   readonly #manifest: string;
@@ -179,7 +179,7 @@ export class StandbyFiles {
       return format.load(() => JSON.parse(text), { name, damaged });
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return undefined;
-      this.#logger.warn({ error: errorMessage(error) }, 'ignoring a file of the standby resolver');
+      this.#logger.warn({ error: errorMessage(error) }, 'ignoring a file of the fallback resolver');
       return undefined;
     }
   }

@@ -10,7 +10,7 @@ import { duplicateFrom, isInNamespace } from '../../kernel/sockets/shared-socket
 import type { NetworkNames } from '../network-names.ts';
 import type { ResolvConf } from '../resolv-conf.ts';
 import type { PendingQuery, ResolverSockets } from '../resolver.ts';
-import { type HeldResolver, type Manifest, StandbyFiles } from './files.ts';
+import { FallbackFiles, type HeldResolver, type Manifest } from './files.ts';
 import { Holder, isRunning, terminate } from './holder.ts';
 import { QueryJournal } from './query-journal.ts';
 
@@ -24,23 +24,23 @@ interface Components {
   readonly logger: Logger;
 }
 
-export interface StandbySource {
+export interface FallbackSource {
   resolvers(): readonly HeldResolver[];
   names(): Promise<readonly NetworkNames[]>;
 }
 
 /**
- * The daemon's side of the standby resolver (docs/internals/standby-resolver.md): keeps the holder and the
+ * The daemon's side of the fallback resolver: keeps the holder and the
  * snapshot of the names current.
  */
-export class ResolverStandby {
+export class FallbackResolver {
   readonly #components: Components;
-  readonly #files: StandbyFiles;
+  readonly #files: FallbackFiles;
   readonly #dns: ResolvConf | undefined;
   readonly #holderUpdates: Coalescer;
   readonly #nameUpdates: Coalescer;
   /** Undefined while the daemon's state is incomplete: before `start`, and after `handOver`. */
-  #source: StandbySource | undefined;
+  #source: FallbackSource | undefined;
   /** The previous daemon's holder. */
   #predecessor: Manifest | undefined;
   #holder: Holder | undefined;
@@ -54,7 +54,7 @@ export class ResolverStandby {
   constructor(components: Components, init: { runDir: string; dns?: ResolvConf }) {
     const { clock } = components;
     this.#components = components;
-    this.#files = new StandbyFiles(components, join(init.runDir, 'resolver'));
+    this.#files = new FallbackFiles(components, join(init.runDir, 'resolver'));
     this.#dns = init.dns;
     this.#holderUpdates = new Coalescer(
       () => this.#attempt((source) => this.#updateHolder(source)),
@@ -91,14 +91,14 @@ export class ResolverStandby {
       return { udp: { ...sockets.udp, fd }, tcp };
     } catch (error) {
       if (fd !== undefined) closeSync(fd);
-      const what = 'cannot take over the sockets of the standby resolver; opening new ones';
+      const what = 'cannot take over the sockets of the fallback resolver; opening new ones';
       this.#components.logger.warn({ containerId, error: errorMessage(error) }, what);
       return undefined;
     }
   }
 
-  /** Call when the daemon answers on all sockets: it ends the previous standby resolver. */
-  start(source: StandbySource): void {
+  /** Call when the daemon answers on all sockets: it ends the previous fallback resolver. */
+  start(source: FallbackSource): void {
     this.#source = source;
     this.containersChanged();
   }
@@ -120,12 +120,12 @@ export class ResolverStandby {
     if (this.#source) void this.#nameUpdates.run();
   }
 
-  /** Has the standby resolver answer `query` if the daemon dies before calling the returned function. */
+  /** Has the fallback resolver answer `query` if the daemon dies before calling the returned function. */
   journal(query: PendingQuery): (() => void) | undefined {
     return this.#journal?.add(query);
   }
 
-  /** Resolves when the standby resolver answers with the current names. */
+  /** Resolves when the fallback resolver answers with the current names. */
   async handOver(): Promise<void> {
     if (!this.#source) return;
     const last = this.#source;
@@ -138,14 +138,14 @@ export class ResolverStandby {
     await endsWithin(this.#components.clock, ACTIVATION_TIMEOUT_MS, this.#holder.activate());
   }
 
-  /** Terminates the holder or standby resolver that the previous daemon left. */
+  /** Terminates the holder or fallback resolver that the previous daemon left. */
   endPredecessor(): void {
     if (this.#predecessor) terminate(this.#predecessor);
     this.#predecessor = undefined;
   }
 
   /** Synchronous, so that no descriptor is closed meanwhile. At any point, the manifest names a live holder. */
-  #updateHolder(source: StandbySource): void {
+  #updateHolder(source: FallbackSource): void {
     const resolvers = source.resolvers();
     const sockets = resolvers.map((resolver) => resolver.sockets);
     const old = this.#holder;
@@ -182,7 +182,7 @@ export class ResolverStandby {
     return holder;
   }
 
-  async #updateNames(source: StandbySource): Promise<void> {
+  async #updateNames(source: FallbackSource): Promise<void> {
     const networks = await source.names();
     const groups = networks.flatMap((network) => network.groups);
     this.#endpointCount = groups.reduce((sum, { endpoints }) => sum + endpoints.length, 0);
@@ -191,14 +191,14 @@ export class ResolverStandby {
 
   /** A failure must not keep containers from starting: it is logged and retried. */
   async #attempt(
-    update: (source: StandbySource) => void | Promise<void>,
+    update: (source: FallbackSource) => void | Promise<void>,
     source = this.#source,
   ): Promise<void> {
     try {
       if (source) await update(source);
     } catch (error) {
       const text = errorMessage(error);
-      const what = 'cannot update the standby resolver: DNS lookups may fail while swarmd is down';
+      const what = 'cannot update the fallback resolver: DNS lookups may fail while swarmd is down';
       if (text !== this.#lastError) this.#components.logger.error({ error: text }, what);
       this.#lastError = text;
       // It would answer beside this daemon, with stale names.

@@ -1,4 +1,4 @@
-// Usage: standby-main DIRECTORY. Answers on the sockets of the holder that exec'd it, while no daemon does.
+// Usage: fallback-main DIRECTORY. Answers on the sockets of the holder that exec'd it, while no daemon does.
 import { readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { systemClock as clock } from '../../../common/async/clock.ts';
 import { createLogger } from '../../../common/logger.ts';
@@ -16,13 +16,13 @@ import { networkTable } from '../network-names.ts';
 import { RESOLVER_ADDRESS } from '../resolv-conf.ts';
 import { Resolver } from '../resolver.ts';
 import { viewOf } from '../view.ts';
-import { type HeldResolver, type Manifest, StandbyFiles } from './files.ts';
+import { FallbackFiles, type HeldResolver, type Manifest } from './files.ts';
 import { readQueryJournal } from './query-journal.ts';
 
 const SWEEP_MS = 2_000;
 
 const logger = createLogger('warn');
-const files = new StandbyFiles({ logger }, process.argv[2] ?? '');
+const files = new FallbackFiles({ logger }, process.argv[2] ?? '');
 const namespaces = new Namespaces();
 const servers = new Map<HeldResolver, Resolver>();
 
