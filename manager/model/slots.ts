@@ -31,18 +31,18 @@ export function siblingsOf(tx: ReadTx, { id, serviceId, slot, nodeId }: Task): T
     .filter((other) => other.serviceId === serviceId && other.id !== id);
 }
 
-/** A standby and its predecessor never run at the same time, so each may use the other's place. */
+/** A prepared task and its predecessor never run at the same time, so each may use the other's place. */
 export function maySharePlace(tx: ReadTx, task: Task): boolean {
-  if (task.standby) return true;
+  if (task.prepared) return true;
   const service = tx.get('service', task.serviceId);
   if (!service?.updateStatus || service.specVersion?.index === task.specVersion?.index)
     return false;
-  return siblingsOf(tx, task).some((other) => other.standby && isRunnable(other));
+  return siblingsOf(tx, task).some((other) => other.prepared && isRunnable(other));
 }
 
 export function placeSharedWith(tx: ReadTx, task: Task): Task | undefined {
   if (!maySharePlace(tx, task)) return undefined;
-  return siblingsOf(tx, task).find((other) => occupies(other) && (task.standby || other.standby));
+  return siblingsOf(tx, task).find((other) => occupies(other) && (task.prepared || other.prepared));
 }
 
 /** The task has an earlier spec, and an update has not reached its slot yet or has failed there. */

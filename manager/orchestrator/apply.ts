@@ -35,7 +35,7 @@ export function applyAction(tx: WriteTx, action: Action): void {
     }
     case 'promote': {
       const task = tx.get('task', action.taskId);
-      if (task?.standby) tx.update('task', { ...task, standby: undefined });
+      if (task?.prepared) tx.update('task', { ...task, prepared: undefined });
       break;
     }
     case 'mark': {

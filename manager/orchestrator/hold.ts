@@ -18,7 +18,7 @@ export function* holdTasks(plan: Plan, starts: StartTimes): Steps {
     for (const task of plan.runnable(key)) {
       if (!mayBeRunning(task) || !isHeld(task)) continue;
       // The successor comes first: a failover between the two writes must not leave the slot empty.
-      if (plan.runnable(key).every(({ id, standby }) => id === task.id || standby)) {
+      if (plan.runnable(key).every(({ id, prepared }) => id === task.id || prepared)) {
         starts.set(plan.create(restartPlacement(plan, task), TaskState.READY).id, now);
       }
       plan.desire(task, TaskState.SHUTDOWN);

@@ -27,7 +27,7 @@ export function withKeptSpec(plan: Plan, task: Task, place: Placement): Placemen
 function keepsSpec(plan: Plan, task: Task): boolean {
   const { service, view } = plan;
   const key = slotKey(service, task);
-  if (!service.spec || isJob(service) || task.standby || reasonOf(task) === TaskReason.MISPLACED)
+  if (!service.spec || isJob(service) || task.prepared || reasonOf(task) === TaskReason.MISPLACED)
     return false;
   if (!isDirty(service, task, plan.nodeOf(task))) return false;
   if (!awaitsUpdate(service, task, () => plan.slots.get(key) ?? [])) return false;

@@ -70,8 +70,8 @@ function meets(
 /** Counts the task's reservations in; false when they do not fit beside those of the others. */
 function reserve(node: Node, task: Task, reserved: Reserved): boolean {
   const wanted = reservationsIn(task.spec);
-  // A standby may share its predecessor's reservation.
-  if (!wanted || task.standby) return true;
+  // A prepared task may share its predecessor's reservation.
+  if (!wanted || task.prepared) return true;
   if (findShortage({ ...wanted, generic: [] }, node.description?.resources, reserved)) return false;
   reserved.nanoCpus += wanted.nanoCpus;
   reserved.memoryBytes += wanted.memoryBytes;

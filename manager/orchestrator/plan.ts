@@ -73,7 +73,7 @@ export interface Placement {
   /** The id of the task that it replaces in a move. */
   readonly replaces?: string;
   /** It is prepared while the slot's task keeps running. */
-  readonly standby?: boolean | undefined;
+  readonly prepared?: boolean | undefined;
   /** The task whose spec it gets, instead of the service's. */
   readonly like?: Task;
 }
@@ -141,7 +141,7 @@ export class Plan {
             tasks: view.allTasks ?? view.tasks,
             isMove: place.replaces !== undefined,
           }),
-      responseCheck: place.like ? undefined : responseCheckFor(service, view, !!place.standby),
+      responseCheck: place.like ? undefined : responseCheckFor(service, view, !!place.prepared),
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -168,10 +168,10 @@ export class Plan {
     this.#change(task, { plannedMove: undefined });
   }
 
-  /** Makes a standby the slot's task. */
+  /** Makes a prepared task the slot's task. */
   promote(task: Task): void {
     this.actions.push({ kind: 'promote', taskId: task.id });
-    this.#change(task, { standby: undefined });
+    this.#change(task, { prepared: undefined });
   }
 
   /** Says in the status of a task at READY which service it waits for. */
@@ -274,7 +274,7 @@ export function newTask(
     responseCheck: init.responseCheck,
     canary: init.canary,
     replaces: init.replaces,
-    standby: init.standby || undefined,
+    prepared: init.prepared || undefined,
     logDriver: spec?.logDriver ?? cluster?.spec?.taskDefaults?.logDriver,
     jobIteration: service.jobStatus?.jobIteration,
     status: {

@@ -9,9 +9,9 @@ import { reconcileRuns } from './job-runs.ts';
 import { runGlobalJob, runReplicatedJob } from './jobs.ts';
 import { advanceMoves, MoveMemory, startMoves } from './moves.ts';
 import { type MonotonicTimes, Plan, type ServiceView } from './plan.ts';
+import { advancePreparedTasks } from './prepared-tasks.ts';
 import { scaleReplicas } from './replicated.ts';
 import { restartTasks } from './restart.ts';
-import { advanceStandbys } from './standby.ts';
 import { type StartTimes, startTasks } from './start-times.ts';
 import { resumeSlots, settleOneOff, stopTasks } from './stopped.ts';
 import { retireReplaced, UpdateMemory, updateTasks } from './update.ts';
@@ -70,7 +70,7 @@ function* reconcileTasks(view: ServiceView, memory: ServiceMemory): Steps<Plan> 
       if (promotedCanary(plan.service)) yield* retireReplaced(plan);
       yield* scaleReplicas(plan, memory.starts);
       yield* updateTasks(plan, memory.starts, memory.update);
-      yield* advanceStandbys(plan, memory.starts);
+      yield* advancePreparedTasks(plan, memory.starts);
       yield* startMoves(plan, memory.starts, memory.moves);
       break;
     case 'global':
@@ -78,7 +78,7 @@ function* reconcileTasks(view: ServiceView, memory: ServiceMemory): Steps<Plan> 
       yield* resumeSlots(plan, memory.starts);
       yield* spreadGlobally(plan);
       yield* updateTasks(plan, memory.starts, memory.update);
-      yield* advanceStandbys(plan, memory.starts);
+      yield* advancePreparedTasks(plan, memory.starts);
       break;
     case 'replicatedJob':
       yield* runReplicatedJob(plan, memory.starts);

@@ -29,7 +29,7 @@ const isChecked = new WeakMap<View, boolean>();
 export function responseCheckFor(
   service: Service,
   view: View,
-  isStandby: boolean,
+  isPrepared: boolean,
 ): ResponseCheck | undefined {
   const check = newResponseCheck(service);
   const state = service.updateStatus?.state ?? UpdateState.UNKNOWN;
@@ -50,6 +50,6 @@ export function responseCheckFor(
     isChecked.set(view, (tasks.some(isOld) || standsAlone()) && view.read(judgesResponses));
   if (!isChecked.get(view)) return undefined;
   const first = tasks.find(serves);
-  const isAlone = !first || (isStandby && first === tasks.findLast(serves));
+  const isAlone = !first || (isPrepared && first === tasks.findLast(serves));
   return { ...check, holdsTraffic: !view.mark && !isAlone };
 }

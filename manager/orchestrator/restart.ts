@@ -61,8 +61,8 @@ function restartTask(
 
   const history = plan.slots.get(key) ?? [];
   plan.desire(task, TaskState.SHUTDOWN);
-  const standby = task.standby && siblings.length > 0;
-  const place = { ...restartPlacement(plan, task), standby };
+  const prepared = task.prepared && siblings.length > 0;
+  const place = { ...restartPlacement(plan, task), prepared };
   if (!mayRestart(task, history) || !mayPlace(place)) return;
   const mayJoin = place.like
     ? siblings.every((sibling) => isPendingSuccessor(plan, sibling))
@@ -71,7 +71,7 @@ function restartTask(
   // The delay is for tasks that crash, not for those that their node stopped for a host shutdown.
   const isDelayed = hasEnded(task) && stateOf(task) !== TaskState.SHUTDOWN;
   const delayMs = isDelayed ? restartOf(task.spec?.restart).delayMs : 0;
-  const waits = standby || delayMs > 0 || mustWait(plan, task) || hasDependencies(plan);
+  const waits = prepared || delayMs > 0 || mustWait(plan, task) || hasDependencies(plan);
   const replacement = plan.create(place, waits ? TaskState.READY : targetStateOf(plan.service));
   starts.set(replacement.id, now + delayMs);
   if (waits) plan.wake(now + delayMs);
@@ -117,7 +117,7 @@ function replaceBeside(plan: Plan, task: Task, siblings: readonly Task[]): boole
 
 /** An update's new task that may yet fail, so the old one is restarted beside it. */
 function isPendingSuccessor(plan: Plan, task: Task): boolean {
-  if (task.standby) return true;
+  if (task.prepared) return true;
   if (task.replaces || isRunning(task) || mustStopFirst(plan.service)) return false;
   return !isBeingReplaced(plan, task);
 }

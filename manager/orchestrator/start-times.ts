@@ -23,7 +23,7 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
     yield;
     const runnable = plan.runnable(key);
     for (const task of runnable) {
-      if (task.desiredState !== TaskState.READY || task.standby || moveIn(runnable)?.next === task)
+      if (task.desiredState !== TaskState.READY || task.prepared || moveIn(runnable)?.next === task)
         continue;
       const due = startTime(plan, starts, task);
       if (due > now) plan.wake(due);

@@ -78,7 +78,7 @@ export function* exemptTasks(
 export function* needsOldPlace(plan: Plan, { dirty, created }: Progress): Steps<boolean> {
   const old = dirty.find(occupies);
   const node = old && plan.nodeOf(old);
-  if (!old || !node || !created || created.standby || !isUnplaced(created)) return false;
+  if (!old || !node || !created || created.prepared || !isUnplaced(created)) return false;
   const due = plan.watchedSince(created) + START_FIRST_TIMEOUT_MS;
   if (due <= plan.view.now)
     return yield* fitsWithout(plan.view.read, { task: created, old }, [node]);
@@ -86,7 +86,7 @@ export function* needsOldPlace(plan: Plan, { dirty, created }: Progress): Steps<
   return false;
 }
 
-/** True when a standby lacks only addresses that its predecessor would free. */
+/** True when a prepared task lacks only addresses that its predecessor would free. */
 export function* needsOldAddress(
   plan: Plan,
   task: Task,

@@ -38,8 +38,8 @@ import {
 } from '../model/update-config.ts';
 import { mustStopFirst } from '../model/volumes/local-volumes.ts';
 import type { Plan } from './plan.ts';
+import { supportsPreparedTasks } from './prepared-tasks.ts';
 import { isBeingReplaced, placementOf } from './restart.ts';
-import { supportsStandbys } from './standby.ts';
 import { mustWait, type StartTimes } from './start-times.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
 import { begin, complete, halt, taskCause } from './update-status.ts';
@@ -299,15 +299,15 @@ function dirtySlot({ dirty }: Progress): number {
   return dirty[0]?.slot ?? 0;
 }
 
-type Method = 'start-first' | 'standby' | 'stop-at-once';
+type Method = 'start-first' | 'prepare-first' | 'stop-at-once';
 
 function stopFirstMethod(plan: Plan): Method {
-  return supportsStandbys(plan) ? 'standby' : 'stop-at-once';
+  return supportsPreparedTasks(plan) ? 'prepare-first' : 'stop-at-once';
 }
 
 /** The old task that serves, or is about to. */
 function taskToKeep(dirty: readonly Task[]): Task | undefined {
-  const viable = dirty.filter((task) => !task.standby && !hasEnded(task) && !isUnplaced(task));
+  const viable = dirty.filter((task) => !task.prepared && !hasEnded(task) && !isUnplaced(task));
   return viable.find(isRunning) ?? viable[0];
 }
 
@@ -316,13 +316,13 @@ function replace(plan: Plan, starts: StartTimes, { dirty }: Progress, method: Me
   if (!first) return;
   const kept = method === 'stop-at-once' ? undefined : taskToKeep(dirty);
   for (const task of dirty) if (task !== kept) plan.desire(task, TaskState.SHUTDOWN);
-  const standby = method === 'standby' && kept !== undefined;
+  const prepared = method === 'prepare-first' && kept !== undefined;
   const waits =
-    standby ||
+    prepared ||
     hasHostPorts(plan.service) ||
     (method !== 'start-first' && dirty.some((task) => mustWait(plan, task)));
   const created = plan.create(
-    { ...placementOf(plan, first), standby },
+    { ...placementOf(plan, first), prepared },
     waits ? TaskState.READY : TaskState.RUNNING,
   );
   starts.set(created.id, plan.view.now);

@@ -259,7 +259,7 @@ export class ResponseChecker implements Controller {
   async #askPredecessor(service: Service, task: Task, attempt: Attempt): Promise<void> {
     const memory = this.#memoryOf(task.id);
     const isPrepared = stateOf(task) >= TaskState.PREPARING;
-    if (!task.standby || memory.wasPrepared === isPrepared) return;
+    if (!task.prepared || memory.wasPrepared === isPrepared) return;
     memory.wasPrepared = isPrepared;
     const comparisons = this.#components.store.view((tx) => taskComparisons(tx, service, task));
     await memory.probes.rememberControls(this.#asker(attempt), comparisons);

@@ -33,7 +33,7 @@ export class ClusterState {
   #fresh = new Set<string>();
   #freshPinned = new Set<string>();
   #retryAll = false;
-  /** By the id of a placed standby. */
+  /** By the id of a placed prepared task. */
   readonly #predecessors = new Map<string, Task>();
   readonly #dependsOnSlot: (task: Task) => boolean;
 
@@ -104,16 +104,16 @@ export class ClusterState {
     this.#inFlight.set(taskId, info);
   }
 
-  /** A standby was placed, so its predecessor no longer counts for the spread. */
-  succeeds(standbyId: string, old: Task): void {
-    this.#predecessors.set(standbyId, old);
+  /** A prepared task was placed, so its predecessor no longer counts for the spread. */
+  succeeds(preparedId: string, old: Task): void {
+    this.#predecessors.set(preparedId, old);
     this.nodes.get(old.nodeId)?.setLeaving(old, true);
   }
 
-  #endSuccession(standbyId: string): void {
-    const old = this.#predecessors.get(standbyId);
+  #endSuccession(preparedId: string): void {
+    const old = this.#predecessors.get(preparedId);
     if (old) this.nodes.get(old.nodeId)?.setLeaving(old, false);
-    this.#predecessors.delete(standbyId);
+    this.#predecessors.delete(preparedId);
   }
 
   /** The decision is committed. */
@@ -183,7 +183,7 @@ export class ClusterState {
     }
     this.#drop(task.id);
     this.#obsolete.delete(task.id);
-    if (!task.standby || !occupies(task)) this.#endSuccession(task.id);
+    if (!task.prepared || !occupies(task)) this.#endSuccession(task.id);
     if (!task.nodeId) return;
     if (this.nodes.get(task.nodeId)?.put(task)) this.#retryAll = true;
     if (old && hasFailed(task) && !hasFailed(old)) this.#noteFault(task);

@@ -34,7 +34,7 @@ export class NodeInfo {
   taskBytes = 0;
   readonly #tasks = new Map<string, Occupant>();
   readonly #perService = new Map<string, number>();
-  /** By service: the ids of tasks whose standby has a node. */
+  /** By service: the ids of tasks whose prepared task has a node. */
   readonly #leaving = new Map<string, Set<string>>();
   /** Several hold one port on different addresses. */
   readonly #ports = new Map<string, { port: PortConfig; task: Task }[]>();
@@ -54,7 +54,7 @@ export class NodeInfo {
     return this.#perService.get(serviceId) ?? 0;
   }
 
-  /** For the spread, a slot counts only where its standby is. */
+  /** For the spread, a slot counts only where its prepared task is. */
   spreadCountOf(serviceId: string): number {
     return this.countOf(serviceId) - (this.#leaving.get(serviceId)?.size ?? 0);
   }

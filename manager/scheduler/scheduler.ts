@@ -160,7 +160,7 @@ export class Scheduler implements Startable {
     for (const assignment of assignments) {
       const { task, info } = assignment;
       this.#state.decided(task.id, info);
-      const old = task.standby && this.#store.view((tx) => placeSharedWith(tx, task));
+      const old = task.prepared && this.#store.view((tx) => placeSharedWith(tx, task));
       if (old) this.#state.succeeds(task.id, old);
       round.assignments.push(assignment);
     }

@@ -46,16 +46,17 @@ export function assertLegal(change: StoreChange & { kind: 'task' }): void {
   if (from !== state) assert.ok(isLegal(from, state), `${name} went from ${move}`);
 }
 
-/** A standby never starts, and gets its slot only when the other tasks were told to stop. */
+/** A prepared task never starts, and gets its slot only when the other tasks were told to stop. */
 export function assertHandover(tx: ReadTx, change: StoreChange & { kind: 'task' }): void {
   const task = change.object;
   if (task.desiredState > COMPLETE) return;
-  if (task.standby) assert.equal(task.desiredState, READY, `standby ${task.id} was told to start`);
-  else if (change.type === 'update' && change.old.standby) {
+  if (task.prepared)
+    assert.equal(task.desiredState, READY, `prepared task ${task.id} was told to start`);
+  else if (change.type === 'update' && change.old.prepared) {
     const rival = siblingsOf(tx, task).find(
       ({ desiredState, canary }) => desiredState <= COMPLETE && !canary,
     );
-    assert.ok(!rival, `standby ${task.id} was promoted beside task ${rival?.id}`);
+    assert.ok(!rival, `prepared task ${task.id} was promoted beside task ${rival?.id}`);
   }
 }
 

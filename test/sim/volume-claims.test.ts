@@ -218,10 +218,10 @@ test('a slot with volumes on two nodes says so', async () => {
   await create({ volumes: ['a'], node: 'n1' });
   await update({ volumes: ['b'], node: 'n2' });
   await update({ volumes: ['a', 'b'] });
-  const standby = plane.store.view((tx) => [...tx.all('task')]).find((task) => task.standby);
+  const prepared = plane.store.view((tx) => [...tx.all('task')]).find((task) => task.prepared);
   assert.equal(place(), 'n2');
   assert.match(
-    standby?.status?.err ?? '',
+    prepared?.status?.err ?? '',
     /^volume a is on n1, but volume b is on n2: .*move n2\/b --to n1/,
   );
 });

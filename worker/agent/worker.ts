@@ -113,7 +113,7 @@ export class Worker {
 
   awaitsHandover(taskId: string): boolean {
     const task = this.#managers.get(taskId)?.task;
-    return task?.desiredState === TaskState.READY && Boolean(task.standby || task.replaces);
+    return task?.desiredState === TaskState.READY && Boolean(task.prepared || task.replaces);
   }
 
   /** Whether any task is STARTING. */

@@ -130,7 +130,7 @@ test('an image that appears after a continued update is rolled out within the bu
 });
 
 for (const parallelism of [1, 0]) {
-  test(`standbys spread evenly with parallelism ${parallelism}`, async (t) => {
+  test(`prepared tasks spread evenly with parallelism ${parallelism}`, async (t) => {
     const swarm = await start(t, spec(6, { update: { parallelism } }));
     await swarm.addNode('n3');
     await swarm.update('web', withImage('new'));
@@ -158,7 +158,7 @@ test("on a full network the successor gets its predecessor's address", async (t)
   assert.deepEqual(await swarm.watch('web', reaches(swarm, State.COMPLETED)), [2, 3]);
 });
 
-test('there is no standby while an older manager could start it', async (t) => {
+test('there is no prepared task while an older manager could start it', async (t) => {
   const swarm = await start(t, spec(1));
   const node = swarm.node('n2');
   const description = { ...node.description!, featureLevel: 2 };
@@ -167,5 +167,5 @@ test('there is no standby while an older manager could start it', async (t) => {
   );
   await swarm.update('web', withImage('typo'));
   await swarm.watch('web', reaches(swarm, State.PAUSED));
-  assert.ok(swarm.tasks('web').every(({ standby }) => !standby));
+  assert.ok(swarm.tasks('web').every(({ prepared }) => !prepared));
 });

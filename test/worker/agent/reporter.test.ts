@@ -13,7 +13,7 @@ async function setUp(t: TestContext, { failures = 0 } = {}) {
     clock,
     logger: silentLogger,
     isStarting,
-    awaitsHandover: (id) => id === 'standby',
+    awaitsHandover: (id) => id === 'prepared',
   });
   const sent: (TaskState | undefined)[][] = [];
   const session = new AbortController();
@@ -85,7 +85,7 @@ test('statuses that do not fit in one request follow in the next', async (t) => 
 
 test('READY is sent at once only if a rolling update waits for it', async (t) => {
   const { add, clock, sent } = await setUp(t);
-  for (const id of ['a', 'standby']) {
+  for (const id of ['a', 'prepared']) {
     add(id, TaskState.READY);
     await clock.advance(10);
   }

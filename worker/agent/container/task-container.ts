@@ -84,8 +84,8 @@ export class TaskContainer {
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
     if (!this.find()) await this.#create(signal, reportProgress);
-    // READY lets the managers stop a standby's predecessor.
-    if (this.#task.standby)
+    // READY lets the managers stop a prepared task's predecessor.
+    if (this.#task.prepared)
       await retryable(this.#components.engine.checkStart(this.require().id, signal));
   }
 

@@ -17,32 +17,32 @@ import { type StartTimes, startTime } from './start-times.ts';
 import { needsOldAddress } from './update-placement.ts';
 
 /**
- * A stop-first update prepares each successor as a standby: it gets its addresses, node, image and
- * container while the old task runs. A standby that fails costs the service nothing.
+ * A stop-first update creates each successor as a prepared task: it gets its addresses, node, image
+ * and container while the old task runs. A prepared task that fails costs the service nothing.
  */
 
-const STANDBY_FEATURE_LEVEL = 3;
+const PREPARED_TASKS_FEATURE_LEVEL = 3;
 
-/** An older leader would start a standby beside its predecessor. */
-export function supportsStandbys(plan: Plan): boolean {
-  return plan.view.read((tx) => supportsLevel(tx, STANDBY_FEATURE_LEVEL));
+/** An older leader would start a prepared task beside its predecessor. */
+export function supportsPreparedTasks(plan: Plan): boolean {
+  return plan.view.read((tx) => supportsLevel(tx, PREPARED_TASKS_FEATURE_LEVEL));
 }
 
-/** Hands slots over to their prepared standbys. Comes after the update has acted on failures. */
-export function* advanceStandbys(plan: Plan, starts: StartTimes): Steps {
+/** Hands slots over to their prepared tasks. Comes after the update has acted on failures. */
+export function* advancePreparedTasks(plan: Plan, starts: StartTimes): Steps {
   let retryBudget: number | undefined;
   for (const key of plan.slots.keys()) {
     yield;
     const runnable = plan.runnable(key);
-    const next = runnable.findLast(({ standby }) => standby);
+    const next = runnable.findLast(({ prepared }) => prepared);
     if (!next || hasEnded(next)) continue;
     const old = runnable.filter((task) => task !== next);
     if (old.length === 0) handOver(plan, starts, next, old);
     else if (isBeingReplaced(plan, next)) plan.desire(next, TaskState.SHUTDOWN);
     else if (isUpdatePaused(plan.service) && !old.every(isUnplaced)) {
-      // An unplaced standby stays, since its error explains the pause.
+      // An unplaced prepared task stays, since its error explains the pause.
       if (stateOf(next) === TaskState.READY) plan.desire(next, TaskState.SHUTDOWN);
-    } else if (isPrepared(plan, starts, next) || (yield* needsOldAddress(plan, next, old))) {
+    } else if (isReady(plan, starts, next) || (yield* needsOldAddress(plan, next, old))) {
       if (isRetry(plan, key)) {
         retryBudget ??= budgetLeft(plan.service, yield* startingSlots(plan));
         if (old.some(isRunning) && retryBudget-- <= 0) continue;
@@ -52,7 +52,7 @@ export function* advanceStandbys(plan: Plan, starts: StartTimes): Steps {
   }
 }
 
-function isPrepared(plan: Plan, starts: StartTimes, task: Task): boolean {
+function isReady(plan: Plan, starts: StartTimes, task: Task): boolean {
   if (stateOf(task) !== TaskState.READY) return false;
   if (plan.nodeOf(task)?.status?.state !== NodeState.READY) return false;
   const due = startTime(plan, starts, task);
