@@ -58,6 +58,7 @@ const PROGRAM: Table = {
       create: () => import('./commands/cluster/create.ts'),
       add: () => import('./commands/cluster/add.ts'),
       check: () => import('./commands/cluster/check.ts'),
+      migrate: () => import('./commands/cluster/migrate.ts'),
       upgrade: () => import('./commands/cluster/upgrade.ts'),
       reboot: () => import('./commands/cluster/reboot.ts'),
       'remove rm': () => import('./commands/cluster/remove.ts'),

@@ -1,6 +1,6 @@
 import type { LimitTable } from './limit.ts';
 
-/** Limits of `swarmctl import --from`. */
+/** Limits of `swarmctl cluster migrate --from`. */
 export const IMPORT_LIMITS = {
   connect: { subject: 'time for one attempt to reach a source node', max: 60, unit: 'seconds' },
   helperStart: {

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 const VERBS =
   /^(rm|rmi|down|prune|kill|stop|leave|demote|drain|revoke|restore|recover|release|adopt|rollback|disconnect|cancel|unshare)$/;
 /** These name their cluster themselves, or act on none, but also remove or interrupt something. */
-const OTHER_VERBS = /^(remove|destroy|reboot|restart|pause|suspend|rotate|import)$/;
+const OTHER_VERBS = /^(remove|destroy|reboot|restart|pause|suspend|rotate|import|migrate)$/;
 const LOCAL_HOST = /^(unix:|\w+:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?\/?$)/i;
 
 export function isDestructive(command: Command): boolean {

@@ -83,13 +83,13 @@ export class DockerSource {
     return ['env', '-C', path, ...env, ...command];
   }
 
-  importCommand(...flags: string[]): string[] {
-    return this.onLaptop('swarmctl', 'import', '--from', 'ssh://old-manager', ...flags);
+  migrateCommand(...flags: string[]): string[] {
+    return this.onLaptop('swarmctl', 'cluster', 'migrate', '--from', 'ssh://old-manager', ...flags);
   }
 
   /** Asserts the exit status, and returns all output. */
-  async import(status: number, ...flags: string[]): Promise<string> {
-    return outputOf(await this.lab.client(...this.importCommand(...flags)), status);
+  async migrate(status: number, ...flags: string[]): Promise<string> {
+    return outputOf(await this.lab.client(...this.migrateCommand(...flags)), status);
   }
 
   async shell(script: string): Promise<string> {

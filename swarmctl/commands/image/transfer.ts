@@ -6,7 +6,7 @@ import { type Context, print } from '../../context.ts';
 import { platformQuery } from '../../images/platform.ts';
 import { apiFor, CONSTRAINT_HELP } from '../../images/pull.ts';
 import { parseImage } from '../../images/reference.ts';
-import { addSwarmImportOptions, runSwarmImport } from '../../import/options.ts';
+import { addHiddenMigrateOptions, isMigration, migrate } from '../../migrate/options.ts';
 import { collect } from '../../options/parse.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 
@@ -30,11 +30,11 @@ export function register(parent: Command, context: Context): void {
   const isTopLevel = parent.name() !== 'image';
   const importing = parent
     .command('import')
-    .description(
-      `Create an image from a file system archive${isTopLevel ? ', or import a Docker Swarm with --from' : ''}`,
-    )
+    .description('Create an image from a file system archive')
+    // The former name of `cluster migrate`, `import --from`, takes no file.
     .argument(isTopLevel ? '[file|-]' : '<file|->')
     .argument('[name[:tag]]')
+    .usage('[options] <file|-> [name[:tag]]')
     .option(
       '-c, --change <instruction>',
       'apply a Dockerfile instruction (CMD, ENV, …) to the image',
@@ -50,13 +50,12 @@ export function register(parent: Command, context: Context): void {
         flags: ImportFlags,
         command: Command,
       ) => {
-        if (await runSwarmImport(context, command)) return;
-        if (file === undefined)
-          command.error("error: missing required argument 'file|-', or --from");
+        if (isMigration(command)) return migrate(context, command);
+        if (file === undefined) command.error("error: missing required argument 'file|-'");
         await importImage(context, file, name, flags);
       },
     );
-  if (isTopLevel) addSwarmImportOptions(importing);
+  if (isTopLevel) addHiddenMigrateOptions(importing);
 }
 
 interface LoadFlags {

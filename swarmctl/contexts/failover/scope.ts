@@ -26,6 +26,7 @@ const RULES: readonly (readonly [Rule, string])[] = [
   [usesClusterApi, 'container ls, container logs, container exec, container port, container top'],
   [usesClusterApi, 'container stats, container cp, container inspect'],
   ['node', 'init, join, leave, swarm init, swarm join, swarm leave, swarm unlock, swarm recover'],
+  ['node', 'cluster migrate'],
   ['node', 'backup recover, container, image, builder, system, context, info, events, version'],
   ['node', 'run, create, attach, start, stop, restart, kill, pause, unpause, rm, rename, wait'],
   ['node', 'commit, diff, export, update, inspect, pull, push, rmi, tag, logout, build, history'],

@@ -103,7 +103,7 @@ function* dockerProblems({ name, has, isInDockerSwarm }: Facts): Iterable<Proble
   const disable = '`systemctl disable --now docker.socket docker`';
   if (isInDockerSwarm) {
     const remedy =
-      'Create the cluster on other machines, and move the stacks with `swarmctl import --from`. Then run `docker swarm leave` on this one, and add it.';
+      'Create the cluster on other machines, and move the stacks with `swarmctl cluster migrate --from`. Then run `docker swarm leave` on this one, and add it.';
     yield error(name, 'Docker runs in swarm mode, which uses the same ports', remedy);
   } else if (has.has('dockerd')) {
     const text = 'Docker is running; it keeps its containers, their ports and /var/run/docker.sock';

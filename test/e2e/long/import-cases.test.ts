@@ -79,7 +79,7 @@ test('lone services, a finished job and an unused secret, onto another node', {
   for (const name of ['lone', 'agent']) await old.exec(name, 'sh', '-c', FILL);
   const files = await old.exec('lone', 'sh', '-c', LIST);
 
-  const output = await old.import(0, ...CUTOVER, '--node', 'worker-1=worker-2');
+  const output = await old.migrate(0, ...CUTOVER, '--node', 'worker-1=worker-2');
   assert.deepEqual(lines(await swarmctl('service', 'ls', '--format', '{{.Name}}')), [
     'agent',
     'lone',
@@ -99,7 +99,7 @@ test('lone services, a finished job and an unused secret, onto another node', {
   await old.goBack(output);
   await old.runs('lone', 'agent');
   for (const name of ['lone', 'agent']) assert.equal(await old.exec(name, 'sh', '-c', LIST), files);
-  assert.match(await old.import(1, ...CUTOVER, '--service', 'lone'), /also runs at the source/);
+  assert.match(await old.migrate(1, ...CUTOVER, '--service', 'lone'), /also runs at the source/);
 });
 
 test('an image volume survives a failed cutover, a killed one and a later deploy', {
@@ -135,7 +135,7 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
       'rm',
       await lab.swarmctl('worker-2', 'volume', 'ls', '-qf', 'name=notes_app'),
     );
-  const [failure] = await Promise.all([old.import(1, ...flags), duringStop(removeCopy)]);
+  const [failure] = await Promise.all([old.migrate(1, ...flags), duringStop(removeCopy)]);
   assert.match(failure, /Restarted notes_app at the source/);
   assert.doesNotMatch(await swarmctl('--cluster', 'volume', 'ls', '-q'), /notes/);
   await old.runs('notes_app');
@@ -146,11 +146,11 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
     '-c',
     'echo $$ >"$0"; exec "$@"',
     `${project.path}/pid`,
-    ...old.importCommand(...flags),
+    ...old.migrateCommand(...flags),
   );
   await duringStop(async () => process.kill(Number(project.read('pid')), 'SIGKILL'));
   assert.match((await killed).stdout, /docker service update --replicas 1 /);
-  await old.import(0, ...flags);
+  await old.migrate(0, ...flags);
   assert.equal(await exec('notes_app.1', 'sh', '-c', LIST), files);
   assert.equal(await old.onWorker('ps', '-aqf', 'label=swarmctl.import.helper=temporary'), '');
 
@@ -183,15 +183,15 @@ test('a service never starts on an empty host path', { skip }, async () => {
   const flags = [...CUTOVER, '--service', 'files'];
   const provided = [...flags, '--use-existing', '/srv/files'];
   assert.match(
-    await old.import(1, ...flags),
+    await old.migrate(1, ...flags),
     /BLOCKED: files mounts the host path worker-1:\/srv\/files/,
   );
-  assert.match(await old.import(1, ...provided), /BLOCKED: .*First stop the writer/);
-  assert.match(await old.import(1, ...flags, '--no-start'), /service files: not started/);
+  assert.match(await old.migrate(1, ...provided), /BLOCKED: .*First stop the writer/);
+  assert.match(await old.migrate(1, ...flags, '--no-start'), /service files: not started/);
   await lab.exec('worker-2', 'mkdir', '/srv/files');
-  assert.match(await old.import(1, ...provided), /worker-2:\/srv\/files has no files/);
+  assert.match(await old.migrate(1, ...provided), /worker-2:\/srv\/files has no files/);
   await lab.exec('worker-2', 'sh', '-c', fill);
-  await old.import(0, ...provided);
+  await old.migrate(0, ...provided);
   assert.equal(await exec('files.1', 'cat', '/data/file'), 'kept');
   assert.doesNotMatch(await swarmctl('--cluster', 'images'), /helper/);
 });
@@ -227,14 +227,14 @@ test('replicas keep their own volumes, and an unused volume is copied once', { s
   const inArchive = ['run', '--rm', '--network', 'none', '-v', 'archive:/data', BUSYBOX];
   await old.onWorker(...inArchive, 'touch', '/data/old');
   const flags = [...CUTOVER, '--service', 'pair', '--volume', 'worker-1/archive'];
-  await old.import(0, ...flags);
+  await old.migrate(0, ...flags);
   for (const [index, id] of ids.entries())
     assert.deepEqual(lines(await exec(`pair.${index + 1}`, 'cat', '/slot/id', '/node/id')), [
       id,
       id,
     ]);
   await lab.swarmctl('worker-2', ...inArchive, 'touch', '/data/new');
-  await old.import(0, ...flags);
+  await old.migrate(0, ...flags);
   assert.equal(await lab.swarmctl('worker-2', ...inArchive, 'ls', '/data'), 'new\nold');
 });
 
@@ -259,14 +259,14 @@ test('a taken port, a wrong node and a crashing service fail the import', { skip
     `worker-1=${old.lab.socket('worker-1')}`,
   ];
   assert.match(
-    await old.import(1, ...sockets, '--service', 'port', '--dry-run'),
+    await old.migrate(1, ...sockets, '--service', 'port', '--dry-run'),
     /BLOCKED: .*8080/,
   );
   assert.match(
-    await old.import(1, '--source-node', 'worker-1=old-manager'),
+    await old.migrate(1, '--source-node', 'worker-1=old-manager'),
     /is another machine, manager/,
   );
-  assert.match(await old.import(1, '--from', 'ssh://old-worker'), /not an active swarm manager/);
+  assert.match(await old.migrate(1, '--from', 'ssh://old-worker'), /not an active swarm manager/);
   await create('crash', '--restart-delay', '1s', BUSYBOX, 'false');
-  assert.match(await old.import(1, '--yes', '--service', 'crash'), /crash is not serving/);
+  assert.match(await old.migrate(1, '--yes', '--service', 'crash'), /crash is not serving/);
 });

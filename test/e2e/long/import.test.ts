@@ -105,18 +105,21 @@ after(async () => {
 
 test('the plan comes first, and changes nothing', { skip }, async () => {
   assert.match(await old.docker('version', '--format', '{{.Server.Version}}'), /^26\.1\./);
-  const plan = await old.import(0, '--dry-run');
+  const plan = await old.migrate(0, '--dry-run');
   assert.doesNotMatch(plan, /copy image|Warning/);
   assert.match(plan, /copy volume worker-1\/shop_data to worker-1\/shop_data/);
   assert.match(plan, /volume manager\/shop_data: shop_db uses the one on worker-1/);
-  assert.match(await old.import(1, '--stop-source'), /use --yes/);
+  const formerName = old.onLaptop('swarmctl', 'import', '--from', 'ssh://old-manager', '--dry-run');
+  const { stdout } = await old.lab.client(...formerName);
+  assert.match(stdout, /copy volume worker-1\/shop_data to worker-1\/shop_data/);
+  assert.match(await old.migrate(1, '--stop-source'), /use --yes/);
   assert.equal(await swarmctl('secret', 'ls', '-q'), '');
   assert.equal(await swarmctl('--cluster', 'volume', 'ls', '-q'), '');
 });
 
 test('without --stop-source it only rehearses', { skip }, async () => {
   await old.exec('shop_db', 'touch', `${DATA}/deleted-later`);
-  const output = await old.import(1, ...SHOP);
+  const output = await old.migrate(1, ...SHOP);
   assert.match(output, /stack shop: rehearsed/);
   assert.ok(!output.includes(PASSWORD));
   assert.equal(await swarmctl('service', 'ls', '-q'), '');
@@ -129,7 +132,7 @@ test('without --stop-source it only rehearses', { skip }, async () => {
 test('the cutover carries every acknowledged row, the secret and the config', {
   skip,
 }, async () => {
-  assert.doesNotMatch(await old.import(0, ...SHOP, '--stop-source'), /WARNING/);
+  assert.doesNotMatch(await old.migrate(0, ...SHOP, '--stop-source'), /WARNING/);
   const stored = new Set(lines(await inDb(...PSQL, ROWS)));
   assert.deepEqual(
     (await acknowledged()).filter((id) => !stored.has(id)),
@@ -147,7 +150,7 @@ test('the original Compose file and a repeat keep what was written since', { ski
   await inDb(...PSQL, 'INSERT INTO events VALUES (-1)');
   const rows = await inDb(...PSQL, ROWS);
   assert.doesNotMatch(await swarmctl('stack', 'deploy', '-f', project.file, 'shop'), /restarts/);
-  const output = await old.import(0, ...SHOP, '--stop-source');
+  const output = await old.migrate(0, ...SHOP, '--stop-source');
   assert.equal(await inDb(...PSQL, ROWS), rows);
   assert.equal(await swarmctl('secret', 'ls', '--format', '{{.Name}}'), 'shop_password');
 
@@ -169,7 +172,7 @@ test("the guide's way back carries the new rows", { skip }, async () => {
   await old.runs('shop_db');
   assert.equal(await old.exec('shop_db', ...PSQL, ROWS), rows);
   assert.match(
-    await old.import(1, ...SHOP, '--stop-source'),
+    await old.migrate(1, ...SHOP, '--stop-source'),
     /BLOCKED: volume worker-1\/shop_data has been used here/,
   );
 });
@@ -212,9 +215,9 @@ test('stacks share a network and a secret, and one crashes until its server is u
       '/scratch/ready',
     );
   });
-  const [output] = await Promise.all([old.import(0, '--stack', 'app', '--yes'), release]);
+  const [output] = await Promise.all([old.migrate(0, '--stack', 'app', '--yes'), release]);
   assert.match(output, /Unreachable until imported too: base_idle/);
   assert.match(await swarmctl('stack', 'ls'), /^app .*deployed/m);
-  await old.import(0, '--stack', 'base', '--yes');
+  await old.migrate(0, '--stack', 'base', '--yes');
   assert.equal(await exec('base_idle.1', 'wget', '-qO-', 'app_server/key'), PASSWORD);
 });

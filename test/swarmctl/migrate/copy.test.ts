@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { prepareData } from '../../../swarmctl/import/apply/volumes.ts';
-import type { Session } from '../../../swarmctl/import/session.ts';
+import { prepareData } from '../../../swarmctl/migrate/apply/volumes.ts';
+import type { Session } from '../../../swarmctl/migrate/session.ts';
 import { engines, mount, plan, service, task, volume } from './swarms.ts';
 
 test('a copy is abandoned if a task uses the volume during the upload', async () => {

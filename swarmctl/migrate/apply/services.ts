@@ -113,7 +113,7 @@ async function markStack(session: Session, stack: string): Promise<void> {
   const body = {
     Name: `${stack.slice(0, MARKER_PREFIX_LENGTH)}_imported`,
     Labels: { [STACK_LABEL]: stack, [LABELS.origin]: ID },
-    Data: btoa(`Tells "swarmctl import" that this stack came from the swarm ${ID}.\n`),
+    Data: btoa(`Tells "swarmctl cluster migrate" that this stack came from the swarm ${ID}.\n`),
   };
   await session.context.api.post('/configs/create', { body });
 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
 import type { NetworkObject } from '../../../common/docker/api-types.ts';
-import { LABELS } from '../../../swarmctl/import/model.ts';
-import { mapNodes } from '../../../swarmctl/import/plan/nodes.ts';
-import { stoppedSpec } from '../../../swarmctl/import/plan/stopping.ts';
+import { LABELS } from '../../../swarmctl/migrate/model.ts';
+import { mapNodes } from '../../../swarmctl/migrate/plan/nodes.ts';
+import { stoppedSpec } from '../../../swarmctl/migrate/plan/stopping.ts';
 import { engines, mount, node, plan, service, task, volume } from './swarms.ts';
 
 const DB = service('shop_db', [mount('data')]);

@@ -1,4 +1,4 @@
-// `swarmctl import --from`: survey, plan, confirm, and apply one batch at a time.
+// `swarmctl cluster migrate --from`: survey, plan, confirm, and apply one batch at a time.
 import { errorMessage } from '../../common/errors.ts';
 import { CliError } from '../cli-error.ts';
 import { ApiError } from '../client.ts';
@@ -11,7 +11,7 @@ import { removeRehearsalCopies } from './apply/volumes.ts';
 import type { Batch, Writer } from './plan/batch.ts';
 import { planLines, wayBackLines } from './plan/lines.ts';
 import { hasWork, type Plan, planImport, selectServices } from './plan/plan.ts';
-import { type ImportFlags, type Session, say } from './session.ts';
+import { type MigrateFlags, type Session, say } from './session.ts';
 import { connectManager, connectNodes } from './source/connect.ts';
 import { NodeFiles } from './source/files.ts';
 import { removeHelperServices } from './source/secrets.ts';
@@ -19,7 +19,7 @@ import { findPullable, readObjects, surveySource, surveyTarget } from './survey.
 
 const isPossible = ({ blockers }: Batch) => blockers.size === 0;
 
-export async function importSwarm(context: Context, flags: ImportFlags): Promise<void> {
+export async function migrateSwarm(context: Context, flags: MigrateFlags): Promise<void> {
   const session = await openSession(context, flags);
   const plan = planImport(session.source, session.target, flags);
   for (const batch of plan.batches.filter(isPossible)) {
@@ -67,7 +67,7 @@ export async function importSwarm(context: Context, flags: ImportFlags): Promise
     );
 }
 
-async function openSession(context: Context, flags: ImportFlags): Promise<Session> {
+async function openSession(context: Context, flags: MigrateFlags): Promise<Session> {
   const cluster = await context.api.ofCluster();
   const target = await surveyTarget(context, cluster);
   const manager = await connectManager(flags);

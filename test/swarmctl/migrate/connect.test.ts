@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { addressesOf, connectManager } from '../../../swarmctl/import/source/connect.ts';
+import { addressesOf, connectManager } from '../../../swarmctl/migrate/source/connect.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { node } from './swarms.ts';

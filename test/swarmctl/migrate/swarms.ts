@@ -8,9 +8,15 @@ import type {
   TaskObject,
   TaskTemplate,
 } from '../../../common/docker/api-types.ts';
-import type { Choices, Container, Source, Target, Volume } from '../../../swarmctl/import/model.ts';
-import { planLines } from '../../../swarmctl/import/plan/lines.ts';
-import { planImport } from '../../../swarmctl/import/plan/plan.ts';
+import type {
+  Choices,
+  Container,
+  Source,
+  Target,
+  Volume,
+} from '../../../swarmctl/migrate/model.ts';
+import { planLines } from '../../../swarmctl/migrate/plan/lines.ts';
+import { planImport } from '../../../swarmctl/migrate/plan/plan.ts';
 
 const META = { Version: { Index: 1 }, CreatedAt: '2025-01-01T00:00:00Z', UpdatedAt: '' };
 

@@ -6,7 +6,7 @@ import { escapeLine } from '../output/text-output.ts';
 import { type Choices, nodeName, type Source, type Target } from './model.ts';
 import type { Engine, SourceFlags } from './source/connect.ts';
 
-export interface ImportFlags extends Choices, SourceFlags {
+export interface MigrateFlags extends Choices, SourceFlags {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly withRegistryAuth?: boolean;
@@ -22,7 +22,7 @@ export interface Session {
   readonly engines: ReadonlyMap<string, Engine>;
   readonly source: Source;
   readonly target: Target;
-  readonly flags: ImportFlags;
+  readonly flags: MigrateFlags;
 }
 
 export function engineOf({ engines, source }: Session, nodeId: string): Engine {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { routeSuggestions } from '../../../swarmctl/import/plan/traefik.ts';
+import { routeSuggestions } from '../../../swarmctl/migrate/plan/traefik.ts';
 
 const suggest = (Labels: Record<string, string>) =>
   routeSuggestions({ Name: 'web', Labels, TaskTemplate: {} }).join('\n');

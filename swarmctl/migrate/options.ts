@@ -2,21 +2,19 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CliError } from '../cli-error.ts';
 import type { Context } from '../context.ts';
 import { collect } from '../options/parse.ts';
-import type { ImportFlags } from './session.ts';
+import type { MigrateFlags } from './session.ts';
 
-const GROUP = 'Options for importing a Docker Swarm:';
-
-/** Adds the second form of the top-level `import`, which otherwise creates an image. */
-export function addSwarmImportOptions(command: Command): void {
+/** The options of `cluster migrate`, and of its former name `import --from`. */
+export function migrateOptions(): { from: Option; others: Option[] } {
   const list = (flags: string, help: string, parse = collect) =>
     new Option(flags, help).argParser(parse).default([]);
-  const options = [
-    new Option(
-      '--from <host>',
-      'a manager of the Docker Swarm: ssh://, unix:// or tcp://',
-    ).conflicts(['change', 'message']),
-    list('--stack <name>', 'import only this stack'),
-    list('--service <name>', 'import only this service, which is in no stack'),
+  const from = new Option(
+    '--from <host>',
+    'a manager of the Docker Swarm: ssh://, unix:// or tcp://',
+  );
+  const others = [
+    list('--stack <name>', 'migrate only this stack'),
+    list('--service <name>', 'migrate only this service, which is in no stack'),
     list('--exclude <service>', 'leave this service out'),
     new Option('--dry-run', 'print the plan and change nothing'),
     new Option('-y, --yes', 'do not ask for confirmation'),
@@ -36,26 +34,35 @@ export function addSwarmImportOptions(command: Command): void {
     list('--skip-data <service:path>', 'start the service without the data of this mount'),
     new Option('--with-registry-auth', 'send your registry credentials to the nodes'),
   ];
-  for (const option of options) command.addOption(option.helpGroup(GROUP));
+  return { from, others };
 }
 
-/** Imports a swarm if the command line asks for that, and returns whether it did. */
-export async function runSwarmImport(context: Context, command: Command): Promise<boolean> {
-  if (command.getOptionValue('from') === undefined) {
-    const stray = command.options.find(
-      (one) =>
-        one.helpGroupHeading === GROUP &&
-        command.getOptionValueSource(one.attributeName()) === 'cli',
-    );
-    if (stray) throw new CliError(`${stray.long} requires --from`);
+export async function migrate(context: Context, command: Command): Promise<void> {
+  const { migrateSwarm } = await import('./run.ts');
+  await migrateSwarm(context, command.opts<MigrateFlags>());
+}
+
+/** Keeps `import --from` working, but out of the help. */
+export function addHiddenMigrateOptions(command: Command): void {
+  const { from, others } = migrateOptions();
+  command.addOption(from.conflicts(['change', 'message']).hideHelp());
+  for (const option of others) command.addOption(option.hideHelp());
+}
+
+/** Whether the command line of `import` asks for a migration. Throws CliError if it mixes both forms. */
+export function isMigration(command: Command): boolean {
+  const isGiven = (name: string) => command.getOptionValueSource(name) === 'cli';
+  if (!isGiven('from')) {
+    const stray = migrateOptions().others.find((option) => isGiven(option.attributeName()));
+    if (stray)
+      throw new CliError(
+        `${stray.long} requires --from: use "swarmctl cluster migrate --from HOST"`,
+      );
     return false;
   }
   if (command.args.length > 0)
     throw new CliError('--from takes no file or name: select a stack with --stack NAME');
-  if (command.getOptionValueSource('platform') === 'cli')
-    throw new CliError('--platform applies only to an image: omit it');
-  const { importSwarm } = await import('./run.ts');
-  await importSwarm(context, command.opts<ImportFlags>());
+  if (isGiven('platform')) throw new CliError('--platform applies only to an image: omit it');
   return true;
 }
 

@@ -1,0 +1,13 @@
+import type { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { migrate, migrateOptions } from '../../migrate/options.ts';
+
+export function register(cluster: Command, context: Context): void {
+  const { from, others } = migrateOptions();
+  const command = cluster
+    .command('migrate')
+    .description("Move a Docker Swarm's stacks, services, secrets and volumes into this cluster")
+    .addOption(from.makeOptionMandatory());
+  for (const option of others) command.addOption(option);
+  command.action(() => migrate(context, command));
+}
