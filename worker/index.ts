@@ -1,4 +1,5 @@
-export { Agent, type AgentComponents, type AgentInit } from './agent/agent.ts';
+export { Agent } from './agent/agent.ts';
+export type { AgentComponents, AgentInit } from './agent/components.ts';
 export type { Dial, ManagerConnection } from './agent/connection.ts';
 export { sweepContainers } from './agent/container/sweep.ts';
 export { grpcDial } from './agent/grpc-connection.ts';

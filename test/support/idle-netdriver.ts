@@ -1,4 +1,4 @@
-import type { AgentComponents } from '../../worker/agent/agent.ts';
+import type { AgentComponents } from '../../worker/agent/components.ts';
 
 /** The network driver of an agent whose containers are simulated. */
 export const idleNetdriver: AgentComponents['netdriver'] = {
