@@ -12,7 +12,7 @@ export interface CanaryPolicy {
   readonly header: string;
 }
 
-export const DEFAULT_CANARY: CanaryPolicy = {
+const DEFAULT_CANARY: CanaryPolicy = {
   steps: [10, 50],
   intervalMs: 60_000,
   isManual: false,

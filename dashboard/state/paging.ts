@@ -1,6 +1,6 @@
 // Filtering and paging of lists, which bound the size of the DOM.
 
-export const PAGE_SIZE = 50;
+const PAGE_SIZE = 50;
 
 export interface Page<T> {
   readonly rows: readonly T[];

@@ -7,7 +7,7 @@ import type { Health } from './status.ts';
 import { UsageHistory } from './usage.ts';
 
 /** Rows by key. Sorted and grouped views are computed on demand, and kept until a row changes. */
-export class RowSet<T> {
+class RowSet<T> {
   readonly #rows = new Map<string, T>();
   readonly #nameOf: (row: T) => string;
   readonly #groups = new Map<keyof T, Map<unknown, T[]>>();

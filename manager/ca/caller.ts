@@ -72,7 +72,7 @@ export function setCaller(metadata: Metadata, caller: Partial<Caller>, forwarder
   if (forwarder) metadata.set(FORWARDED_BY, forwarder);
 }
 
-export function clearCaller(metadata: Metadata): void {
+function clearCaller(metadata: Metadata): void {
   for (const key of KEYS) metadata.remove(key);
 }
 

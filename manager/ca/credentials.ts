@@ -112,7 +112,7 @@ export function anonymousCredentials(rootCaPem: string, clusterId = ''): Channel
  * What is wrong with a server that shows `identity`, if anything. Nodes are known by their
  * certificates, not by host names or addresses.
  */
-export function checkPeer(
+function checkPeer(
   identity: CertificateIdentity | undefined,
   { role, clusterId, nodeId }: WantedPeer,
 ): Error | undefined {

@@ -3,8 +3,8 @@ import { SwarmError } from '../../common/errors.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity } from './types.ts';
 
-export const WORKER_OU = 'swarm-worker';
-export const MANAGER_OU = 'swarm-manager';
+const WORKER_OU = 'swarm-worker';
+const MANAGER_OU = 'swarm-manager';
 
 /** The organisational unit, and DNS name, that a certificate of `role` bears. */
 export function roleToOu(role: NodeRole): string {

@@ -112,7 +112,7 @@ function newCluster(setup: ClusterSetup): Cluster {
 }
 
 /** Docker's defaults for what `spec` leaves open. */
-export function completeSpec(spec: ClusterSpec): ClusterSpec {
+function completeSpec(spec: ClusterSpec): ClusterSpec {
   const { raft } = spec;
   return {
     ...spec,

@@ -36,7 +36,7 @@ export function listenStatusOf(task: Task): ListenStatus | undefined {
 }
 
 /** The ports of the task's wait that it has not opened. */
-export function awaitedPorts(task: Task): string[] {
+function awaitedPorts(task: Task): string[] {
   const opened = openedPorts(listenStatusOf(task));
   return task.listenWait?.ports.filter((port) => !opened.includes(port)) ?? [];
 }

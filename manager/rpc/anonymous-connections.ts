@@ -4,7 +4,7 @@ import type { Clock } from '../../common/async/clock.ts';
 import { networkOf } from './caller-network.ts';
 
 /** A join makes two consecutive connections of about a second each. */
-export const ANONYMOUS_CONNECTIONS = { perAddress: 200, all: 2_000, calls: 8, maxMs: 30_000 };
+const ANONYMOUS_CONNECTIONS = { perAddress: 200, all: 2_000, calls: 8, maxMs: 30_000 };
 
 /**
  * Limits connections without a client certificate: their number, concurrent calls and lifetime. A

@@ -31,9 +31,9 @@ import type {
 import { CommittedView, ProposedView } from './views.ts';
 
 /** Objects that one transaction may change. */
-export const MAX_CHANGES = 200;
+const MAX_CHANGES = 200;
 /** Bytes of one transaction. */
-export const MAX_BYTES = 1.5 * 1024 * 1024;
+const MAX_BYTES = 1.5 * 1024 * 1024;
 /** A batch starts a new transaction when the next item could go over the limit. */
 const BATCH_BYTES = 0.75 * MAX_BYTES;
 /** Milliseconds for which one transaction of a batch collects items. */

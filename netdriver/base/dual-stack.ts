@@ -13,7 +13,7 @@ import { contains, ipOf, prefixOf } from './ipv4.ts';
 type Subnets = Pick<NetworkConfig, 'subnets'>;
 
 /** The IPv6 address (CIDR) paired with an IPv4 address; undefined on a single-stack network. */
-export function ipv6CidrFor({ subnets }: Subnets, ipv4: string): string | undefined {
+function ipv6CidrFor({ subnets }: Subnets, ipv4: string): string | undefined {
   for (const { ipv6, subnet } of subnets) {
     if (!ipv6 || !contains(subnet, ipv4)) continue;
     const paired = pairedIpv6Of(ipv4, { ipv4: subnet, ipv6: ipv6.subnet });

@@ -1,5 +1,4 @@
 import { closeSync } from 'node:fs';
-import { describe } from './describe.ts';
 import type { Namespaces } from './namespaces.ts';
 import type { NetlinkRequest } from './netlink/message.ts';
 import type { OwnEntries } from './netlink/own-entries.ts';
@@ -138,4 +137,13 @@ function describeIn(netns: Netns, op: LinkOp): string {
 function otherNamespaces(op: LinkOp): string[] {
   if (op.op === 'add-veth') return [op.peer.netns];
   return op.op === 'add-vxlan' || op.op === 'add-wireguard' ? [op.netns] : [];
+}
+
+/** An operation in words, for errors and the log. */
+function describe(op: LinkOp): string {
+  const { op: verb, ...rest } = op;
+  const words = Object.entries(rest).map(([key, value]) =>
+    typeof value === 'object' ? JSON.stringify(value) : `${key} ${value}`,
+  );
+  return `${verb} ${words.join(' ')}`;
 }

@@ -12,7 +12,7 @@ export const KEY_BYTES = 16 + 4;
 const FIRST_SPI = 256;
 /** In the first byte of the `reqid` of our states; those of what arrives have nothing else. */
 const OURS = 0x53;
-export const INBOUND_REQID = OURS * 2 ** 24;
+const INBOUND_REQID = OURS * 2 ** 24;
 
 export interface EspView {
   /** From the managers: the next key, the one to send with, the one before. */

@@ -2,10 +2,12 @@ import type { ChildProcess } from 'node:child_process';
 import { Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import { PROVISION_LIMITS } from '../../common/limits/provision.ts';
 import { CliError, ConnectionError } from '../cli-error.ts';
 import { parseDestination, type SshDestination } from './destination.ts';
-import { skipShellOutput } from './shell-output.ts';
 import { spawnSsh } from './spawn.ts';
+
+const RESPONSE = 'HTTP/1.';
 
 const STDERR_MAX = 2_000;
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
@@ -146,4 +148,19 @@ function failure(
     ? 'swarmd is not running'
     : lastLine.replace(/^ssh: connect to host \S+ port \d+: /, '');
   return new ConnectionError(message, reason, !hasAnswered && BEFORE_REQUEST.test(output));
+}
+
+/** Returns a filter that drops what a login shell prints before the first HTTP response. */
+function skipShellOutput(): (chunk: Buffer) => Buffer {
+  let tail: Buffer | undefined = Buffer.alloc(0);
+  let skipped = 0;
+  return (chunk) => {
+    // Past the limit, the HTTP parser gets the output and rejects it.
+    if (!tail || skipped > PROVISION_LIMITS.output.max) return chunk;
+    const text: Buffer = Buffer.concat([tail, chunk]);
+    const start = text.indexOf(RESPONSE);
+    skipped += chunk.length;
+    tail = start < 0 ? text.subarray(-RESPONSE.length) : undefined;
+    return text.subarray(start < 0 ? text.length : start);
+  };
 }

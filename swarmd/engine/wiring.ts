@@ -1,11 +1,11 @@
-import { Engine, type OciRuntimes } from '../../worker/index.ts';
+import type { GossipApi, MemberLinks } from '../../netdriver/index.ts';
+import { Engine, type Members, type OciRuntimes } from '../../worker/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import type { SwarmNode } from '../membership/swarm-node.ts';
 import { imageGcPolicy } from '../options/image-gc.ts';
 import { logDefaults } from '../options/log-defaults.ts';
 import { registrySettings } from '../options/registry-options.ts';
 import { logRetention } from '../options/task-log-options.ts';
-import { imageMembers } from './image-members.ts';
 import type { Network } from './network.ts';
 
 export function createEngine(
@@ -54,4 +54,21 @@ export function reloadEngine({ options, parts }: DaemonContext): void {
   engine?.setRegistries(registrySettings(options, process.env));
   // Before the API is up, the node may not have read its membership.
   if (api) engine?.images.collector.configure(imageGcPolicy(options));
+}
+
+/** Those that gossip hears, over connections of their own: for the content of images. */
+function imageMembers(gossip: Pick<GossipApi, 'members'>, links: MemberLinks): Members {
+  return {
+    get nodeId() {
+      return gossip.members()[0]?.nodeId;
+    },
+    others: () =>
+      gossip
+        .members()
+        .slice(1)
+        .flatMap(({ nodeId, alive }) => (alive ? [nodeId] : [])),
+    dial: (nodeId, signal) => links.dial(nodeId, 'swarm-images/1', signal),
+    serve: (accept) =>
+      links.serve('swarm-images/1', ({ nodeId }, connection) => accept(nodeId, connection)),
+  };
 }

@@ -1,9 +1,9 @@
 import { systemClock } from '../../common/async/clock.ts';
-import type { DataPorts, VolumeCopier } from '../../manager/index.ts';
+import { containersIn } from '../../common/task-containers.ts';
+import { type DataPorts, tasksMounting, type VolumeCopier } from '../../manager/index.ts';
 import type { DaemonContext } from '../daemon-context.ts';
 import { ResticExecutor } from '../node-rpc/backup-executor.ts';
 import { type LeaderNodes, leaderNodeAccess } from '../node-rpc/leader-nodes.ts';
-import { leaderVolumeCopier } from '../node-rpc/leader-volume-copier.ts';
 import { NodeStandbyCopier } from '../node-rpc/standby-copier.ts';
 import { NodeVolumeCopier } from '../node-rpc/volume-copier.ts';
 import { createClusterArchiver } from '../recovery/wiring.ts';
@@ -38,4 +38,14 @@ function nodesOf({ parts, options }: DaemonContext): LeaderNodes {
     engines: () => parts.clusterApi?.engines,
     manager: () => parts.node?.manager,
   };
+}
+
+function leaderVolumeCopier(nodes: LeaderNodes): NodeVolumeCopier {
+  return new NodeVolumeCopier({
+    ...leaderNodeAccess(nodes),
+    imagesOf({ fromNodeId: nodeId, volume }) {
+      const tasks = nodes.manager()?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? [];
+      return tasks.flatMap(({ spec }) => containersIn(spec).map(({ image }) => image));
+    },
+  });
 }

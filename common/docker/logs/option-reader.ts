@@ -4,7 +4,7 @@ import { parseSize } from '../units.ts';
 
 export type LogOptionValues = Readonly<Record<string, string>>;
 
-export function invalidLogOption(key: string, text: string, expected: string): SwarmError {
+function invalidLogOption(key: string, text: string, expected: string): SwarmError {
   return new SwarmError('SWM_INVALID_ARGUMENT', `invalid ${key}: '${text}': expected ${expected}`);
 }
 

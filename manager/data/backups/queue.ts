@@ -11,7 +11,7 @@ import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { byVersion, isBackup, namesOf, pendingRuns, unfinishedRuns } from './records.ts';
 import { isPruneOverdue } from './retention.ts';
 
-export function usesRepository({ phase }: BackupRun): boolean {
+function usesRepository({ phase }: BackupRun): boolean {
   return [Phase.SNAPSHOTTING, Phase.TRANSFERRING, Phase.PRUNING].includes(phase);
 }
 

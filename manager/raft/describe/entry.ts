@@ -6,8 +6,15 @@ import { describeConfChanges } from '../confchange/text.ts';
 import { payload } from '../entry.ts';
 import { ErrDecode } from '../errors.ts';
 import { type ConfState, type Entry, EntryType, type Snapshot } from '../types.ts';
-import { quote } from './data.ts';
 import { entryTypeName } from './names.ts';
+
+const ESCAPES: Readonly<Record<number, string>> = {
+  9: '\\t',
+  10: '\\n',
+  13: '\\r',
+  34: '\\"',
+  92: '\\\\',
+};
 
 /** How the payload of normal entries is shown. */
 export type PayloadFormatter = (data: Uint8Array) => string;
@@ -48,4 +55,16 @@ export function describeConfState(state: ConfState): string {
 export function describeSnapshot({ metadata }: Snapshot): string {
   const { index, term, confState } = metadata;
   return `Index:${index} Term:${term} ConfState:${describeConfState(confState)}`;
+}
+
+/** Bytes as quoted text: what is printable ASCII stands for itself, the rest is escaped. */
+function quote(bytes: Uint8Array): string {
+  let text = '"';
+  for (const byte of bytes) text += ESCAPES[byte] ?? character(byte);
+  return `${text}"`;
+}
+
+function character(byte: number): string {
+  if (byte >= 0x20 && byte < 0x7f) return String.fromCharCode(byte);
+  return `\\x${byte.toString(16).padStart(2, '0')}`;
 }

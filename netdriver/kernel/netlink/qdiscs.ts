@@ -9,7 +9,7 @@ const HEADER_SIZE = 20;
 /** Parent handles from this value on are attachment points of the device, not qdiscs. */
 const OWN_PLACES = 0xfffffff0;
 /** The filter attachment points of the clsact and ingress qdiscs. */
-export const SIDES = { ingress: 0xfffffff2, egress: 0xfffffff3 } as const;
+const SIDES = { ingress: 0xfffffff2, egress: 0xfffffff3 } as const;
 
 /** A queueing discipline. */
 export interface Qdisc {

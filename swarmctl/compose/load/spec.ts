@@ -82,7 +82,7 @@ const envFiles = list(
 
 const paths = list(hostPath, { expand: oneOrMany, expected: 'a path or a list' });
 
-export const EXTENDS = object(
+const EXTENDS = object(
   { service: string, file: hostPath },
   { expand: fromString((service) => ({ service })), required: ['service'] },
 );

@@ -101,7 +101,7 @@ function keysOf(settings: Settings): TargetCredentialsObject {
   };
 }
 
-export function parseCertificates(bytes: Buffer): string {
+function parseCertificates(bytes: Buffer): string {
   const blocks = pemBlocks(decodeText(bytes, PEM)).filter(({ label }) => label === 'CERTIFICATE');
   if (blocks.length === 0) throw new CliError('it contains no PEM certificate');
   return blocks.map(({ text }) => text).join('');

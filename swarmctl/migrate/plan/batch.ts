@@ -39,7 +39,7 @@ export interface Batch extends ObjectPlan, DataPlan, Pick<Scope, 'blockers' | 'n
   readonly isRehearsal: boolean;
 }
 
-export const unitOf = ({ stack, name }: Workload): string =>
+const unitOf = ({ stack, name }: Workload): string =>
   stack ? `stack ${stack}` : `service ${name}`;
 
 export function batchesOf(members: readonly Member[]): Member[][] {

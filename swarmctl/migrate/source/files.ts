@@ -14,7 +14,7 @@ export const TEMPORARY = { [LABELS.helper]: 'temporary' };
 export const TEMPORARY_FILTER = filtersQuery([`label=${LABELS.helper}=temporary`]);
 
 /** For `catch`: undefined for a 409. */
-export function ignoreConflict(error: unknown): undefined {
+function ignoreConflict(error: unknown): undefined {
   if (!(error instanceof ApiError && error.status === 409)) throw error;
 }
 

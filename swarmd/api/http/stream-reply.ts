@@ -1,10 +1,10 @@
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
+import { frame } from '../../../common/docker/multiplex.ts';
 import { errorMessage } from '../../../common/errors.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { FailedStep } from '../../../worker/index.ts';
 import { httpErrorOf } from './errors.ts';
-import { endingInError } from './multiplex.ts';
 
 export const RAW_STREAM = 'application/vnd.docker.raw-stream';
 export const MULTIPLEXED_STREAM = 'application/vnd.docker.multiplexed-stream';
@@ -94,4 +94,13 @@ export async function progressReply(
   }
   openStream(reply, 'application/json');
   reply.raw.end();
+}
+
+/** The frames of `source`; if it fails, the reason is the last one, and no failure any more. */
+async function* endingInError(source: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  try {
+    yield* source;
+  } catch (error) {
+    yield frame('error', Buffer.from(httpErrorOf(error).message));
+  }
 }

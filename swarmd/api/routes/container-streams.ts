@@ -17,8 +17,10 @@ import {
   RAW_STREAM,
   streamReply,
 } from '../http/stream-reply.ts';
+import { ZERO_TIME } from '../http/time.ts';
 import { serveStream } from '../http/upgrade.ts';
-import { withPrevious } from '../stats.ts';
+
+type Sample = Readonly<Record<string, unknown>>;
 
 const WAIT_CONDITIONS = ['not-running', 'next-exit', 'removed'] as const;
 const STATS_INTERVAL_MS = 1_000;
@@ -142,4 +144,19 @@ async function stats(
     }
   }
   return streamReply(reply, 'application/json', samples());
+}
+
+/**
+ * A sample with what the one before it said of the CPU, from which clients compute rates. The first
+ * sample has an empty predecessor.
+ */
+function withPrevious(sample: Sample, previous: Sample): Record<string, unknown> {
+  return {
+    ...sample,
+    preread: previous['read'] ?? ZERO_TIME,
+    precpu_stats: previous['cpu_stats'] ?? {
+      cpu_usage: { total_usage: 0, usage_in_kernelmode: 0, usage_in_usermode: 0 },
+      throttling_data: { periods: 0, throttled_periods: 0, throttled_time: 0 },
+    },
+  };
 }

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { splitReference } from '../../../common/docker/image-reference.ts';
+import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { invalid } from '../../../common/errors.ts';
 import {
   type ImageDetail,
@@ -23,7 +24,6 @@ import { notFound, notImplemented } from '../http/errors.ts';
 import { Filters } from '../http/filters.ts';
 import { readOptionalJson } from '../http/json-body.ts';
 import { type ByWildcard, splitPath } from '../http/params.ts';
-import { platformsOf } from '../http/platform-query.ts';
 import { Query } from '../http/query.ts';
 import { registryAuth } from '../http/registry-auth.ts';
 import { clientSignal, openStream, progressReply, streamReply, TAR } from '../http/stream-reply.ts';
@@ -266,4 +266,16 @@ async function save(
   if (names.length === 0) throw invalid('no image specified');
   for (const name of names) await checkTags(components, name, request);
   return components.node.engine.images.save(names);
+}
+
+/** The OCI platforms in a query parameter, which has one JSON object each time it is given. */
+function platformsOf(request: FastifyRequest, key: 'platform' | 'platforms'): Platform[] {
+  return new Query(request).jsons(key).flatMap((value) => {
+    const json = new JsonReader({ [key]: value }).object(key);
+    if (!json) return [];
+    const [os, architecture] = [json.string('os'), json.string('architecture')];
+    if (!os || !architecture) throw invalid(`${key}: both os and architecture must be given`);
+    const variant = json.string('variant');
+    return [{ os, architecture, ...(variant ? { variant } : {}) }];
+  });
 }

@@ -15,7 +15,7 @@ export interface BuildkitdSettings {
   readonly mirrors: readonly { registry: string; url: URL }[];
 }
 
-export const CNI_CONFIG_FILE = 'network.json';
+const CNI_CONFIG_FILE = 'network.json';
 
 /** buildkitd.toml for a private buildkitd that shares the engine's images. */
 export function buildkitdConfig(settings: BuildkitdSettings): string {
