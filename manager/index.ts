@@ -68,10 +68,9 @@ export type {
 } from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
 export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
-export { isForTarget } from './data/backups/schedules/series.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
-export { validateTargetAccess } from './data/backups/targets/spec.ts';
+export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';
 export { tasksMounting } from './data/operations/holds/holds.ts';
 export {
   type HoldVolumeComponents,

@@ -1,4 +1,5 @@
 export { allowListsShape, canaryShape, endpointShape, sandboxShape } from './base/shapes.ts';
+export type * from './base/types.ts';
 export { configured } from './bridge/config-networks.ts';
 export type { NetDriverComponents, NetDriverInit } from './compose.ts';
 export { loadBalancerNames } from './description/inspect.ts';

@@ -10,6 +10,20 @@ import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
 import type { InterfaceAddress } from '../proto/gen/swarm/types.ts';
 import { meshNetwork, numberOf } from './base/dual-stack.ts';
 import { newerGrant } from './base/newer-grant.ts';
+import type {
+  DirectTrafficApi,
+  EndpointConfig,
+  EndpointInfo,
+  GrantSource,
+  LocalNetwork,
+  NetworkConfig,
+  NetworkPaths,
+  NetworkView,
+  SandboxConfig,
+  SandboxInfo,
+  SandboxState,
+  SwarmIdentity,
+} from './base/types.ts';
 import { compose, type NetDriverComponents, type NetDriverInit, type Parts } from './compose.ts';
 import { localView, overlayView } from './description/inspect.ts';
 import { ipv4Only, networkConfigOf } from './description/network-config.ts';
@@ -26,21 +40,7 @@ import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { openRequests, requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
-import type {
-  DirectTrafficApi,
-  EndpointConfig,
-  EndpointInfo,
-  GrantSource,
-  LocalNetwork,
-  NetDriverApi,
-  NetworkConfig,
-  NetworkPaths,
-  NetworkView,
-  SandboxConfig,
-  SandboxInfo,
-  SandboxState,
-  SwarmIdentity,
-} from './types.ts';
+import type { NetDriverApi } from './types.ts';
 
 const FIRST_LB_INDEX = 256;
 

@@ -1,5 +1,6 @@
 import { Command, Help, type Option } from 'commander';
 import { PflagCommand } from '../common/cli/pflag-command.ts';
+import { commandPath } from './command-path.ts';
 import { isUnsafeGuess } from './contexts/destructive.ts';
 import { hintFor } from './help/mistakes.ts';
 import { overview } from './help/overview.ts';
@@ -70,11 +71,6 @@ export class CliCommand extends PflagCommand {
       code: 'commander.unknownOption',
     });
   }
-}
-
-/** Its words after `swarmctl`, as in `volume ls`. */
-export function commandPath(command: Command): string {
-  return command.parent ? `${commandPath(command.parent)} ${command.name()}`.trim() : '';
 }
 
 /** How a command is used, for the end of its error messages. */

@@ -1,7 +1,8 @@
 import { type Command, CommanderError } from 'commander';
 import { CliError } from './cli-error.ts';
 import { ApiClient } from './client.ts';
-import { commandPath, usageOf } from './command.ts';
+import { usageOf } from './command.ts';
+import { commandPath } from './command-path.ts';
 import { addCommands } from './command-table.ts';
 import { type Caller, type Context, describeError } from './context.ts';
 import { clusterName, isDestructive } from './contexts/destructive.ts';

@@ -1,4 +1,4 @@
-import type { Logger } from '../logger.ts';
+import type { Logger } from 'pino';
 
 /** Rollback steps, run in reverse order when a sequence fails midway. */
 export class UndoStack {

@@ -1,12 +1,11 @@
 // The labels that declare standby copies and backups. They are apart from the parser, which loads croner.
+import type { PolicyKind } from '../docker/api-volume-policies.ts';
 import { WRITERS_LABEL } from '../docker/volume-policy.ts';
 import { invalid } from '../errors.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-export const POLICY_KINDS = ['standby', 'backup', 'snapshot'] as const;
-export type PolicyKind = (typeof POLICY_KINDS)[number];
-
+export const POLICY_KINDS = ['standby', 'backup', 'snapshot'] as const satisfies PolicyKind[];
 export const POLICY_LABEL_PREFIX = 'swarm.volume.';
 
 export const POLICY_LABELS = {

@@ -5,6 +5,7 @@ import type {
   SnapshotPolicy,
 } from '../../proto/gen/swarm/protection.ts';
 import { candidatesHint } from '../candidates.ts';
+import type { PolicyKind } from '../docker/api-volume-policies.ts';
 import { formatDuration, parseDurationNs } from '../docker/duration.ts';
 import { invalid } from '../errors.ts';
 import { BACKUP_LIMITS } from '../limits/backups.ts';
@@ -15,7 +16,6 @@ import {
   HOOK_LABELS,
   POLICY_LABELS as LABELS,
   type Labels,
-  type PolicyKind,
   policyKindOf,
 } from './policy-labels.ts';
 import { formatRetention, parseRetention } from './retention.ts';

@@ -1,5 +1,4 @@
 // The API of routes and certificates. Times are RFC 3339.
-import type { TlsMode } from '../routes/route.ts';
 
 /** An element of `GET /routes`, which takes the filters `host`, `service`, `stack`, `state` and `tls`. */
 export interface ApiRoute {
@@ -137,3 +136,5 @@ export interface ApiCertificate {
 export interface ApiCertificateRoot {
   readonly PEM: string;
 }
+
+export type TlsMode = 'acme' | 'internal' | 'secret' | 'off';

@@ -1,5 +1,3 @@
-import type { PolicyKind } from '../backups/policy-labels.ts';
-
 export const VOLUME_POLICIES_UPDATE_PATH = '/volume-policies/update';
 
 /** The policies in effect for a volume, and their results. Durations are in nanoseconds. */
@@ -60,3 +58,5 @@ export interface VolumePoliciesUpdate {
   readonly Labels: Readonly<Record<string, string>>;
   readonly Remove: readonly PolicyKind[];
 }
+
+export type PolicyKind = 'standby' | 'backup' | 'snapshot';

@@ -1,4 +1,5 @@
 import type { Route } from '../../proto/gen/swarm/routes.ts';
+import type { TlsMode } from '../docker/api-routes.ts';
 
 export type { Route };
 
@@ -8,9 +9,7 @@ export const ROUTES_FEATURE_LEVEL = 3;
 /** From this level on, a route's target belongs to a version, and a certificate to its host. */
 export const ROUTE_LIFETIMES_FEATURE_LEVEL = 4;
 
-export const TLS_MODES = ['acme', 'internal', 'secret', 'off'] as const;
-export type TlsMode = (typeof TLS_MODES)[number];
-
+export const TLS_MODES = ['acme', 'internal', 'secret', 'off'] as const satisfies TlsMode[];
 /** Keeps a heartbeat under its size limit. */
 export const PROXY_ERROR_LENGTH_MAX = 500;
 

@@ -13,12 +13,12 @@ import { isDirty } from '../model/dirty.ts';
 import { replicasOf } from '../model/modes.ts';
 import { owningStack } from '../model/owners.ts';
 import { nameOf } from '../model/specs.ts';
+import { findStack, isUnderWay } from '../model/stack-content.ts';
 import { allowedUse, currentUse, formatAmount } from '../model/stack-limits/headroom.ts';
 import { DIMENSIONS, maxUse, ownedServices, sumUse, taskUse } from '../model/stack-limits/use.ts';
 import { isRunnable, occupies } from '../model/tasks.ts';
 import { isUpdating } from '../model/update-config.ts';
-import { pendingWrites } from '../stacks/plan/limits.ts';
-import { findStack, isUnderWay } from '../stacks/revisions.ts';
+import { pendingWrites } from '../stacks/entry-writes.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 

@@ -1,6 +1,7 @@
 import { hostSourceOf, namesSource } from '../model/routes/host-certificate.ts';
 import { routesOf } from '../model/routes/hosts.ts';
-import { contentOf, findStack, isUnderWay } from '../stacks/revisions.ts';
+import { isUnderWay } from '../model/stack-content.ts';
+import { contentOf, findStack } from '../stacks/revisions.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 

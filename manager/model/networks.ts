@@ -1,8 +1,10 @@
 import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import type { Network, Node } from '../../proto/gen/swarm/objects.ts';
+import type { NetworkAttachmentConfig, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
+import { networksOf } from './specs.ts';
 
 const DEFAULT_DRIVER = 'overlay';
 /** A node tells the others something of its own for each that its kernel has. */
@@ -83,4 +85,17 @@ export function requireNetwork(tx: ReadTx, target: string): Network {
   const network = findNetwork(tx, target);
   if (network) return network;
   throw new SwarmError('SWM_NOT_FOUND', `network ${target} not found`);
+}
+
+export interface WantedAttachment {
+  readonly network: Network;
+  readonly config: NetworkAttachmentConfig;
+}
+
+/** The networks of a spec that names them by id. */
+export function attachmentsOf(tx: ReadTx, spec: ServiceSpec): WantedAttachment[] {
+  return networksOf(spec).flatMap((config) => {
+    const network = tx.get('network', config.target);
+    return network ? [{ network, config }] : [];
+  });
 }

@@ -8,6 +8,7 @@ import {
   type StackEntry,
   type StackRevision,
   type StackService,
+  Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import type { ReadTx } from '../store/types.ts';
 import { nameOf } from './specs.ts';
@@ -49,4 +50,10 @@ export function* declaredServices(tx: ReadTx, stack: string): Steps<Map<string, 
     yield;
   }
   return declared;
+}
+
+/** A deploy, rollback or removal has not ended yet. */
+export function isUnderWay(stack: Stack | undefined): boolean {
+  const state = stack?.state;
+  return state === State.DEPLOYING || state === State.ROLLING_BACK || state === State.REMOVING;
 }

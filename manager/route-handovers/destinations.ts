@@ -7,7 +7,8 @@ import { isAnswered } from '../model/routes/handovers.ts';
 import { claimOf, routesOfHost, type ServiceRoute } from '../model/routes/hosts.ts';
 import { asServed } from '../model/routes/redirects.ts';
 import { certificateFault } from '../model/routes/status.ts';
-import { findStack, isUnderWay } from '../stacks/revisions.ts';
+import { isUnderWay } from '../model/stack-content.ts';
+import { findStack } from '../stacks/revisions.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 

@@ -10,11 +10,12 @@ import {
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
 import { isRelevantNodeChange } from '../model/relevance.ts';
 import { nameOf } from '../model/specs.ts';
+import { isUnderWay } from '../model/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { type StackContext, withStackLock } from './new-revision.ts';
 import { startRollback } from './operations.ts';
-import { findStack, isUnderWay } from './revisions.ts';
+import { findStack } from './revisions.ts';
 import { collectGarbage, removeAll, removeUnused } from './rollout/cleanup.ts';
 import { endRollout, Rollout } from './rollout/rollout.ts';
 

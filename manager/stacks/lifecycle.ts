@@ -11,13 +11,14 @@ import { healthOf } from '../model/health/convergence.ts';
 import { nextIteration } from '../model/jobs.ts';
 import { isJob } from '../model/modes.ts';
 import { nameOf } from '../model/specs.ts';
+import { isUnderWay } from '../model/stack-content.ts';
 import { isUpdating } from '../model/update-config.ts';
 import { withStopped } from '../services/stopped.ts';
 import { withWakingUpdate } from '../services/woken.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { preStartOf } from './pre-start.ts';
-import { findStack, isUnderWay } from './revisions.ts';
+import { findStack } from './revisions.ts';
 
 type Change = (tx: WriteTx, service: Service, now: number) => Service;
 

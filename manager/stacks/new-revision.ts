@@ -38,8 +38,8 @@ import { type DataPlan, planData } from './data/data-plan.ts';
 import { prunedServices } from './leftovers.ts';
 import { withoutCeiling } from './plan/limits.ts';
 import type { StackPlan } from './plan/plan.ts';
-import type { PlanContext } from './plan/plan-service.ts';
 import { takenRoutesOf } from './plan/taken-routes.ts';
+import type { PlanContext } from './plan-context.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import {

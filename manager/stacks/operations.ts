@@ -25,6 +25,7 @@ import type { RollbackKind } from '../admission/rollback-kind.ts';
 import { writeOnce } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';
+import { isUnderWay } from '../model/stack-content.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
 import { checkExternalVolumes } from './data/external-volumes.ts';
@@ -40,12 +41,11 @@ import {
 } from './new-revision.ts';
 import { refuseReplaced } from './ownership.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
-import type { PlanContext } from './plan/plan-service.ts';
+import type { PlanContext } from './plan-context.ts';
 import { authorizePlan } from './policy/requests.ts';
 import {
   contentOf,
   findStack,
-  isUnderWay,
   orphansOf,
   rollbackTarget,
   serviceOf,

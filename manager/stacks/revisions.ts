@@ -45,12 +45,6 @@ export function stackState({ state }: Stack): StackState {
   return STATES[state] ?? 'failed';
 }
 
-/** A deploy, rollback or removal has not ended yet. */
-export function isUnderWay(stack: Stack | undefined): boolean {
-  const state = stack?.state;
-  return state === State.DEPLOYING || state === State.ROLLING_BACK || state === State.REMOVING;
-}
-
 /** The inverse of `contentOf`. */
 export function* splitContent(
   stack: string,

@@ -10,13 +10,14 @@ import {
 import { activeCanary } from '../model/canary.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs.ts';
+import { isUnderWay } from '../model/stack-content.ts';
 import { hasEnded, isRunnable } from '../model/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { preStartOf } from './pre-start.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
-import { contentOf, findStack, isUnderWay, keyOf, serviceKey, stackState } from './revisions.ts';
+import { contentOf, findStack, keyOf, serviceKey, stackState } from './revisions.ts';
 import { findByName } from './specs.ts';
 
 export interface StackStatus {

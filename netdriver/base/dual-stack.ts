@@ -7,8 +7,8 @@ import {
   pairedIpv4Of,
   pairedIpv6Of,
 } from '../../common/net/dual-stack.ts';
-import type { NetworkConfig, SubnetConfig } from '../types.ts';
 import { contains, ipOf, prefixOf } from './ipv4.ts';
+import type { NetworkConfig, SubnetConfig } from './types.ts';
 
 type Subnets = Pick<NetworkConfig, 'subnets'>;
 

@@ -11,7 +11,7 @@ import type {
   SandboxInfo,
   SandboxState,
   SubnetConfig,
-} from '../types.ts';
+} from './types.ts';
 
 // The shapes of this module's types that are stored, here or in the engine's container records.
 

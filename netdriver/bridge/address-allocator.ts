@@ -3,7 +3,7 @@ import * as cidr from '../../common/net/cidr.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { type EndpointAddresses, ipv4For, ipv6For } from '../base/dual-stack.ts';
 import { contains, ipOf } from '../base/ipv4.ts';
-import type { NetworkConfig, SubnetConfig } from '../types.ts';
+import type { NetworkConfig, SubnetConfig } from '../base/types.ts';
 import { nextFreeAddress } from './pools.ts';
 
 type Network = Pick<NetworkConfig, 'name' | 'subnets'>;

@@ -12,6 +12,7 @@ import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { addressesOf, hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import { hostVeth } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import { createIpv6Device } from '../kernel/ipv6-device.ts';
 import {
   HOST,
@@ -24,7 +25,6 @@ import {
 } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
-import type { NetworkConfig } from '../types.ts';
 import { allocateAddresses } from './address-allocator.ts';
 import type { HostFirewall } from './host-firewall.ts';
 import { deviceOf, type LocalNetworks } from './local-networks.ts';

@@ -1,10 +1,10 @@
 import { forbidden, SwarmError } from '../../common/errors.ts';
-import type { LocalNetwork, NetDriverApi, SubnetConfig } from '../types.ts';
-
-type Spec = Parameters<NetDriverApi['createLocalNetwork']>[0];
+import type { LocalNetwork, LocalNetworkSpec, SubnetConfig } from '../base/types.ts';
 
 /** A network that only holds settings, with its subnets as they were given. */
-export function configNetwork(spec: Spec): Omit<Spec, 'subnets'> & { subnets: SubnetConfig[] } {
+export function configNetwork(
+  spec: LocalNetworkSpec,
+): Omit<LocalNetworkSpec, 'subnets'> & { subnets: SubnetConfig[] } {
   if (spec.configFrom) {
     throw forbidden('a configuration network cannot depend on another configuration network');
   }
@@ -16,7 +16,10 @@ export function configNetwork(spec: Spec): Omit<Spec, 'subnets'> & { subnets: Su
  * `spec` with the settings of `source`, the network that it names. Throws SWM_NOT_FOUND when there is
  * none, and SWM_PERMISSION_DENIED for a spec that has settings of its own.
  */
-export function configured(spec: Spec, source: LocalNetwork | undefined): Spec {
+export function configured(
+  spec: LocalNetworkSpec,
+  source: LocalNetwork | undefined,
+): LocalNetworkSpec {
   if (!source?.configOnly) {
     const message = `configuration network "${spec.configFrom}" does not exist`;
     throw new SwarmError('SWM_NOT_FOUND', message);

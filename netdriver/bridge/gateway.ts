@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { contains, ipOf } from '../base/ipv4.ts';
 import { GATEWAY_NETWORK } from '../base/names.ts';
+import type { SubnetConfig } from '../base/types.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
-import type { SubnetConfig } from '../types.ts';
 import { type BridgeEndpoint, type Bridges, mtuOf } from './bridges.ts';
 import type { LocalNetworks } from './local-networks.ts';
 

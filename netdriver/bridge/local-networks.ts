@@ -12,13 +12,11 @@ import { hasIpv6, ipv4SubnetsOf } from '../base/dual-stack.ts';
 import { bridgeDevice, DEFAULT_BRIDGE_DEVICE, GATEWAY_NETWORK } from '../base/names.ts';
 import { localNetworkShape } from '../base/shapes.ts';
 import { StateFile } from '../base/state-file.ts';
+import type { LocalNetwork, LocalNetworkSpec, NetworkConfig, SubnetConfig } from '../base/types.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
-import type { LocalNetwork, NetDriverApi, NetworkConfig, SubnetConfig } from '../types.ts';
 import { configNetwork, configured } from './config-networks.ts';
 import { prefixesElsewhere } from './host-routes.ts';
 import { SubnetAllocator } from './subnet-allocator.ts';
-
-export type LocalNetworkSpec = Parameters<NetDriverApi['createLocalNetwork']>[0];
 
 /** With its subnets decided. */
 type StoredSpec = Omit<LocalNetworkSpec, 'subnets'> & { readonly subnets: readonly SubnetConfig[] };

@@ -6,8 +6,8 @@ import { type AllowLists, allowListKey } from '../../common/net/allow-lists.ts';
 import { withPort } from '../../common/net/ip-port.ts';
 import { isBindTarget } from '../../common/net/published-ports.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
+import type { PortBinding } from '../base/types.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';
-import type { PortBinding } from '../types.ts';
 import type { HostFirewall } from './host-firewall.ts';
 import type { PortOverride } from './port-override.ts';
 

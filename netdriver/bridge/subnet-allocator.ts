@@ -10,7 +10,7 @@ import {
 import type { Random } from '../../common/random.ts';
 import { numberedSubnet } from '../base/dual-stack.ts';
 import { contains, ipOf, overlaps, parseCidr, subnetOf } from '../base/ipv4.ts';
-import type { LocalNetwork, SubnetConfig } from '../types.ts';
+import type { LocalNetwork, SubnetConfig } from '../base/types.ts';
 import { defaultGateway, nextFreeSubnet } from './pools.ts';
 
 interface Components {

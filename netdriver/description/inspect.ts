@@ -1,11 +1,11 @@
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { addressesOf, type EndpointAddresses, primaryAddressOf } from '../base/dual-stack.ts';
 import { INGRESS_SANDBOX_KEY } from '../base/names.ts';
+import type { NetworkConfig, NetworkView, ServiceView } from '../base/types.ts';
 import { balancerName } from '../overlay/balancer-endpoint.ts';
 import type { Overlay } from '../overlay/overlay.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
-import type { NetworkConfig, NetworkView, ServiceView } from '../types.ts';
 
 type ContainerView = NetworkView['containers'][string];
 

@@ -4,7 +4,12 @@ import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';
 import { numberedSubnet, numberOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
-import type { EndpointConfig, NetworkConfig, NetworkDriverName, SubnetConfig } from '../types.ts';
+import type {
+  EndpointConfig,
+  NetworkConfig,
+  NetworkDriverName,
+  SubnetConfig,
+} from '../base/types.ts';
 
 const VNI_OPTION = 'com.docker.network.driver.overlay.vxlanid_list';
 

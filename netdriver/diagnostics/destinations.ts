@@ -4,6 +4,7 @@ import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { endpointIpv6, ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { overlayNetns } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import type { Kernel, LinkOp } from '../kernel/types.ts';
 import { HOST, isKernelError } from '../kernel/types.ts';
 import type { Overlay } from '../overlay/overlay.ts';
@@ -13,7 +14,6 @@ import { describeDrift } from '../reconcile/describe-drift.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';
 import type { Records } from '../records/records.ts';
 import { ownAddresses, type Sandbox, type SandboxEndpoint } from '../sandbox/sandbox.ts';
-import type { NetworkConfig } from '../types.ts';
 import { sourceTo } from './connect.ts';
 import type { Candidate, Destination, TracedNetwork, TracedProtocol } from './types.ts';
 

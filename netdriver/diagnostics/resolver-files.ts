@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import type { SandboxInfo } from '../base/types.ts';
 import { parseResolvConf, RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
-import type { SandboxInfo } from '../types.ts';
 import type { TracedFamily } from './types.ts';
 
 /** Read limit: a container can make these files arbitrarily large. */

@@ -1,7 +1,7 @@
 import { Listeners } from '../../common/async/listeners.ts';
 import { errorMessage } from '../../common/errors.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
-import type { SwarmIdentity } from '../types.ts';
+import type { SwarmIdentity } from '../base/types.ts';
 import { type GossipComponents, GossipSession } from './session.ts';
 import type {
   DataPathCheck,

@@ -7,7 +7,7 @@ import {
   signFor,
 } from '../../common/crypto/gossip-identity.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
-import type { SwarmIdentity } from '../types.ts';
+import type { SwarmIdentity } from '../base/types.ts';
 
 const SIGNATURE_BYTES = 64;
 

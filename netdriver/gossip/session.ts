@@ -6,7 +6,7 @@ import { type Random, randomInt, shuffled } from '../../common/random.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { ClusterGossip, GossipRows, SyncRequest } from '../../proto/gen/swarm/gossip.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
-import type { SwarmIdentity } from '../types.ts';
+import type { SwarmIdentity } from '../base/types.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { blockedPairWarnings } from './blocked-pairs.ts';
 import {

@@ -12,7 +12,7 @@ import type { Logger } from '../../common/logger.ts';
 import type { Random } from '../../common/random.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
-import type { SwarmIdentity } from '../types.ts';
+import type { SwarmIdentity } from '../base/types.ts';
 import { ADDRESS_PROTOCOL } from './address-link.ts';
 import { RECONNECT_MIN_MS } from './constants.ts';
 import type { ManagerTunnels } from './manager-tunnels.ts';

@@ -1,5 +1,5 @@
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
-import type { SwarmIdentity } from '../types.ts';
+import type { SwarmIdentity } from '../base/types.ts';
 
 export type RecordTable = 'endpoints' | 'peers';
 export type GossipTable = RecordTable | 'wakes';

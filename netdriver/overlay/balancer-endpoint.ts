@@ -3,8 +3,8 @@ import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { balancerEndpoint, balancerNetns, INGRESS_ENDPOINT, INGRESS_NETNS } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import type { Netns } from '../kernel/types.ts';
-import type { NetworkConfig } from '../types.ts';
 import { type LocalEndpoint, subnetIndexOf } from './plan.ts';
 
 const DEVICE = 'eth0';

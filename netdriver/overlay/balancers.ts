@@ -5,10 +5,10 @@ import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { addressesOf } from '../base/dual-stack.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
-import type { NetworkConfig } from '../types.ts';
 import {
   balancerDevices,
   balancerEndpointOf,

@@ -4,11 +4,11 @@ import { SwarmError } from '../../common/errors.ts';
 import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import { createIpv6Device } from '../kernel/ipv6-device.ts';
 import { HOST, isKernelError, type Kernel, type Link, type Netns } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import { isDetached, repairsOf, restore } from '../reconcile/restore.ts';
-import type { NetworkConfig } from '../types.ts';
 import type { DroppedFrames } from './dropped-frames.ts';
 import { PeerTable } from './peer-table.ts';
 import {

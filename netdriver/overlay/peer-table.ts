@@ -1,7 +1,7 @@
 import { ipOfMac } from '../base/ipv4.ts';
 import { eachOf, inChunks, paced, unpaced } from '../base/steps.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import type { Kernel, LinkOp, Netns, PeerEntries } from '../kernel/types.ts';
-import type { NetworkConfig } from '../types.ts';
 import { peerDifferences, peerOps, peerState } from './peers.ts';
 import { deviceNames, subnetIndexOf } from './plan.ts';
 

@@ -2,9 +2,9 @@ import type { Steps } from '../../common/async/time-slices.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { eachOf, inChunks } from '../base/steps.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import type { LinkOp, PeerEntries } from '../kernel/types.ts';
 import type { PeerEntry } from '../records/endpoint.ts';
-import type { NetworkConfig } from '../types.ts';
 import { deviceNames, segmentIndexOf, segmentsOf, subnetIndexOf, type Topology } from './plan.ts';
 
 /** Forwarding state by device, as sets: `ip mac` and `mac vtep`. */

@@ -2,8 +2,8 @@ import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
+import type { NetworkConfig, SubnetConfig } from '../base/types.ts';
 import type { Link, LinkOp, Netns } from '../kernel/types.ts';
-import type { NetworkConfig, SubnetConfig } from '../types.ts';
 import { PREFIXES, prefixesOf, type Tunnel } from './tunnels.ts';
 
 /** One end of a pair of devices: the other one is a port of the overlay's bridge. */

@@ -2,6 +2,7 @@ import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { addressesOf, linkLocalOf } from '../base/dual-stack.ts';
 import { bounds, formatIp, ipOf, macOf, parseCidr } from '../base/ipv4.ts';
 import { TABLE } from '../base/names.ts';
+import type { NetworkConfig, SubnetConfig } from '../base/types.ts';
 import {
   address,
   device,
@@ -14,7 +15,6 @@ import {
   word,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset } from '../kernel/nftables/ruleset.ts';
-import type { NetworkConfig, SubnetConfig } from '../types.ts';
 import { type LocalEndpoint, segmentsOf, vxlanNames } from './plan.ts';
 
 /** Questions for neighbours and routers, answers, and better advice. */

@@ -1,9 +1,9 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { TABLE } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import { TableWriter } from '../kernel/nftables/table-writer.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
-import type { NetworkConfig } from '../types.ts';
 import type { DroppedFrames, Sender } from './dropped-frames.ts';
 import { type LocalEndpoint, vxlanNames } from './plan.ts';
 import { portSecurityRules } from './port-security-rules.ts';

@@ -3,8 +3,8 @@ import { sendsEncrypted } from '../../common/net/data-path.ts';
 import { outerPort } from '../../common/net/data-path-ports.ts';
 import { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
-import type { NetworkConfig } from '../types.ts';
 
 /** A VXLAN device can neither move its socket nor be renamed while up, so the swarm's encryption has its own. */
 const [OWN, SWARM_ENCRYPTED] = ['vxlan', 'vxlanw'] as const;

@@ -1,6 +1,6 @@
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { ipv4For, ipv6For } from '../base/dual-stack.ts';
-import type { NetworkConfig } from '../types.ts';
+import type { NetworkConfig } from '../base/types.ts';
 import {
   type AddressPairing,
   buildNameTable,

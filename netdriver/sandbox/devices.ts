@@ -2,8 +2,8 @@ import { devicePrefixOf } from '../../common/docker/network-options.ts';
 import { SwarmError } from '../../common/errors.ts';
 import { errorCode } from '../../common/system-errors.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
+import type { EndpointConfig } from '../base/types.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
-import type { EndpointConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
 /** Of the device for an endpoint, or without one for the gateway bridge. Throws SWM_CONFLICT. */

@@ -1,7 +1,7 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { type EndpointAddresses, hasIpv6, numberOf } from '../base/dual-stack.ts';
+import type { EndpointConfig, SandboxState } from '../base/types.ts';
 import type { LocalEndpoint } from '../overlay/plan.ts';
-import type { EndpointConfig, SandboxState } from '../types.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 
 /** The row that tells other nodes of an endpoint on an overlay. */

@@ -2,6 +2,7 @@ import type { Question } from 'dns-packet';
 import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { endpointIpv6 } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
+import type { EndpointConfig, NetworkConfig } from '../base/types.ts';
 import type { NetworkRecords } from '../records/network-records.ts';
 import type { Records } from '../records/records.ts';
 import type { FallbackResolver } from '../resolver/fallback/fallback-resolver.ts';
@@ -15,7 +16,6 @@ import {
 import { OverlayNames } from '../resolver/overlay-names.ts';
 import type { NetworkTable } from '../resolver/selections.ts';
 import { type Asker, type TableSource, visibleTables } from '../resolver/view.ts';
-import type { EndpointConfig, NetworkConfig } from '../types.ts';
 import type { Sandbox } from './sandbox.ts';
 
 interface Components {

@@ -2,6 +2,15 @@ import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { containerNetns } from '../base/names.ts';
+import type {
+  EndpointConfig,
+  EndpointInfo,
+  PortBinding,
+  SandboxConfig,
+  SandboxInfo,
+  SandboxState,
+  SubnetConfig,
+} from '../base/types.ts';
 import type { TableWriter } from '../kernel/nftables/table-writer.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
 import {
@@ -11,15 +20,6 @@ import {
   type ResolvConf,
 } from '../resolver/resolv-conf.ts';
 import type { Resolver } from '../resolver/resolver.ts';
-import type {
-  EndpointConfig,
-  EndpointInfo,
-  PortBinding,
-  SandboxConfig,
-  SandboxInfo,
-  SandboxState,
-  SubnetConfig,
-} from '../types.ts';
 import { extraHostLines, hostsFile } from './hosts-file.ts';
 
 const SHORT_ID_LENGTH = 12;

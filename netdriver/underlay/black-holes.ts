@@ -1,5 +1,5 @@
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
-import type { ProbeResult } from '../types.ts';
+import type { ProbeResult } from '../base/types.ts';
 
 /** Time for the other end to lower its own MTU. */
 const PEER_GRACE_MS = 25_000;

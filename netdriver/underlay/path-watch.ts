@@ -5,7 +5,7 @@ import { errorMessage } from '../../common/errors.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
 import type { Logger } from '../../common/logger.ts';
 import { type Random, shuffled } from '../../common/random.ts';
-import type { NetworkPaths, PathCheck, ProbeResult } from '../types.ts';
+import type { NetworkPaths, PathCheck, ProbeResult } from '../base/types.ts';
 import { BlackHoles, type Measurement } from './black-holes.ts';
 import type { PathRoutes } from './path-routes.ts';
 

@@ -6,6 +6,7 @@ import { BLKIO_WEIGHT } from '../../common/docker/cgroup-options.ts';
 import { deviceValue } from '../../common/docker/service-option-values.ts';
 import { errorMessage } from '../../common/errors.ts';
 import { CliError } from '../cli-error.ts';
+import { parseUlimit } from '../options/container-values.ts';
 import { ignoreFlag, refuseFlag } from '../options/docker-flags.ts';
 import {
   collectParsed,
@@ -14,7 +15,6 @@ import {
   parseCpus,
   parseInteger,
 } from '../options/parse.ts';
-import { parseUlimit } from '../service/values.ts';
 
 /** The limits that can change after the container is created. */
 export interface UpdatableFlags {

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Query } from '../client.ts';
+import { parseUlimit } from '../options/container-values.ts';
 import { collectParsed, parseBytes, parseCount, parseInteger } from '../options/parse.ts';
-import { parseUlimit } from '../service/values.ts';
 
 /** Resource limits of a build's RUN steps. */
 export interface BuildLimitFlags {

@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
+import type { Ulimit } from '../../common/docker/api-types.ts';
+import { exactInteger } from '../../common/docker/large-integer.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { readTextFile } from '../../common/text-file.ts';
@@ -66,4 +68,16 @@ const STREAMS = ['stdin', 'stdout', 'stderr'];
 export function parseStream(text: string): string {
   if (STREAMS.includes(text.toLowerCase())) return text.toLowerCase();
   throw new InvalidArgumentError('Valid streams are STDIN, STDOUT and STDERR.');
+}
+
+/** name=soft[:hard] */
+export function parseUlimit(text: string): Ulimit {
+  const match = /^(\w+)=(-?\d+)(?::(-?\d+))?$/.exec(text);
+  if (!match) throw new InvalidArgumentError(`"${text}": use NAME=SOFT[:HARD].`);
+  const soft = exactInteger(match[2] as string);
+  return {
+    Name: match[1] as string,
+    Soft: soft,
+    Hard: match[3] === undefined ? soft : exactInteger(match[3]),
+  };
 }

@@ -6,9 +6,9 @@ import type {
 } from '../../common/docker/api-types.ts';
 import { binarySize } from '../../common/docker/units.ts';
 import { type Context, print } from '../context.ts';
-import { routesOf } from '../service/routes.ts';
 import { comparisonTable, phaseText, verdictText } from './canary.ts';
 import { ago } from './human.ts';
+import { routesOf } from './routes.ts';
 
 const DECISIONS_SHOWN = 5;
 

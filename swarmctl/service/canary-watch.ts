@@ -14,8 +14,8 @@ import { filtersQuery } from '../client.ts';
 import type { Context } from '../context.ts';
 import { comparisonTable, phaseText, verdictText } from '../output/canary.ts';
 import type { Lines } from '../output/lines.ts';
+import { hasRoutes } from '../output/routes.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { hasRoutes } from './routes.ts';
 
 export const CANARY_POLL_MS = 1_000;
 /** A log gets the live figures this often in a step, but at most once in `LOG_PERIOD_MIN_MS`. */

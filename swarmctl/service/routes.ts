@@ -1,8 +1,10 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
+
 import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
 import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
 import { ignoreNotFound } from '../client.ts';
 import type { Context } from '../context.ts';
+import { hasRoutes, routesOf } from '../output/routes.ts';
 import { requireSupport } from './support.ts';
 
 export const TAKE_ROUTES = [
@@ -12,17 +14,6 @@ export const TAKE_ROUTES = [
 
 export function takeRoutesQuery(flags: { readonly takeRoutes?: boolean }): Record<string, string> {
   return flags.takeRoutes ? { takeRoutes: '1' } : {};
-}
-
-export function hasRoutes(spec: Pick<ServiceSpec, 'Labels'> | undefined): boolean {
-  return Boolean(spec?.Labels?.[ROUTES_LABEL]);
-}
-
-/** The routes as `--route` takes them, by name. */
-export async function routesOf(spec: ServiceSpec | undefined): Promise<Map<string, string>> {
-  if (!hasRoutes(spec)) return new Map();
-  const { routeTexts } = await import('../../common/routes/label.ts');
-  return routeTexts(spec?.Labels);
 }
 
 export async function applyRouteFlags(

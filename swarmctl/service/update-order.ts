@@ -7,7 +7,7 @@ import type {
 } from '../../common/docker/api-service-spec.ts';
 import { optionsIn } from '../../common/docker/service-option-labels.ts';
 import { declaresManyWriters } from '../../common/docker/volume-policy.ts';
-import { hasRoutes } from './routes.ts';
+import { hasRoutes } from '../output/routes.ts';
 import { hasManyWriters } from './support.ts';
 
 type Order = string | undefined;

@@ -1,24 +1,10 @@
 import { InvalidArgumentError } from 'commander';
-import type { Ulimit } from '../../common/docker/api-types.ts';
-import { exactInteger } from '../../common/docker/large-integer.ts';
 import { CliError } from '../cli-error.ts';
 
 export function parsePreference(text: string): { Spread: { SpreadDescriptor: string } } {
   const match = /^spread=(.+)$/.exec(text);
   if (!match) throw new InvalidArgumentError(`"${text}": use spread=node.labels.NAME.`);
   return { Spread: { SpreadDescriptor: match[1] as string } };
-}
-
-/** name=soft[:hard] */
-export function parseUlimit(text: string): Ulimit {
-  const match = /^(\w+)=(-?\d+)(?::(-?\d+))?$/.exec(text);
-  if (!match) throw new InvalidArgumentError(`"${text}": use NAME=SOFT[:HARD].`);
-  const soft = exactInteger(match[2] as string);
-  return {
-    Name: match[1] as string,
-    Soft: soft,
-    Hard: match[3] === undefined ? soft : exactInteger(match[3]),
-  };
 }
 
 /** "name:IP" to the "IP name" of the spec. */

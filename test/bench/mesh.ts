@@ -15,7 +15,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { formatIp, parseIp } from '../../netdriver/base/ipv4.ts';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import type { SandboxConfig } from '../../netdriver/types.ts';
+import type { SandboxConfig } from '../../netdriver/base/types.ts';
 import { EndpointRecord, GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import {
   attachment,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Caller } from '../../common/access.ts';
 import { silentLogger } from '../../common/logger.ts';
 import type { ManagerApi, ReadTx } from '../../manager/index.ts';
-import { isUnderWay } from '../../manager/stacks/revisions.ts';
+import { isUnderWay } from '../../manager/model/stack-content.ts';
 import { setCaller } from '../../swarmd/api/access/caller.ts';
 import { createApp } from '../../swarmd/api/app.ts';
 import { EventHub } from '../../swarmd/api/events/event-hub.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { SwarmError } from '../../common/errors.ts';
 import { bridgeDevice } from '../../netdriver/base/names.ts';
-import type { LocalNetwork, PortBinding } from '../../netdriver/types.ts';
+import type { LocalNetwork, PortBinding } from '../../netdriver/base/types.ts';
 import { eventually } from '../support/eventually.ts';
 import { endpointConfig, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, remains, type TestHost } from './support/hosts.ts';

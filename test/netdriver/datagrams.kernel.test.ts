@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { balancerNetns, INGRESS_NETNS } from '../../netdriver/base/names.ts';
-import type { SandboxState } from '../../netdriver/types.ts';
+import type { SandboxState } from '../../netdriver/base/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import {
   attachment,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import type { SandboxState } from '../../netdriver/types.ts';
+import type { SandboxState } from '../../netdriver/base/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, ingressNetwork, sandboxConfig } from './support/builders.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { ipv6For, meshNetwork } from '../../netdriver/base/dual-stack.ts';
+import type { SandboxConfig } from '../../netdriver/base/types.ts';
 import type { Kernel, Netns } from '../../netdriver/kernel/types.ts';
 import type { NetDriver } from '../../netdriver/net-driver.ts';
-import type { SandboxConfig } from '../../netdriver/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { attachment, endpointConfig, ingressNetwork, sandboxConfig } from './support/builders.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import type { LocalNetwork, SandboxConfig } from '../../netdriver/types.ts';
+import type { LocalNetwork, SandboxConfig } from '../../netdriver/base/types.ts';
 import { eventually } from '../support/eventually.ts';
 import { endpointConfig, sandboxConfig } from './support/builders.ts';
 import { inside, Laboratory, noRoot, type TestHost } from './support/hosts.ts';

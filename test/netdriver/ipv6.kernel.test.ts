@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { numberedSubnet } from '../../netdriver/base/dual-stack.ts';
 import { containerNetns } from '../../netdriver/base/names.ts';
-import type { SandboxState } from '../../netdriver/types.ts';
+import type { SandboxState } from '../../netdriver/base/types.ts';
 import { eventually } from '../support/eventually.ts';
 import {
   attachment,

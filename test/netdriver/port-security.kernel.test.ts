@@ -3,7 +3,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { after, before, describe, test } from 'node:test';
 import { macOf } from '../../netdriver/base/ipv4.ts';
 import { containerNetns, overlayNetns } from '../../netdriver/base/names.ts';
-import type { SandboxState } from '../../netdriver/types.ts';
+import type { SandboxState } from '../../netdriver/base/types.ts';
 import { eventually } from '../support/eventually.ts';
 import { sendFrames } from './overlay/capture.ts';
 import { advertisementFrame, arpFrame, datagramFrame, inVxlan } from './overlay/vxlan-packet.ts';

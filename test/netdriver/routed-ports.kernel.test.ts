@@ -4,7 +4,7 @@ import { createServer, Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { macOf } from '../../netdriver/base/ipv4.ts';
 import { containerNetns, INGRESS_NETNS, overlayNetns } from '../../netdriver/base/names.ts';
-import type { EndpointService, SandboxConfig } from '../../netdriver/types.ts';
+import type { EndpointService, SandboxConfig } from '../../netdriver/base/types.ts';
 import { GossipPort } from '../../proto/gen/swarm/gossip.ts';
 import { eventually } from '../support/eventually.ts';
 import { vxlanPacket } from './overlay/vxlan-packet.ts';

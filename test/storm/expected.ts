@@ -5,7 +5,7 @@ import {
   INGRESS_NETNS,
   overlayNetns,
 } from '../../netdriver/base/names.ts';
-import type { SubnetConfig } from '../../netdriver/types.ts';
+import type { SubnetConfig } from '../../netdriver/base/types.ts';
 import type { Facts } from './differences.ts';
 
 /** An address on an overlay. */

@@ -1,6 +1,6 @@
 import { meshNetwork } from '../../netdriver/base/dual-stack.ts';
 import { ipOf } from '../../netdriver/base/ipv4.ts';
-import type { SubnetConfig } from '../../netdriver/types.ts';
+import type { SubnetConfig } from '../../netdriver/base/types.ts';
 import type { Api } from '../bench/support/api.ts';
 import type { Container } from './expected.ts';
 

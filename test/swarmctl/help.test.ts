@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { offlineContext, programs } from '../../packaging/programs.ts';
-import { commandPath } from '../../swarmctl/command.ts';
+import { commandPath } from '../../swarmctl/command-path.ts';
 import { noteOneNode } from '../../swarmctl/output/one-node.ts';
 import { run } from './run.ts';
 

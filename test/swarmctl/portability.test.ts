@@ -6,7 +6,7 @@ import { win32 } from 'node:path';
 import { test } from 'node:test';
 import { build } from 'esbuild';
 import { windowsRefusal } from '../../swarmctl/copy/omissions.ts';
-import type { FileAccess } from '../../swarmctl/stack/convert/index.ts';
+import type { FileAccess } from '../../swarmctl/stack/convert/disk-files.ts';
 import { convert, convertWeb, memoryFiles } from './convert/fixture.ts';
 import { run } from './run.ts';
 

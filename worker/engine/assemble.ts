@@ -26,6 +26,7 @@ import { SharedMemory } from './container/shared-memory.ts';
 import { Starter } from './container/starter.ts';
 import { ContainerTable } from './container/table.ts';
 import { WriteGate } from './container/write-gate.ts';
+import { deleteVolume, recreateMissing } from './data/install.ts';
 import { BackupJobs } from './data/restic/jobs.ts';
 import { Restic } from './data/restic/restic.ts';
 import { VolumeSnapshots } from './data/snapshot/snapshots.ts';
@@ -129,6 +130,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const volumes = new Volumes(
     {
       ...base,
+      deleteVolume,
+      recreateMissing,
       users: (name) => table.usersOfVolume(name),
       repoint: (from, to) => table.repointVolume(from, to),
     },

@@ -10,7 +10,7 @@ import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { isJob } from '../../model/modes.ts';
-import { driverOf } from '../../model/networks.ts';
+import { attachmentsOf, driverOf } from '../../model/networks.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { containerOf } from '../../model/specs.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
@@ -29,12 +29,7 @@ import { validateCronUpdate } from './cron.ts';
 import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
 import { withDerivedPolicies } from './policy-labels.ts';
-import {
-  attachmentsOf,
-  attachmentViolations,
-  refuseRemovedReferences,
-  resolveReferences,
-} from './references.ts';
+import { attachmentViolations, refuseRemovedReferences, resolveReferences } from './references.ts';
 import { sidecarNameConflicts } from './sidecars.ts';
 import { serviceViolations } from './spec.ts';
 import { withVolumeDefaults } from './volume-defaults.ts';

@@ -5,30 +5,22 @@ import { hasAllowList } from '../../../common/net/allow-lists.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import {
-  type NetworkAttachmentConfig,
   EndpointSpec_ResolutionMode as ResolutionMode,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
-import { driverOf, isIngress, networkName, requireNetwork } from '../../model/networks.ts';
+import {
+  driverOf,
+  isIngress,
+  networkName,
+  requireNetwork,
+  type WantedAttachment,
+} from '../../model/networks.ts';
 import { removedReferences } from '../../model/references.ts';
 import { filesIn, nameOf, networksOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
-
-export interface WantedAttachment {
-  readonly network: Network;
-  readonly config: NetworkAttachmentConfig;
-}
-
-/** The networks of a spec that names them by id. */
-export function attachmentsOf(tx: ReadTx, spec: ServiceSpec): WantedAttachment[] {
-  return networksOf(spec).flatMap((config) => {
-    const network = tx.get('network', config.target);
-    return network ? [{ network, config }] : [];
-  });
-}
 
 /** Why tasks cannot have these networks, together or with the service's ports. */
 export function* attachmentViolations(

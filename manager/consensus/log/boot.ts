@@ -10,6 +10,7 @@ import {
 import { SwarmError } from '../../../common/errors.ts';
 import type { Random } from '../../../common/random.ts';
 import { RaftMember, type RaftMembership } from '../../../proto/gen/swarm/raft.ts';
+import { memberChange } from '../membership/member-changes.ts';
 import { Membership } from '../membership/membership.ts';
 import { newRaftId } from '../membership/raft-id.ts';
 import type { LogDisk } from './disk.ts';
@@ -60,14 +61,6 @@ export function changeOf(entry: Entry): { change: ConfChangeV2; member: RaftMemb
       ? decoded
       : { transition: ConfChangeTransition.Auto, changes: [decoded], context };
   return { change, member: context && RaftMember.decode(context) };
-}
-
-export function memberChange(type: ConfChangeType, member: RaftMember): ConfChangeV2 {
-  return {
-    transition: ConfChangeTransition.Auto,
-    changes: [{ type, nodeId: member.raftId }],
-    context: RaftMember.encode(member).finish(),
-  };
 }
 
 /**

@@ -1,11 +1,16 @@
-import { ConfChangeType, type ConfChangeV2, ErrProposalDropped, type Status } from 'raft-ts';
+import {
+  ConfChangeTransition,
+  ConfChangeType,
+  type ConfChangeV2,
+  ErrProposalDropped,
+  type Status,
+} from 'raft-ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/errors.ts';
 import type { Logger } from '../../../common/logger.ts';
 import type { Random } from '../../../common/random.ts';
-import type { RaftMember } from '../../../proto/gen/swarm/raft.ts';
-import { memberChange } from '../log/boot.ts';
+import { RaftMember } from '../../../proto/gen/swarm/raft.ts';
 import type { Membership } from './membership.ts';
 import { newRaftId } from './raft-id.ts';
 
@@ -222,4 +227,12 @@ export class MemberChanges {
       });
     }
   }
+}
+
+export function memberChange(type: ConfChangeType, member: RaftMember): ConfChangeV2 {
+  return {
+    transition: ConfChangeTransition.Auto,
+    changes: [{ type, nodeId: member.raftId }],
+    context: RaftMember.encode(member).finish(),
+  };
 }

@@ -9,7 +9,6 @@ import {
   BackupRun_Phase as Phase,
   type StartBackupRequest,
   type StartRemovalRequest,
-  type StartRestoreRequest,
   type StartVerifyRequest,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
@@ -22,17 +21,10 @@ import { policiesOf } from '../../model/volumes/protection.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { requirePort } from '../operations/node-calls.ts';
-import { planRestore, validateRestore } from '../operations/sources/restore/plan.ts';
 import { planBackup } from './backup-plan.ts';
 import type { RepositoryKind } from './executor.ts';
 import { endRun, jobKey, pendingRuns } from './records.ts';
-import {
-  planRemoval,
-  requireConfirmed,
-  requireNoRemoval,
-  validateRemoval,
-} from './removal-plan.ts';
-import { isExpiring } from './retention.ts';
+import { planRemoval, requireConfirmed, validateRemoval } from './removal-plan.ts';
 import { type BackupContext, callTarget, requireTarget } from './targets/calls.ts';
 
 /** Answers with an equal backup that is still queued, since that will hold all writes up to now. */
@@ -59,40 +51,6 @@ export function startVerify(
       readsData,
     }),
   );
-}
-
-export async function startRestore(
-  context: BackupContext,
-  request: StartRestoreRequest,
-): Promise<BackupRunRef> {
-  const { volume, backupId } = request;
-  validateRestore(request);
-  const { target, wasExpiring } = await context.store.update((tx) => {
-    context.authorize?.(tx);
-    const chosen = chooseTarget(tx, request.target, volume);
-    return { target: chosen, wasExpiring: isExpiring(tx, nameOf(chosen.spec), volume) };
-  });
-  const spec = required(target, 'spec');
-  const backups = await callTarget(context, spec, (executor, signal) =>
-    executor.list(spec, 'volumes', signal),
-  );
-  return startRun(context, (tx) => {
-    requireObject(tx, 'backupTarget', target.id);
-    const run = planRestore(
-      tx,
-      { ...request, target: nameOf(spec) },
-      backups,
-      restrictedCaller(context.origin),
-    );
-    requireNoRemoval(tx, run);
-    // Retention always keeps the latest backup.
-    if (backupId && (wasExpiring || isExpiring(tx, run.target, volume)))
-      throw conflict(
-        `old backups of volume ${volume} are being removed from target ${run.target}`,
-        'Try again when that has finished.',
-      );
-    return run;
-  });
 }
 
 export async function startRemoval(
@@ -149,7 +107,7 @@ export async function cancelBackupRun(
   return ref;
 }
 
-async function startRun(
+export async function startRun(
   context: BackupContext,
   plan: (tx: ReadTx) => BackupRun,
 ): Promise<BackupRunRef> {

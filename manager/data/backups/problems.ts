@@ -19,8 +19,9 @@ import { membersOf } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { byVersion, isBackup, namesOf } from './records.ts';
 import { nextInstant, QUEUE_FULL } from './schedules/schedule.ts';
-import { isForTarget, type Series, seriesAt, seriesOfGroup } from './schedules/series.ts';
+import { type Series, seriesAt, seriesOfGroup } from './schedules/series.ts';
 import { targetNamed } from './targets/calls.ts';
+import { isForTarget } from './targets/spec.ts';
 
 export interface BackupProblem extends Omit<Finding, 'object' | 'kind'> {
   readonly kind: Extract<FindingKind & AlertKind, `backup-${string}` | 'restore-failed'>;

@@ -17,7 +17,7 @@ import { cancelCommand, isUnfinishedRestore } from '../../model/volumes/restores
 import type { ReadTx } from '../../store/types.ts';
 import { authorizeRemoval, maySeeBackup } from './access.ts';
 import { commonStack, unfinishedRuns } from './records.ts';
-import { isForTarget } from './schedules/series.ts';
+import { isForTarget } from './targets/spec.ts';
 
 const LIST_HINT = '"swarmctl backup ls" lists the backups.';
 

@@ -7,7 +7,8 @@ import type { WriteTx } from '../../store/types.ts';
 import { endRun } from './records.ts';
 import { requireUnread } from './removal-plan.ts';
 import type { RunSession } from './run-session.ts';
-import { isForTarget, putStatus } from './schedules/series.ts';
+import { putStatus } from './schedules/series.ts';
+import { isForTarget } from './targets/spec.ts';
 
 export async function removeNamed(session: RunSession): Promise<void> {
   const { record, components, clusterId } = session;

@@ -7,9 +7,9 @@ import {
 import {
   POLICY_KINDS,
   POLICY_LABELS,
-  type PolicyKind,
   policyKindOf,
 } from '../../../common/backups/policy-labels.ts';
+import type { PolicyKind } from '../../../common/docker/api-volume-policies.ts';
 import { isVolumeName } from '../../../common/docker/volume-name.ts';
 import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
 import { failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';

@@ -11,7 +11,7 @@ import type { SnapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import { standbyOf } from '../../model/volumes/standby.ts';
 import { spreadLabels } from '../../scheduler/spread-tree.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { checkTarget } from '../operations/sources/move/plan.ts';
+import { checkTarget } from '../operations/sources/move/target-fit.ts';
 
 /** Widest failure domain first. */
 const ZONE_LABELS = [

@@ -1,10 +1,11 @@
 // A host's certificate and its source. The record lags the routes by one write, so these functions
 // read both. None depends on the time, which only `manager/certificates/host-record.ts` considers.
+
+import type { TlsMode } from '../../../common/docker/api-routes.ts';
 import {
   defaultTlsMode,
   matchesPath,
   type Route,
-  type TlsMode,
   wildcardOf,
 } from '../../../common/routes/route.ts';
 import type { HostCertificate, IssuedCertificate } from '../../../proto/gen/swarm/routes.ts';

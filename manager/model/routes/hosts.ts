@@ -1,9 +1,5 @@
-import {
-  defaultTlsMode,
-  type Route,
-  routeName,
-  type TlsMode,
-} from '../../../common/routes/route.ts';
+import type { TlsMode } from '../../../common/docker/api-routes.ts';
+import { defaultTlsMode, type Route, routeName } from '../../../common/routes/route.ts';
 import { routeSecrets } from '../../../common/routes/secrets.ts';
 import { RouteClaim, type Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';

@@ -19,7 +19,7 @@ import {
 } from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import type { ReadTx } from '../../store/types.ts';
-import type { PlanContext } from '../plan/plan-service.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { checkPlacement } from './data-problems.ts';
 import {
   localCopies,

@@ -17,7 +17,7 @@ import { isTemplate, mayOverlap, volumeKey } from '../../model/volumes/named-mou
 import { recoveryRemedy } from '../../model/volumes/obstacles.ts';
 import { slotCount } from '../../store/footprint.ts';
 import type { ReadTx } from '../../store/types.ts';
-import type { PlanContext } from '../plan/plan-service.ts';
+import type { PlanContext } from '../plan-context.ts';
 
 const NODES_SHOWN = 5;
 /** No volume can exist before its task. */

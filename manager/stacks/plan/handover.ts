@@ -18,12 +18,13 @@ import {
   wantedData,
   writtenData,
 } from '../data/writers.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { preStartOf } from '../pre-start.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
 import { entryPortHolders } from '../routes.ts';
 import { findByName } from '../specs.ts';
 import { WaitGraph } from './order.ts';
-import { type PlanContext, portHolders } from './plan-service.ts';
+import { portHolders } from './plan-service.ts';
 
 /** What a request does to a service of the stack that it does not deploy. */
 export type Fate =

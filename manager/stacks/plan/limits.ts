@@ -1,5 +1,6 @@
 // Checks a plan as a whole against the stack's limits, and orders it so that no write exceeds them:
 // a rollout can fail at any point, and what it has written stays.
+
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { forbidden } from '../../../common/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -7,7 +8,7 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { EntryAdmission, type StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
-import { StackEntry_Action as Action, type StackEntry } from '../../../proto/gen/swarm/stacks.ts';
+import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import { heldPortKey } from '../../admission/service/published-ports.ts';
 import { nameOf } from '../../model/specs.ts';
 import {
@@ -27,23 +28,15 @@ import {
   useChange,
   useFrom,
 } from '../../model/stack-limits/use.ts';
-import type { ReadTx } from '../../store/types.ts';
-import { preStartName, preStartOf, preStartSpec, withStepLimits } from '../pre-start.ts';
-import { awaitedKeys, contentOf, findStack, isUnderWay, keyOf, serviceOf } from '../revisions.ts';
-import { findByName, mergedSpec } from '../specs.ts';
+import { growthOf, type Writes, writesOf } from '../entry-writes.ts';
+import type { PlanContext } from '../plan-context.ts';
+import { preStartName, preStartOf } from '../pre-start.ts';
+import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
 import type { Fate } from './handover.ts';
 import { dependenciesFirst } from './order.ts';
-import type { PlanContext } from './plan-service.ts';
 
 /** By key. */
 type Entries = ReadonlyMap<string, StackEntry>;
-
-/** The writes of one entry in their order, pre-start steps first, with the change in use of each. */
-interface Writes {
-  readonly entry: StackEntry;
-  readonly specs: readonly ServiceSpec[];
-  readonly changes: readonly StackUse[];
-}
 
 interface Budget {
   readonly allowed: StackUse;
@@ -121,40 +114,6 @@ function* withPortAdmission(
     yield;
   }
   return entries;
-}
-
-/** The specs that the stack's rollout has yet to write, and the most that they add to its use. */
-export function pendingWrites(
-  tx: ReadTx,
-  stack: string,
-): { specs: ServiceSpec[]; growth: StackUse } {
-  const stored = findStack(tx, stack);
-  const revision = isUnderWay(stored) ? stored?.revisions.at(-1) : undefined;
-  const context = { tx, stack, isRollback: Boolean(revision?.rollbackOf) };
-  const all = contentOf(tx, revision)
-    .entries.filter(({ action }) => action >= Action.WRITE)
-    .map((entry) => writesOf(context, entry));
-  return { specs: all.flatMap(({ specs }) => specs), growth: growthOf(all) };
-}
-
-function growthOf(all: readonly Writes[]): StackUse {
-  return sumUse(all.flatMap(({ changes }) => changes).map((change) => maxUse(change, NO_USE)));
-}
-
-function writesOf(
-  { tx, stack, isRollback }: Pick<PlanContext, 'tx' | 'stack' | 'isRollback'>,
-  entry: StackEntry,
-): Writes {
-  const service = serviceOf(entry);
-  const current = findByName(tx, 'service', nameOf(service.spec));
-  const spec = mergedSpec(service, current?.spec);
-  const runsSteps = !isRollback && entry.preStartHash !== current?.stackStamp?.preStartHash;
-  const steps = (runsSteps ? service.preStart : []).map((step, index) =>
-    withStepLimits(preStartSpec(spec, step, index), spec, entry),
-  );
-  const specs = [...steps, spec];
-  const changes = specs.map((one) => useChange(tx, ownedSpec(tx, stack, nameOf(one)), one));
-  return { entry, specs, changes };
 }
 
 /** The pruned services, and the jobs of pre-start steps that the plan does not have. */

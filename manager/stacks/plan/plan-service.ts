@@ -25,19 +25,10 @@ import {
 } from '../../model/volumes/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { findOwned } from '../ownership.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { preStartName, preStartRun } from '../pre-start.ts';
 import { serviceOf } from '../revisions.ts';
 import { byId, byName, isSameSpec, mergedSpec } from '../specs.ts';
-
-export interface PlanContext {
-  readonly tx: ReadTx;
-  readonly stack: string;
-  readonly now: number;
-  /** A rollback runs neither pre-start steps nor existing jobs. */
-  readonly isRollback: boolean;
-  /** All managers have feature level 3. */
-  readonly hasVolumeRecords: boolean;
-}
 
 export interface ServicePlan {
   readonly entry: StackEntry;

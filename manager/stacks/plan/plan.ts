@@ -28,6 +28,7 @@ import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
 import { findOwned, ownMembers } from '../ownership.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { preStartHash, preStartOf } from '../pre-start.ts';
 import {
   awaitedKeys,
@@ -44,7 +45,7 @@ import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
-import { changeOf, type PlanContext, planService } from './plan-service.ts';
+import { changeOf, planService } from './plan-service.ts';
 import { openedPorts, withCurrentPortRules } from './port-rules.ts';
 import { withRouteHandovers } from './route-handover.ts';
 import { withCurrentRouteRules } from './route-rules.ts';

@@ -10,9 +10,10 @@ import {
 import { openedPortWarnings } from '../../model/open-ports.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
 import { findByName } from '../specs.ts';
-import { type PlanContext, portHolders } from './plan-service.ts';
+import { portHolders } from './plan-service.ts';
 
 /** The entries of an earlier revision, with the allow lists that a rollback does not undo. */
 export function* withCurrentPortRules(

@@ -11,12 +11,12 @@ import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
 import { byName, findByName, mergedSpec } from '../specs.ts';
 import { type Fate, remedy } from './handover.ts';
 import { withAdmission } from './limits.ts';
 import { WaitGraph } from './order.ts';
-import type { PlanContext } from './plan-service.ts';
 import { takenRoutesOf } from './taken-routes.ts';
 
 /** By key. */

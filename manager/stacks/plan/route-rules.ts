@@ -7,9 +7,9 @@ import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
 import { byName, findByName } from '../specs.ts';
-import type { PlanContext } from './plan-service.ts';
 
 /** The entries of an earlier revision, with the parts of their routes that a rollback does not undo. */
 export function* withCurrentRouteRules(

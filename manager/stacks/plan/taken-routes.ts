@@ -9,11 +9,11 @@ import { claimsOfRoute } from '../../model/routes/handovers.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
 import { lostRoutes } from '../routes.ts';
 import type { Fate } from './handover.ts';
 import { withAdmission } from './limits.ts';
-import type { PlanContext } from './plan-service.ts';
 
 /** For `--take-routes`. The rollout itself orders the handovers among the services that it writes or prunes. */
 export function* withTakenRoutes(

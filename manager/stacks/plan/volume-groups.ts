@@ -18,9 +18,9 @@ import {
 import type { ReadTx } from '../../store/types.ts';
 import { colocate, eligibleNodes, type Group, type Member } from '../data/colocation.ts';
 import { writtenData } from '../data/writers.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
 import { findByName, mergedSpec } from '../specs.ts';
-import type { PlanContext } from './plan-service.ts';
 
 interface PlannedMember extends Member {
   readonly service: Service;

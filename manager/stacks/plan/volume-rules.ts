@@ -17,9 +17,9 @@ import {
   servicePolicy,
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
+import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
 import { findByName } from '../specs.ts';
-import type { PlanContext } from './plan-service.ts';
 
 /** By their keys in a Compose file. Snapshot hooks are commands of one release, and roll back with it. */
 const SETTINGS: Readonly<Record<string, (label: string) => boolean>> = {

@@ -19,7 +19,7 @@ import { StoredFormat } from '../../../common/storage/stored-format.ts';
 import { errorCode } from '../../../common/system-errors.ts';
 import type { NetworkAliases, ServiceNames, StackNames } from '../../../proto/gen/swarm/dns.ts';
 import { CHUNK_SIZE, paced } from '../../base/steps.ts';
-import type { SubnetConfig } from '../../types.ts';
+import type { SubnetConfig } from '../../base/types.ts';
 import type { NamedEndpoint } from '../name-table.ts';
 import type { EndpointGroup, NetworkNames } from '../network-names.ts';
 import type { ResolvConf } from '../resolv-conf.ts';

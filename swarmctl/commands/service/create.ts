@@ -8,6 +8,7 @@ import type {
 } from '../../../common/docker/api-types.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { parseUlimit } from '../../options/container-values.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
@@ -35,7 +36,7 @@ import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../se
 import { applyCommonFlags } from '../../service/spec.ts';
 import { requireSpecSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
-import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
+import { hostLine, parsePreference } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
 
 interface CreateFlags extends CommonFlags {

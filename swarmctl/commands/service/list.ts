@@ -9,8 +9,8 @@ import { collect } from '../../options/parse.ts';
 import { naturalCompare, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { allowListText, bindTargetsText } from '../../output/ports.ts';
+import { hasRoutes, routesOf } from '../../output/routes.ts';
 import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
-import { hasRoutes, routesOf } from '../../service/routes.ts';
 import { printSleeping } from '../../service/sleeping.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 

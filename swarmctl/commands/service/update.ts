@@ -11,11 +11,13 @@ import { incremented } from '../../../common/docker/large-integer.ts';
 import { splitPair } from '../../../common/text.ts';
 import { CliError } from '../../cli-error.ts';
 import { type Context, print } from '../../context.ts';
+import { parseUlimit } from '../../options/container-values.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { type PortRemoval, parsePortRemoval, parsePublish } from '../../options/publish.ts';
 import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
+import { hasRoutes } from '../../output/routes.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -52,7 +54,6 @@ import { applyPolicyFlags, refuseManualScale } from '../../service/policy-flags.
 import { waitUntilConverged } from '../../service/progress.ts';
 import {
   applyRouteFlags,
-  hasRoutes,
   takeRoutesQuery,
   waitForRestoredRoutes,
   waitForServiceRoutes,
@@ -60,7 +61,7 @@ import {
 import { applyCommonFlags } from '../../service/spec.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
-import { hostLine, parsePreference, parseUlimit } from '../../service/values.ts';
+import { hostLine, parsePreference } from '../../service/values.ts';
 import { printWarnings } from '../../service/warnings.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };

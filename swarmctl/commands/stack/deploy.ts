@@ -5,8 +5,9 @@ import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../.
 import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
+import { hasRoutes } from '../../output/routes.ts';
 import { requirePolicySupport } from '../../service/policy-flags.ts';
-import { hasRoutes, requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
+import { requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
 import { requireSpecSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';

@@ -1,9 +1,16 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Info, NodeObject, Swarm } from '../../../common/docker/api-types.ts';
+import type { Info, Swarm } from '../../../common/docker/api-types.ts';
 import { capitalize } from '../../../common/text.ts';
 import { type Context, print } from '../../context.ts';
-import { collectCsv, parseAvailability, parseCount } from '../../options/parse.ts';
+import { collectCsv, parseCount } from '../../options/parse.ts';
 import { printVersionWarnings } from '../../output/version-warnings.ts';
+import {
+  addAddressOptions,
+  type JoinFlags,
+  printJoinCommand,
+  type Role,
+  tokenOf,
+} from '../../swarm/join.ts';
 import {
   addSpecOptions,
   changesDataPath,
@@ -15,15 +22,6 @@ import {
   withFiles,
 } from '../../swarm/spec.ts';
 import { confirmRemoval } from '../node-removal.ts';
-
-const DEFAULT_LISTEN = '0.0.0.0:2377';
-
-export interface JoinFlags {
-  listenAddr: string;
-  advertiseAddr?: string;
-  dataPathAddr?: string;
-  availability: string;
-}
 
 /** Registered under `swarm` and at the top level. */
 export function register(parent: Command, context: Context): void {
@@ -137,41 +135,11 @@ function addLeave(parent: Command, context: Context): void {
     });
 }
 
-export function addAddressOptions(command: Command): Command {
-  return command
-    .option(
-      '--advertise-addr <address>',
-      'address advertised to other nodes: IP, interface or IP:PORT',
-    )
-    .option('--data-path-addr <address>', 'IP or interface for overlay network traffic')
-    .option('--listen-addr <address>', 'manager listen address', DEFAULT_LISTEN)
-    .option(
-      '--availability <state>',
-      'scheduling availability: active, pause or drain',
-      parseAvailability,
-      'active',
-    );
-}
-
 /** Not the default, which would change or contradict the availability of a member. */
 function givenAvailability(command: Command): string {
   return command.getOptionValueSource('availability') === 'default'
     ? ''
     : command.getOptionValue('availability');
-}
-
-export async function printJoinCommand(context: Context, role: Role): Promise<void> {
-  const info = await context.api.get<Info>('/info');
-  const node = await context.api.get<NodeObject>(`/nodes/${info.Swarm.NodeID}`);
-  const token = tokenOf(await context.api.get<Swarm>('/swarm'), role);
-  print(context, `To add a ${role} to this swarm, run the following command:\n`);
-  print(context, `    swarmctl join --token ${token} ${node.ManagerStatus?.Addr ?? ''}`);
-}
-
-type Role = 'worker' | 'manager';
-
-function tokenOf(swarm: Swarm, role: Role): string {
-  return role === 'worker' ? swarm.JoinTokens.Worker : swarm.JoinTokens.Manager;
 }
 
 function parseRole(value: string): Role {

@@ -1,10 +1,7 @@
 // `volume update`, and the options that it shares with `volume create`.
 import { type Command, Option } from 'commander';
-import {
-  POLICY_LABELS as LABELS,
-  POLICY_KINDS,
-  type PolicyKind,
-} from '../../../common/backups/policy-labels.ts';
+import { POLICY_LABELS as LABELS, POLICY_KINDS } from '../../../common/backups/policy-labels.ts';
+import type { PolicyKind } from '../../../common/docker/api-volume-policies.ts';
 import {
   VOLUME_POLICIES_UPDATE_PATH,
   type VolumePoliciesUpdate,

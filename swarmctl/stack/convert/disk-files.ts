@@ -1,6 +1,5 @@
 import { closeSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs';
 import { fileMode } from '../../platform/files.ts';
-import type { FileAccess } from './types.ts';
 
 export const diskFiles: FileAccess = {
   stat(path) {
@@ -27,3 +26,22 @@ export const diskFiles: FileAccess = {
     }
   },
 };
+
+/** Paths are absolute, and symbolic links are followed. Methods throw file system errors. */
+export interface FileAccess {
+  /** Undefined if nothing is there. */
+  stat(path: string): FileInfo | undefined;
+  list(directory: string): string[];
+  /** Stops after `maxBytes`, since the path may be an endless pipe or device. */
+  read(path: string, maxBytes: number): Buffer;
+}
+
+export interface FileInfo {
+  readonly kind: 'file' | 'directory' | 'other';
+  readonly realPath: string;
+  readonly size: number;
+  /** Permission bits. */
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}

@@ -4,10 +4,10 @@ import { BIND_COPY_LIMITS } from '../../../common/limits/bind-copies.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { isOutside, isWithin, relativePosix } from '../../platform/paths.ts';
 import { warnOfCrlfScript } from './crlf-scripts.ts';
+import type { FileInfo } from './disk-files.ts';
 import { DATA_LIMITS, type FileMount, payload } from './files.ts';
 import type { Report } from './report.ts';
 import { type StackScope, stackLabels } from './scope.ts';
-import type { FileInfo } from './types.ts';
 import { nameForPath } from './values.ts';
 
 export interface LocalFile {

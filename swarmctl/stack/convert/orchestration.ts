@@ -10,7 +10,7 @@ import type {
 } from '../../../common/docker/api-service-spec.ts';
 import type * as Compose from '../../compose/project.ts';
 import { parseRestart } from '../../options/container-values.ts';
-import { hasRoutes } from '../../service/routes.ts';
+import { hasRoutes } from '../../output/routes.ts';
 import { mayOverlap } from '../../service/update-order.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';

@@ -3,6 +3,7 @@ import { basename, dirname } from 'node:path';
 import { DIRECTORY_BIT, isInSubpath, seedTarget } from '../../../common/docker/volume-seed.ts';
 import { isWithin, relativePosix } from '../../platform/paths.ts';
 import type { BindLayout } from './bind-layout.ts';
+import type { FileInfo } from './disk-files.ts';
 import { type FileMount, payload } from './files.ts';
 import {
   addContent,
@@ -14,7 +15,6 @@ import {
 } from './local-files.ts';
 import type { Report } from './report.ts';
 import { type ServiceScope, type StackScope, stackLabels } from './scope.ts';
-import type { FileInfo } from './types.ts';
 import { nameForPath } from './values.ts';
 
 const NEW_DIRECTORY: FileInfo = {

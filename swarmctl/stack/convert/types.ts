@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
 import type { StackSpec } from '../../../common/docker/api-stack.ts';
 import type { AdditionalContext, BuildSecret } from '../../images/build-sources.ts';
+import type { FileAccess } from './disk-files.ts';
 
 export interface ConvertOptions {
   readonly files: FileAccess;
@@ -45,23 +46,4 @@ export interface ServiceBuild {
   readonly secretFiles: readonly string[];
   /** The query of `POST /build` except `dockerfile`. `t` starts with `image`. */
   readonly query: Readonly<Record<string, string | number | string[] | undefined>>;
-}
-
-/** Paths are absolute, and symbolic links are followed. Methods throw file system errors. */
-export interface FileAccess {
-  /** Undefined if nothing is there. */
-  stat(path: string): FileInfo | undefined;
-  list(directory: string): string[];
-  /** Stops after `maxBytes`, since the path may be an endless pipe or device. */
-  read(path: string, maxBytes: number): Buffer;
-}
-
-export interface FileInfo {
-  readonly kind: 'file' | 'directory' | 'other';
-  readonly realPath: string;
-  readonly size: number;
-  /** Permission bits. */
-  readonly mode: number;
-  readonly uid: number;
-  readonly gid: number;
 }

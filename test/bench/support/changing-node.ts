@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import koffi from 'koffi';
 import { formatIp, parseIp } from '../../../netdriver/base/ipv4.ts';
 import { containerNetns, overlayNetns } from '../../../netdriver/base/names.ts';
+import type { NetworkConfig } from '../../../netdriver/base/types.ts';
 import { balancerNetnsOf } from '../../../netdriver/overlay/balancer-endpoint.ts';
-import type { NetworkConfig } from '../../../netdriver/types.ts';
 import {
   attachment,
   endpointConfig,

@@ -1,4 +1,4 @@
-import type { NetworkConfig, SandboxConfig } from '../../../netdriver/types.ts';
+import type { NetworkConfig, SandboxConfig } from '../../../netdriver/base/types.ts';
 import { GossipPort } from '../../../proto/gen/swarm/gossip.ts';
 import { attachment, endpointConfig, ingressNetwork } from '../support/builders.ts';
 import type { Laboratory } from '../support/hosts.ts';

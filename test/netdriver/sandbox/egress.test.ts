@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { GATEWAY_NETWORK } from '../../../netdriver/base/names.ts';
+import type { SandboxState } from '../../../netdriver/base/types.ts';
 import { HOST } from '../../../netdriver/kernel/types.ts';
-import type { SandboxState } from '../../../netdriver/types.ts';
 import { attachment, endpointConfig, overlayNetwork, sandboxConfig } from '../support/builders.ts';
 import { back, useFakeNodes } from '../support/fake-tasks.ts';
 

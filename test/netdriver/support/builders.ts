@@ -6,7 +6,7 @@ import type {
   LocalNetwork,
   NetworkConfig,
   SandboxConfig,
-} from '../../../netdriver/types.ts';
+} from '../../../netdriver/base/types.ts';
 import type { NetworkAttachment } from '../../../proto/gen/swarm/objects.ts';
 import { NetworkAttachment as Attachment } from '../../../proto/gen/swarm/objects.ts';
 

@@ -1,3 +1,4 @@
+import type { SwarmIdentity } from '../../../netdriver/base/types.ts';
 import type {
   GossipApi,
   GossipChange,
@@ -5,7 +6,6 @@ import type {
   GossipTable,
   GossipTableEntry,
 } from '../../../netdriver/gossip/types.ts';
-import type { SwarmIdentity } from '../../../netdriver/types.ts';
 
 type RowListener = (networkId: string, changes: readonly GossipChange[]) => void;
 type MemberListener = (nodeId: string, alive: boolean) => void;

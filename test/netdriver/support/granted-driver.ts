@@ -1,7 +1,7 @@
 import { GrantSigner } from '../../../common/crypto/grants.ts';
 import { ordinalOf } from '../../../common/net/dual-stack.ts';
+import type { EndpointConfig, EndpointInfo, SwarmIdentity } from '../../../netdriver/base/types.ts';
 import { NetDriver } from '../../../netdriver/net-driver.ts';
-import type { EndpointConfig, EndpointInfo, SwarmIdentity } from '../../../netdriver/types.ts';
 import { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
 import { EndpointGrant } from '../../../proto/gen/swarm/gossip.ts';
 import type { NetworkAttachment } from '../../../proto/gen/swarm/objects.ts';

@@ -6,6 +6,7 @@ import { systemClock } from '../../../common/async/clock.ts';
 import { createLogger, type Logger } from '../../../common/logger.ts';
 import { systemRandom } from '../../../common/random.ts';
 import { VXLAN_TABLE } from '../../../netdriver/base/names.ts';
+import type { SwarmIdentity } from '../../../netdriver/base/types.ts';
 import type { NetDriverInit } from '../../../netdriver/compose.ts';
 import { LinuxKernel } from '../../../netdriver/kernel/linux-kernel.ts';
 import { Namespaces } from '../../../netdriver/kernel/namespaces.ts';
@@ -13,7 +14,6 @@ import { RelaySockets } from '../../../netdriver/kernel/sockets/relay-sockets.ts
 import { HOST } from '../../../netdriver/kernel/types.ts';
 import type { NetDriver } from '../../../netdriver/net-driver.ts';
 import { Relay } from '../../../netdriver/relay/relay.ts';
-import type { SwarmIdentity } from '../../../netdriver/types.ts';
 import { GossipBus } from './gossip-bus.ts';
 import { GrantedDriver, testNodeId } from './granted-driver.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FINDING_LIMITS } from '../../../common/limits/findings.ts';
 import { silentLogger } from '../../../common/logger.ts';
-import type { ProbeResult } from '../../../netdriver/types.ts';
+import type { ProbeResult } from '../../../netdriver/base/types.ts';
 import { PathWatch } from '../../../netdriver/underlay/path-watch.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';

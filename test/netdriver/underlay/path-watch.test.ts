@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../../common/logger.ts';
-import type { PathCheck } from '../../../netdriver/types.ts';
+import type { PathCheck } from '../../../netdriver/base/types.ts';
 import { PathWatch } from '../../../netdriver/underlay/path-watch.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';

@@ -1,7 +1,8 @@
 import { errorMessage, SwarmError } from '../../../common/errors.ts';
 import { type Random, randomInt } from '../../../common/random.ts';
+import { isUnderWay } from '../../../manager/model/stack-content.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
-import { findStack, isUnderWay, stackState } from '../../../manager/stacks/revisions.ts';
+import { findStack, stackState } from '../../../manager/stacks/revisions.ts';
 import { findByName } from '../../../manager/stacks/specs.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import { deployOf, service } from '../../manager/stacks/models.ts';

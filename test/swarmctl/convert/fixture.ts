@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { dirname, resolve } from 'node:path';
 import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
+import type { FileAccess } from '../../../swarmctl/stack/convert/disk-files.ts';
 import {
   type Conversion,
   type ConvertOptions,
   convertProject,
-  type FileAccess,
 } from '../../../swarmctl/stack/convert/index.ts';
 import { loadFiles } from '../compose/memory-host.ts';
 

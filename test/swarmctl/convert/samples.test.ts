@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { JsonReader } from '../../../common/docker/json-reader.ts';
 import { serviceViolations } from '../../../manager/admission/service/spec.ts';
 import { refuseNew } from '../../../manager/admission/violations.ts';
-import type { FileAccess } from '../../../swarmctl/stack/convert/index.ts';
+import type { FileAccess } from '../../../swarmctl/stack/convert/disk-files.ts';
 import { serviceSpecFromApi } from '../../../swarmd/api/convert/service-spec.ts';
 import { noCorpus } from '../../support/skips.ts';
 import { convert, SHARED_DATA } from './fixture.ts';

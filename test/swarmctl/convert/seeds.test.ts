@@ -4,7 +4,8 @@ import type { StackPlan } from '../../../common/docker/api-stack.ts';
 import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
 import { DIRECTORY_BIT } from '../../../common/docker/volume-seed.ts';
 import { ApiError } from '../../../swarmctl/client.ts';
-import type { Conversion, FileAccess } from '../../../swarmctl/stack/convert/index.ts';
+import type { FileAccess } from '../../../swarmctl/stack/convert/disk-files.ts';
+import type { Conversion } from '../../../swarmctl/stack/convert/index.ts';
 import { withDeferredVolumes } from '../../../swarmctl/stack/seeding.ts';
 import { convert, memoryFiles, type Setup, specOf } from './fixture.ts';
 

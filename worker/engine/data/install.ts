@@ -17,23 +17,11 @@ import { exchangePaths } from '../../runtime/file-syscalls.ts';
 import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
 import { checkVolumeName } from '../names.ts';
 import { removeTree } from '../tree/remove-tree.ts';
-import type { StampEntry } from '../volume/stamp-rules.ts';
-import type { DeleteReason, VolumeInfo, VolumesApi } from '../volume/types.ts';
+import type { DeleteReason, VolumeInfo, VolumeTable } from '../volume/types.ts';
 import type { CopySource } from './install-rules.ts';
 import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';
 import { dataPath } from './transfer/staged-index.ts';
 import { runOperation } from './transfer/transfer-process.ts';
-
-/** The node's volumes, as this module needs them. */
-export interface VolumeTable extends VolumesApi {
-  readonly dir: string;
-  has(name: string): boolean;
-  inspectPlain(name: string): VolumeInfo;
-  directoryOf(name: string): string;
-  whileUnused<T>(name: string, action: () => Promise<T>): Promise<T>;
-  /** Stores the record of a volume, and writes its stamp into the directory that is about to become its own. */
-  prepare(volume: VolumeInfo, dir: string, entry: StampEntry): Promise<void>;
-}
 
 /** A complete copy beside the volumes. */
 export interface StagedCopy {

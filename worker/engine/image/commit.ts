@@ -9,13 +9,12 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { checkRequestLimits } from '../container/check-limits.ts';
 import { mergeConfig } from '../container/config-merge.ts';
 import type { ContainerEntry } from '../container/container.ts';
-import type { Pauses } from '../container/pauses.ts';
 import type { CommitOptions, ContainerConfig, ContainerStatus } from '../types.ts';
 
 export interface CommitComponents {
   readonly clock: Clock;
   readonly runtime: Runtime;
-  readonly pauses: Pick<Pauses, 'pause' | 'unpause'>;
+  readonly pauses: Record<'pause' | 'unpause', (entry: ContainerEntry) => Promise<void>>;
 }
 
 /** The container config fields that an image stores. */

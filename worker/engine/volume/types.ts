@@ -1,4 +1,5 @@
 import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import type { StampEntry } from './stamp-rules.ts';
 import type { StampTable } from './stamp-table.ts';
 
 /** Named volumes in place of a container's anonymous and image volumes. */
@@ -52,4 +53,15 @@ export interface VolumesApi {
     all: boolean;
     selects: (volume: VolumeInfo) => boolean;
   }): Promise<{ deleted: string[]; reclaimed: number }>;
+}
+
+/** The node's volumes, as this module needs them. */
+export interface VolumeTable extends VolumesApi {
+  readonly dir: string;
+  has(name: string): boolean;
+  inspectPlain(name: string): VolumeInfo;
+  directoryOf(name: string): string;
+  whileUnused<T>(name: string, action: () => Promise<T>): Promise<T>;
+  /** Stores the record of a volume, and writes its stamp into the directory that is about to become its own. */
+  prepare(volume: VolumeInfo, dir: string, entry: StampEntry): Promise<void>;
 }

@@ -15,8 +15,6 @@ import { errorCode } from '../../../common/system-errors.ts';
 import { originFrom } from '../../../common/volume-origin.ts';
 import type { VolumeOrigin, VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { RemoteMounts } from '../../runtime/remote-mounts.ts';
-import type { VolumeTable } from '../data/install.ts';
-import { deleteVolume, recreateMissing } from '../data/install.ts';
 import type { EngineDatabase } from '../database.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import { diskUsage } from '../disk-usage.ts';
@@ -30,7 +28,7 @@ import { StampFiles } from './stamp-files.ts';
 import type { StampEntry } from './stamp-rules.ts';
 import { checkActive } from './stamp-rules.ts';
 import { StampTable } from './stamp-table.ts';
-import type { DeleteReason } from './types.ts';
+import type { DeleteReason, VolumeTable } from './types.ts';
 import { volumeMount } from './volume-mount.ts';
 
 /** Set on anonymous volumes; by default, prune removes only these. */
@@ -46,6 +44,14 @@ export interface VolumesComponents {
   readonly events: EventBus;
   readonly reserve: DiskReserve;
   readonly fsHelper: FsHelper;
+  /** From `data/install.ts`, which alone may delete or replace a volume's directory. */
+  readonly deleteVolume: (
+    volumes: VolumeTable,
+    volume: VolumeInfo,
+    reason: DeleteReason,
+    forget: () => Promise<void>,
+  ) => Promise<void>;
+  readonly recreateMissing: (volumes: VolumeTable, name: string) => Promise<void>;
   /** Ids of the containers that mount a volume. */
   readonly users: (name: string) => readonly string[];
   /** Updates the containers that mount a renamed volume. */
@@ -142,7 +148,7 @@ export class Volumes implements VolumeTable {
   }
 
   recreate(name: string): Promise<void> {
-    return recreateMissing(this, name);
+    return this.#components.recreateMissing(this, name);
   }
 
   list(): readonly VolumeInfo[] {
@@ -243,6 +249,7 @@ export class Volumes implements VolumeTable {
       const message = `remove ${name}: volume is in use - [${users.join(', ')}]`;
       throw new SwarmError('SWM_CONFLICT', message);
     }
+    const { deleteVolume } = this.#components;
     const removal = deleteVolume(this, volume, reason, () => this.#forget(volume)).finally(() =>
       this.#removals.delete(name),
     );

@@ -6,6 +6,7 @@ import { isSameMessage } from '../../../model/same-message.ts';
 import { nameOf } from '../../../model/specs.ts';
 import { policiesOf } from '../../../model/volumes/protection.ts';
 import type { ReadTx, WriteTx } from '../../../store/types.ts';
+import { isForTarget } from '../targets/spec.ts';
 
 /** The backups that one policy asks for: of a volume, or of the cluster's state. */
 export interface Series {
@@ -15,14 +16,6 @@ export interface Series {
   readonly volume: string;
   readonly policy: BackupPolicy;
   readonly status: ScheduleStatus;
-}
-
-/** Target names are case-insensitive, like all names in the store. */
-export function isForTarget(
-  policy: { readonly target: string } | undefined,
-  name: string,
-): boolean {
-  return policy?.target.toLowerCase() === name.toLowerCase();
 }
 
 export function seriesKeys(tx: ReadTx): Key[] {

@@ -28,7 +28,6 @@ import type { ReadTx, Store } from '../../../store/types.ts';
 import { requirePort } from '../../operations/node-calls.ts';
 import type { BackupExecutor } from '../executor.ts';
 import { unfinishedRuns } from '../records.ts';
-import { isForTarget } from '../schedules/series.ts';
 import {
   type BackupContext,
   callTarget,
@@ -37,7 +36,7 @@ import {
   requireTarget,
   targetNamed,
 } from './calls.ts';
-import { admitTarget } from './spec.ts';
+import { admitTarget, isForTarget } from './spec.ts';
 
 const NAMES_SHOWN = 10;
 const PROBE_TIMEOUT_MS = 20_000;

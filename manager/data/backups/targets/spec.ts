@@ -57,3 +57,11 @@ function checkSetting(name: string, value: string): void {
   if (/[\0\r\n]/.test(value))
     throw invalid(`the ${name} contains a line break or a null character`);
 }
+
+/** Target names are case-insensitive, like all names in the store. */
+export function isForTarget(
+  policy: { readonly target: string } | undefined,
+  name: string,
+): boolean {
+  return policy?.target.toLowerCase() === name.toLowerCase();
+}

@@ -5,29 +5,24 @@ import { checkLimit } from '../../../../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../../../common/limits/volume-move.ts';
 import { isBindName } from '../../../../../common/volume-stamp.ts';
 import type { MoveVolumeRequest } from '../../../../../proto/gen/swarm/control.ts';
-import type { VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
-import { NodeSpec_Availability as Availability } from '../../../../../proto/gen/swarm/specs.ts';
 import { isGlobal } from '../../../../model/modes.ts';
 import { nodeName } from '../../../../model/node-name.ts';
-import { claimId, ownerName } from '../../../../model/volumes/claims.ts';
+import { claimId } from '../../../../model/volumes/claims.ts';
 import { copyState, hasStamps, isRewound } from '../../../../model/volumes/copy-state.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
 import { localVolumesOf } from '../../../../model/volumes/local-volumes.ts';
 import { unusableCopy } from '../../../../model/volumes/obstacles.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../../../model/volumes/slot-group.ts';
-import { standbyOf } from '../../../../model/volumes/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { requireIdle, requireUp } from '../../checks.ts';
 import { type Copy, copyName, slotsUsing, tasksMounting } from '../../holds/holds.ts';
-import { misfitOn } from './target-fit.ts';
+import { checkTarget } from './target-fit.ts';
 
 export const BIND_HINT =
   'Scale its service to 0, copy the files, run "swarmctl volume release", and constrain the service to the new node.';
 
 /** Volumes that must move together, and the slots that use them. */
 export type MoveGroup = SlotGroup;
-
-type Ends = Pick<VolumeMove, 'toNodeId'> & { readonly fromNodeId?: string };
 
 /** What a new move would take along. Throws a SwarmError for the user if the store rules it out. */
 export function planMove(tx: ReadTx, request: MoveVolumeRequest): MoveGroup {
@@ -60,32 +55,6 @@ export function moveGroup(tx: ReadTx, nodeId: string, wanted: readonly string[])
     return slotsUsing(tx, { volume, nodeId });
   };
   return slotGroup(wanted, slotsOf, (slot) => volumesOfSlot(tx, nodeId, slot));
-}
-
-/** Throws unless the target can take the volumes and run their slots. */
-export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: MoveGroup): void {
-  const target = requireUp(tx, ends.toNodeId);
-  const name = nodeName(tx, target.id);
-  const availability = target.spec?.availability ?? Availability.ACTIVE;
-  if (availability !== Availability.ACTIVE) {
-    const state = availability === Availability.DRAIN ? 'drained' : 'paused';
-    const hint = `Choose another node, or run: swarmctl node update --availability active ${name}`;
-    throw failedPrecondition(`node ${name} is ${state} and accepts no tasks`, hint);
-  }
-  for (const volume of volumes) {
-    // A move would start from that copy's files, and consume it.
-    if (standbyOf(tx, volume)?.placements.some((one) => one.nodeId === target.id && one.mustKeep)) {
-      const message = `node ${name} has yet to keep its old standby copy of ${volume} as a volume`;
-      throw failedPrecondition(message, 'Try again in a minute, or choose another node.');
-    }
-    const copy = { volume, nodeId: target.id };
-    const [user] = [...slotsUsing(tx, copy), ...tasksMounting(tx, copy).map(slotOf)];
-    if (!user) continue;
-    const message = `node ${name} has its own volume ${volume}, which belongs to ${ownerName(user)}`;
-    throw failedPrecondition(message, 'Choose another node.');
-  }
-  const misfit = misfitOn(tx, target, { ...ends, slots });
-  if (misfit) throw failedPrecondition(misfit, 'Choose another node, or update the service.');
 }
 
 function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolumeRequest): void {

@@ -17,7 +17,8 @@ import {
 import { transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
 import { type Copy, createHold, holdOf, releaseHold } from '../../holds/holds.ts';
-import { checkTarget, type MoveGroup, moveGroup } from './plan.ts';
+import { type MoveGroup, moveGroup } from './plan.ts';
+import { checkTarget } from './target-fit.ts';
 
 /** The transactions of a move that change more than its phase. Each leaves exactly one copy as the owner. */
 

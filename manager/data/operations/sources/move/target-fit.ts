@@ -1,16 +1,28 @@
+import { failedPrecondition } from '../../../../../common/errors.ts';
 import { isBindName } from '../../../../../common/volume-stamp.ts';
-import type { Node, Task, VolumeOwner } from '../../../../../proto/gen/swarm/objects.ts';
+import type {
+  Node,
+  Task,
+  VolumeMove,
+  VolumeOwner,
+} from '../../../../../proto/gen/swarm/objects.ts';
+import { NodeSpec_Availability as Availability } from '../../../../../proto/gen/swarm/specs.ts';
 import { NodeState, NodeStatus } from '../../../../../proto/gen/swarm/types.ts';
 import { nodeName } from '../../../../model/node-name.ts';
 import { satisfies } from '../../../../model/satisfies.ts';
 import { isRunnable } from '../../../../model/tasks.ts';
 import { ownerName, pinningClaims } from '../../../../model/volumes/claims.ts';
+import { slotOf } from '../../../../model/volumes/holds.ts';
 import { firstTask, type SlotTask } from '../../../../model/volumes/local-volumes.ts';
 import { describeData } from '../../../../model/volumes/obstacles.ts';
+import type { SlotGroup } from '../../../../model/volumes/slot-group.ts';
+import { standbyOf } from '../../../../model/volumes/standby.ts';
 import { contextAfterMove } from '../../../../scheduler/context.ts';
 import { NodeInfo } from '../../../../scheduler/node-info.ts';
 import { confirm } from '../../../../scheduler/schedule.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import { requireUp } from '../../checks.ts';
+import { slotsUsing, tasksMounting } from '../../holds/holds.ts';
 
 /** Why `slots` could not all run on `target` once their volumes on `fromNodeId` are there; else undefined. */
 export function misfitOn(
@@ -53,4 +65,32 @@ export function misfitOn(
     if (reason) return `${ownerName(owner)} cannot run on ${nodeName(tx, target.id)}: ${reason}`;
   }
   return undefined;
+}
+
+type Ends = Pick<VolumeMove, 'toNodeId'> & { readonly fromNodeId?: string };
+
+/** Throws unless the target can take the volumes and run their slots. */
+export function checkTarget(tx: ReadTx, ends: Ends, { volumes, slots }: SlotGroup): void {
+  const target = requireUp(tx, ends.toNodeId);
+  const name = nodeName(tx, target.id);
+  const availability = target.spec?.availability ?? Availability.ACTIVE;
+  if (availability !== Availability.ACTIVE) {
+    const state = availability === Availability.DRAIN ? 'drained' : 'paused';
+    const hint = `Choose another node, or run: swarmctl node update --availability active ${name}`;
+    throw failedPrecondition(`node ${name} is ${state} and accepts no tasks`, hint);
+  }
+  for (const volume of volumes) {
+    // A move would start from that copy's files, and consume it.
+    if (standbyOf(tx, volume)?.placements.some((one) => one.nodeId === target.id && one.mustKeep)) {
+      const message = `node ${name} has yet to keep its old standby copy of ${volume} as a volume`;
+      throw failedPrecondition(message, 'Try again in a minute, or choose another node.');
+    }
+    const copy = { volume, nodeId: target.id };
+    const [user] = [...slotsUsing(tx, copy), ...tasksMounting(tx, copy).map(slotOf)];
+    if (!user) continue;
+    const message = `node ${name} has its own volume ${volume}, which belongs to ${ownerName(user)}`;
+    throw failedPrecondition(message, 'Choose another node.');
+  }
+  const misfit = misfitOn(tx, target, { ...ends, slots });
+  if (misfit) throw failedPrecondition(misfit, 'Choose another node, or update the service.');
 }

@@ -15,6 +15,7 @@ import { ignoringErrors } from '../../../../../common/system-errors.ts';
 import { BackupTargetSpec } from '../../../../../proto/gen/swarm/backups.ts';
 import { ResticExecutor } from '../../../../../swarmd/node-rpc/backup-executor.ts';
 import { serveBackup } from '../../../../../swarmd/node-rpc/serve-backup.ts';
+import { deleteVolume, recreateMissing } from '../../../../../worker/engine/data/install.ts';
 import {
   BackupJobs,
   type BackupJobsComponents,
@@ -89,6 +90,8 @@ export async function rig(t: TestContext, init: { dir?: string; clock?: Clock } 
     database: { putVolume: nothing, deleteVolume: nothing, volumes: async () => [] },
     events: { emit: nothing },
     reserve: { freeSpace: nothing },
+    deleteVolume,
+    recreateMissing,
     users: () => [],
   };
   const volumes = new Volumes(components as unknown as VolumesComponents, {

@@ -10,6 +10,7 @@ import { STANDBY_PATH } from '../../../../../swarmd/node-rpc/protocol.ts';
 import { serveStandby } from '../../../../../swarmd/node-rpc/serve-standby.ts';
 import { serveTransfer } from '../../../../../swarmd/node-rpc/serve-transfer.ts';
 import { NodeVolumeCopier } from '../../../../../swarmd/node-rpc/volume-copier.ts';
+import { deleteVolume, recreateMissing } from '../../../../../worker/engine/data/install.ts';
 import { VolumeStandbys } from '../../../../../worker/engine/data/standby/standbys.ts';
 import { Staging } from '../../../../../worker/engine/data/transfer/staging.ts';
 import type { RunOperation } from '../../../../../worker/engine/data/transfer/transfer-process.ts';
@@ -44,6 +45,8 @@ export async function volumeNode(
     database: { putVolume: nothing, deleteVolume: nothing, volumes: async () => volumesIn(dir) },
     events: { emit: nothing },
     reserve: { freeSpace: nothing },
+    deleteVolume,
+    recreateMissing,
     users: () => [],
   };
   const volumes = new Volumes(components as unknown as VolumesComponents, { dir });
