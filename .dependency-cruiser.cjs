@@ -1,5 +1,5 @@
 // Dependencies point one way (docs/architecture.md has the picture). `npm run lint` runs these rules, and
-// test/architecture shows for each of them that a module which breaks it is found.
+// test/unit/architecture shows for each of them that a module which breaks it is found.
 const OWN = [
   'common',
   'dashboard',
@@ -23,17 +23,25 @@ const MAY_USE = {
   swarmctl: ['common'],
 };
 
-// The layers of manager/, lowest first; the files in its root are above them all. Every directory that
-// is not listed is a feature.
-const LAYERS = require('./test/architecture/manager-layers.json');
+// By module, its layers and their directories, lowest first. The files in a module's root are above them all.
+const LAYERS = require('./test/unit/architecture/layers.json');
+
+const MANAGER_IO = [
+  '(consensus|rpc|server)/',
+  'access/ca/',
+  'cluster/(backup|startup)/',
+  'health/alerts/delivery/post-webhook\\.ts$',
+  'nodes/dispatcher/',
+  'workloads/logbroker/',
+];
 
 // Pure code: it opens no file, socket or process.
 const DECIDES = [
   'common/async/token-bucket\\.ts$',
   'common/net/(cidr|dual-stack|ipv4)\\.ts$',
   // All of manager/ but these, so that a new feature is covered.
-  'manager/(?!(backup|ca|consensus|dispatcher|logbroker|rpc|server|startup)/|alerts/post-webhook\\.ts$)',
-  'netdriver/gossip/(failure-detector|first-syncs|gossip|intake|network-membership|peers-to-dial|tables|tombstone-gc)\\.ts$',
+  `manager/(?!(${MANAGER_IO.join('|')}))`,
+  'netdriver/gossip/(gossip|liveness/failure-detector|sync/first-syncs|tables/(intake|network-membership|tables|tombstone-gc))\\.ts$',
   'netdriver/(balancer|overlay)/plan\\.ts$',
   'netdriver/resolver/(answer|last-known-names|name-table|messages)\\.ts$',
   'swarmd/diagnostics/trace/(causes|delivery|drops|losses|path|services|verdict)\\.ts$',
@@ -82,17 +90,17 @@ const throughIndex = (module) => ({
   to: { path: `^${module}/`, pathNot: `^${module}/index\\.ts$|^netdriver/relay/run\\.ts$` },
 });
 
-const listed = LAYERS.flatMap(({ directories = [] }) => directories).join('|');
-const pathOfLayer = ({ directories }) =>
-  directories ? `^manager/(${directories.join('|')})/` : `^manager/(?!(${listed})/)[^/]+/`;
-
-const noUpwardImport = (layer, index) => ({
-  name: `no-upward-import-from-${layer.name}`,
-  comment: 'Inside manager/, imports point to the same layer or a lower one.',
-  severity: 'error',
-  from: { path: pathOfLayer(layer) },
-  to: { path: '^manager/', pathNot: LAYERS.slice(0, index + 1).map(pathOfLayer) },
-});
+const noUpwardImport = ([module, layers]) =>
+  Object.entries(layers).map(([name, directories], index, all) => ({
+    name: `no-upward-import-from-${module}-${name}`,
+    comment: `Inside ${module}/, imports point to the same layer or a lower one.`,
+    severity: 'error',
+    from: { path: `^${module}/(${directories.join('|')})/` },
+    to: {
+      path: `^${module}/`,
+      pathNot: all.slice(0, index + 1).map(([, lower]) => `^${module}/(${lower.join('|')})/`),
+    },
+  }));
 
 // Every folder and file of DECIDES, then those of DECIDES_WITH without the module that each may use.
 const noIo = [[undefined, undefined], ...Object.entries(DECIDES_WITH)].map(([file, allowed]) => ({
@@ -163,7 +171,7 @@ module.exports = {
         pathNot: '^manager/raft/(dist/index\\.d?\\.?[jt]s|index\\.ts)$',
       },
     },
-    ...LAYERS.map(noUpwardImport),
+    ...Object.entries(LAYERS).flatMap(noUpwardImport),
     ...noIo,
     {
       name: 'dashboard-runs-in-a-browser',
@@ -175,30 +183,11 @@ module.exports = {
     {
       name: 'store-knows-only-types-of-consensus',
       severity: 'error',
-      from: { path: '^manager/(allocator|orchestrator|scheduler|store)/' },
+      from: { path: '^manager/(store|workloads/(allocator|orchestrator|scheduler))/' },
       to: {
-        path: '^manager/(ca|consensus|dispatcher|logbroker)/',
+        path: '^manager/(access/ca|consensus|workloads/logbroker)/',
         pathNot: '^manager/consensus/types\\.ts$',
       },
-    },
-    {
-      name: 'runtime-knows-no-engine',
-      severity: 'error',
-      from: { path: '^worker/runtime/' },
-      to: { path: '^worker/(agent|engine)/' },
-    },
-    {
-      name: 'engine-knows-no-agent',
-      severity: 'error',
-      from: { path: '^worker/engine/' },
-      to: { path: '^worker/agent/' },
-    },
-    {
-      name: 'kernel-knows-no-netdriver',
-      comment: 'The kernel adapter does what it is told; what a network is, is above it.',
-      severity: 'error',
-      from: { path: '^netdriver/kernel/' },
-      to: { path: '^netdriver/', pathNot: '^netdriver/(base|kernel)/' },
     },
   ],
   options: {

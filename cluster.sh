@@ -102,17 +102,16 @@ prepare_all() {
 bundle() {
   is_stale dist/programs/swarmd.mjs || return 0
   say "building"
-  ! is_stale proto/gen/swarm/objects.ts proto || quietly npm run -s build:proto
-  ! is_stale manager/raft/dist/index.js manager/raft || quietly npm run -s build:raft
-  quietly node --import tsx test/lab/write-programs.ts dist/programs
+  ! is_stale proto/gen/swarm/objects.ts proto || quietly packaging/build.sh proto
+  ! is_stale manager/raft/dist/index.js manager/raft || quietly packaging/build.sh raft
+  quietly node --import tsx test/support/lab/write-programs.ts dist/programs
   touch dist/programs/swarmd.mjs
 }
 
 compile() {
   is_stale dist/swarmd/main.js || return 0
   say "compiling"
-  quietly npm run -s build:ts
-  quietly npm run -s build:npm
+  quietly packaging/build.sh ts npm
   touch dist/swarmd/main.js
 }
 
@@ -527,7 +526,7 @@ load() {
   is_up
   [ $# -gt 0 ] || die "missing image; usage: ./cluster.sh load IMAGE[:TAG]..."
   prepare load
-  (cd "$REPO" && node --import tsx test/lab/write-image.ts "$@") >"$DIR/images.tar"
+  (cd "$REPO" && node --import tsx test/support/lab/write-image.ts "$@") >"$DIR/images.tar"
   for name in $(hosts | grep '^manager'); do swarmctl_on "$name" load <"$DIR/images.tar"; done
   rm "$DIR/images.tar"
 }

@@ -1,5 +1,5 @@
 // JSON requests to the cluster API.
-import { parseJson, stringifyJson } from '../common/docker/exact-json.ts';
+import { parseJson, stringifyJson } from '../common/formats/json/exact.ts';
 import { apiFetch } from './connection/index.ts';
 
 export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {

@@ -1,7 +1,7 @@
 // The dashboard's entry point: the login page, or the pages of a session.
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { LOGIN_FRAGMENT, type SessionInfo } from '../common/dashboard.ts';
+import { LOGIN_FRAGMENT, type SessionInfo } from '../common/api/dashboard.ts';
 import { awaitSession, onSessionEnd, startSession } from './connection/index.ts';
 import { Login } from './pages/login.tsx';
 import { Shell } from './shell.tsx';

@@ -2,8 +2,8 @@
 
 import type { FunctionComponent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { type Caller, isAllowed } from '../common/access.ts';
-import type { Watch } from '../common/dashboard.ts';
+import { type Caller, isAllowed } from '../common/api/access/roles.ts';
+import type { Watch } from '../common/api/dashboard.ts';
 import { ActionHost } from './actions/action.tsx';
 import { logOut, StateStream } from './connection/index.ts';
 import { NewService } from './editor/editor.tsx';

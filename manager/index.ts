@@ -1,37 +1,3 @@
-export { admitCluster } from './admission/cluster.ts';
-export { admitDataPath } from './admission/data-path.ts';
-export { checkFeatures, featuresInUse, requireLevel } from './admission/feature-gate.ts';
-export { validateStackName } from './admission/names.ts';
-export { PREDEFINED_LABEL } from './admission/network.ts';
-export { encodeCaller } from './admission/origin.ts';
-export { withOperatedFields } from './admission/policy/authorize.ts';
-export { judge, judgeRollback, type Subject } from './admission/policy/judge.ts';
-export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
-export type { KnownVolume, Scope } from './admission/policy/scope.ts';
-export { scopeOf } from './admission/policy/scope.ts';
-export { keptRuleWarnings } from './admission/routes/rollback.ts';
-export { keptAllowListWarnings } from './admission/service/allow-lists.ts';
-export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
-export { activeAlerts } from './alerts/active-alerts.ts';
-export { deliver } from './alerts/deliver.ts';
-export { testNotification } from './alerts/notification.ts';
-export { undelivered } from './alerts/outbox.ts';
-export { formatOf } from './alerts/webhook-format.ts';
-export { routeConflicts } from './allocator/conflicts.ts';
-export {
-  describeUsage,
-  type NetworkUsage,
-  type SubnetUsage,
-  type UsedAddress,
-  type WaitingTask,
-} from './allocator/usage.ts';
-export {
-  openBackup,
-  type RestoredManager,
-  type RestoreInit,
-  restoreBackup,
-} from './backup/restore-backup.ts';
-export { invalidityAt } from './ca/clock-skew.ts';
 export {
   AnonymousRateLimit,
   createCertificateRequest,
@@ -45,17 +11,33 @@ export {
   trustBundleOf,
   unlockKeyNeeded,
   wantedIssuer,
-} from './ca/index.ts';
-export type {
-  AcmeNetwork,
-  AcmeRequest,
-  AcmeResponse,
-  ChallengeProbe,
-} from './certificates/ports.ts';
+} from './access/ca/index.ts';
+export { invalidityAt } from './access/ca/pki/clock-skew.ts';
+export { admitCluster } from './admission/cluster.ts';
+export { admitDataPath } from './admission/data-path.ts';
+export { checkFeatures, featuresInUse, requireLevel } from './admission/feature-gate.ts';
+export { validateStackName } from './admission/names.ts';
+export { PREDEFINED_LABEL } from './admission/network.ts';
+export { encodeCaller } from './admission/origin.ts';
+export { withOperatedFields } from './admission/policy/authorize.ts';
+export { judge, judgeRollback, type Subject } from './admission/policy/judge.ts';
+export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
+export type { KnownVolume, Scope } from './admission/policy/scope.ts';
+export { scopeOf } from './admission/policy/scope.ts';
+export { keptAllowListWarnings } from './admission/service/allow-lists.ts';
+export { keptRuleWarnings } from './admission/service/route-rollback.ts';
+export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
+export {
+  openBackup,
+  type RestoredManager,
+  type RestoreInit,
+  restoreBackup,
+} from './cluster/backup/restore-backup.ts';
+export type { ManagerInit, ManagerMode } from './cluster/startup/init.ts';
+export { readManagerKeys, removeManagerState } from './cluster/startup/raft-state.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
-export { nextRunOf, readCronSettings } from './cron/advance.ts';
 export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
 export type {
   BackupExecutor,
@@ -71,12 +53,12 @@ export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';
-export { tasksMounting } from './data/operations/holds/holds.ts';
+export { tasksMounting } from './data/holds/holds.ts';
 export {
   type HoldVolumeComponents,
   holdVolume,
   type LeasedHold,
-} from './data/operations/holds/leased-hold.ts';
+} from './data/holds/leased-hold.ts';
 export { type ArchiveUpload, importArchive } from './data/operations/sources/archive.ts';
 export type {
   CopyOptions,
@@ -118,33 +100,38 @@ export type {
   StoredStandby,
   SyncResult,
 } from './data/standby/copier.ts';
-export { scaleLimitOf } from './findings/autoscale-findings.ts';
-export { failedRelease } from './findings/canary-findings.ts';
-export { dataPathStatus, dataPathWarnings } from './findings/data-path.ts';
-export { diagnose } from './findings/diagnose.ts';
-export { resolveTarget } from './findings/resolve-target.ts';
-export type { HostProbes } from './findings/routes/diagnose-host.ts';
-export { ownDiskWarnings, storageWarnings } from './findings/storage-warnings.ts';
+export type {
+  AcmeNetwork,
+  AcmeRequest,
+  AcmeResponse,
+  ChallengeProbe,
+} from './edge/certificates/ports.ts';
+export { destinationFault } from './edge/handovers/destinations.ts';
+export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './edge/routes/settings.ts';
+export { activeAlerts } from './health/alerts/active-alerts.ts';
+export { deliver } from './health/alerts/delivery/deliver.ts';
+export { testNotification } from './health/alerts/delivery/notification.ts';
+export { formatOf } from './health/alerts/delivery/webhook-format.ts';
+export { undelivered } from './health/alerts/outbox.ts';
+export { diagnose } from './health/findings/diagnose.ts';
+export type { HostProbes } from './health/findings/hosts/diagnose-host.ts';
+export { dataPathStatus, dataPathWarnings } from './health/findings/nodes/data-path.ts';
+export { ownDiskWarnings, storageWarnings } from './health/findings/nodes/storage-warnings.ts';
+export { resolveTarget } from './health/findings/resolve-target.ts';
+export { scaleLimitOf } from './health/findings/services/autoscale-findings.ts';
+export { failedRelease } from './health/findings/services/canary-findings.ts';
 export type { DataPorts } from './leader/components.ts';
-export { drainStatus, drainSteps } from './maintenance/drain-steps.ts';
-export type { PreviewedMove } from './maintenance/volume-steps.ts';
 export { Manager } from './manager.ts';
 export { isOwnOrInherited } from './model/ancestors.ts';
-export { isSleeping, scalesToZero } from './model/autoscale.ts';
-export { activeCanary, stableVersionOf } from './model/canary.ts';
-export { clusterLevel, requiredLevel, supportsLevel } from './model/cluster-level.ts';
-export { splitConstraint } from './model/constraint.ts';
-export { scheduleWarnings } from './model/cron-day-rule.ts';
-export { isDirty } from './model/dirty.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
-export { reasonOf, sidecarOf } from './model/health/reason.ts';
-export { type JobOutcome, jobOutcome, runSpecOf } from './model/jobs.ts';
-export { isJob, replicasOf } from './model/modes.ts';
-export { findNetwork } from './model/networks.ts';
-export { nodeName } from './model/node-name.ts';
-export { isConntrackFull, isDown, isDrained } from './model/nodes.ts';
-export { openedPortWarnings } from './model/open-ports.ts';
+export { findNetwork } from './model/networks/networks.ts';
+export { openedPortWarnings } from './model/networks/open-ports.ts';
+export { clusterLevel, requiredLevel, supportsLevel } from './model/nodes/cluster-level.ts';
+export { splitConstraint } from './model/nodes/constraint.ts';
+export { nodeName } from './model/nodes/node-name.ts';
+export { isConntrackFull, isDown, isDrained } from './model/nodes/nodes.ts';
+export { satisfies } from './model/nodes/satisfies.ts';
 export { ownerEntries } from './model/owner-entries.ts';
 export {
   describeOwner,
@@ -154,13 +141,12 @@ export {
   owningStackOfTask,
 } from './model/owners.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
-export { isRestart } from './model/restart-policy.ts';
 export { isRestricted } from './model/routes/access.ts';
-export { certificateStatus } from './model/routes/certificate-status.ts';
+export { hostSourceOf } from './model/routes/certificates/host-certificate.ts';
+export { certificateStatus } from './model/routes/certificates/status.ts';
 export { entryListenersOf, entryNodes, routeConfigOf } from './model/routes/config.ts';
 export { entryStatus } from './model/routes/entry-status.ts';
 export { begunHandovers, handoverDetails, predecessorOf } from './model/routes/handovers.ts';
-export { hostSourceOf } from './model/routes/host-certificate.ts';
 export {
   claimOf,
   claimsOfHost,
@@ -172,10 +158,16 @@ export {
 } from './model/routes/hosts.ts';
 export { isOnProbation } from './model/routes/response-check.ts';
 export { routeStatus } from './model/routes/status.ts';
-export { satisfies } from './model/satisfies.ts';
+export { isSleeping, scalesToZero } from './model/services/autoscale.ts';
+export { activeCanary, stableVersionOf } from './model/services/canary.ts';
+export { isDirty } from './model/services/dirty.ts';
+export { type JobOutcome, jobOutcome, runSpecOf } from './model/services/jobs.ts';
+export { defaultOrderOf } from './model/services/update-order.ts';
 export { startAdvice } from './model/serving.ts';
-export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/sidecars.ts';
-export { nodeChanges, shortImage } from './model/spec-changes.ts';
+export { scheduleWarnings } from './model/specs/cron-day-rule.ts';
+export { isJob, replicasOf } from './model/specs/modes.ts';
+export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/specs/sidecars.ts';
+export { nodeChanges, shortImage } from './model/specs/spec-changes.ts';
 export {
   containerIn,
   containerOf,
@@ -185,51 +177,39 @@ export {
   networksOf,
   registryOf,
   withContainer,
-} from './model/specs.ts';
-export { taskName } from './model/task-name.ts';
-export { isRunnable, isRunning } from './model/tasks.ts';
-export { defaultOrderOf } from './model/update-order.ts';
+} from './model/specs/specs.ts';
+export { reasonOf, sidecarOf } from './model/tasks/reason.ts';
+export { isRestart } from './model/tasks/restart-policy.ts';
+export { taskName } from './model/tasks/task-name.ts';
+export { isRunnable, isRunning } from './model/tasks/tasks.ts';
 export { claimId, ownerName, usesOf } from './model/volumes/claims.ts';
+export { withoutPolicies } from './model/volumes/copies/declared-policies.ts';
+export { policiesOf } from './model/volumes/copies/protection.ts';
+export { homeCopies, snapshotGroup } from './model/volumes/copies/snapshot-group.ts';
+export { isStandbyOverdue, standbyAgeMs } from './model/volumes/copies/standby.ts';
 export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
-export { withoutPolicies } from './model/volumes/declared-policies.ts';
 export { hasManyWriters } from './model/volumes/many-writers.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
-export { policiesOf } from './model/volumes/protection.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
 export { isUnfinished } from './model/volumes/restores.ts';
-export { homeCopies, snapshotGroup } from './model/volumes/snapshot-group.ts';
-export { isStandbyOverdue, standbyAgeMs } from './model/volumes/standby.ts';
-export { lastCopyWarnings } from './nodes/last-copies.ts';
-export { oneOffStatus } from './one-off/status.ts';
-export { loadNodes } from './orchestrator/placement.ts';
-export type {
-  ProbeFailure,
-  ProbeRequest,
-  ProbeResponse,
-  SendProbe,
-} from './response-checks/probe.ts';
-export { destinationFault } from './route-handovers/destinations.ts';
-export { type RouteSettings, routeConfigSpec, routeSettingsOf } from './routes/settings.ts';
-export { explainPlacement } from './scheduler/explain.ts';
-export { runsOnPlatform } from './scheduler/filters/platform.ts';
-export type { Explanation } from './scheduler/schedule.ts';
+export { drainStatus, drainSteps } from './nodes/maintenance/drain-steps.ts';
+export type { PreviewedMove } from './nodes/maintenance/volume-steps.ts';
+export { lastCopyWarnings } from './nodes/membership/last-copies.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
-export { updateDetail } from './services/operations.ts';
-export { limitsReport } from './stack-limits/report.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
+export { limitsReport } from './stacks/limits/report.ts';
 export { stackMembers } from './stacks/members.ts';
+export { oneOffStatus } from './stacks/one-off/status.ts';
 export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { storedData } from './stacks/stored-data.ts';
 export { withStackLabel } from './stacks/validate.ts';
-export type { ManagerInit, ManagerMode } from './startup/init.ts';
-export { readManagerKeys, removeManagerState } from './startup/raft-state.ts';
+export { isFrozen } from './store/encoding/footprint.ts';
 export { outOfSequence } from './store/errors.ts';
-export { isFrozen } from './store/footprint.ts';
 export { stackOf } from './store/index-keys.ts';
 export type {
   AuditTrail,
@@ -241,3 +221,23 @@ export type {
   StoreChange,
 } from './store/types.ts';
 export type * from './types.ts';
+export { routeConflicts } from './workloads/allocator/conflicts.ts';
+export {
+  describeUsage,
+  type NetworkUsage,
+  type SubnetUsage,
+  type UsedAddress,
+  type WaitingTask,
+} from './workloads/allocator/usage.ts';
+export { nextRunOf, readCronSettings } from './workloads/cron/advance.ts';
+export { loadNodes } from './workloads/orchestrator/placement.ts';
+export type {
+  ProbeFailure,
+  ProbeRequest,
+  ProbeResponse,
+  SendProbe,
+} from './workloads/response-checks/probe.ts';
+export { explainPlacement } from './workloads/scheduler/explain.ts';
+export { runsOnPlatform } from './workloads/scheduler/filters/platform.ts';
+export type { Explanation } from './workloads/scheduler/schedule.ts';
+export { updateDetail } from './workloads/services/operations.ts';

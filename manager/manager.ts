@@ -1,11 +1,10 @@
 import { setMaxListeners } from 'node:events';
-import type { AlertObject } from '../common/alerts.ts';
+import type { AlertObject } from '../common/api/health/alerts.ts';
 import { deadline, endsWithin } from '../common/async/deadline.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../common/limits/cluster.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService as MembershipService } from '../proto/gen/swarm/raft.ts';
-import { writeBackup } from './backup/write-backup.ts';
 import {
   accessProfile,
   type ExternalCaComponents,
@@ -15,8 +14,15 @@ import {
   NodeSigner,
   unlockKeyOf,
   type Validity,
-} from './ca/index.ts';
-import type { AccessSubject } from './ca/types.ts';
+} from './access/ca/index.ts';
+import type { AccessSubject } from './access/ca/pki/types.ts';
+import { writeBackup } from './cluster/backup/write-backup.ts';
+import type { ManagerInit } from './cluster/startup/init.ts';
+import {
+  openConsensus,
+  openManagerKeys,
+  removeManagerState,
+} from './cluster/startup/raft-state.ts';
 import { type Consensus, type MemberStatus, retryRedirects } from './consensus/index.ts';
 import { FullDiskGuard } from './leader/full-disk-guard.ts';
 import { LeaderRole } from './leader/leader-role.ts';
@@ -35,8 +41,6 @@ import { leaderLogs } from './server/leader-logs.ts';
 import { createManagerServer } from './server/manager-server.ts';
 import type { ControlApi, OperationContext } from './server/operations.ts';
 import { authorizeForOlderLeader, guardOlderLeader, leaderControl } from './server/operations.ts';
-import type { ManagerInit } from './startup/init.ts';
-import { openConsensus, openManagerKeys, removeManagerState } from './startup/raft-state.ts';
 import { kinds } from './store/kinds.ts';
 import { guardedByLevel } from './store/level-guard.ts';
 import { MemoryStore } from './store/memory-store.ts';

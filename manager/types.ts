@@ -1,15 +1,15 @@
-import type { AlertObject } from '../common/alerts.ts';
-import type { SwarmError } from '../common/errors.ts';
+import type { AlertObject } from '../common/api/health/alerts.ts';
+import type { SwarmError } from '../common/base/errors.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../proto/gen/swarm/logs.ts';
-import type { KeyFile } from './ca/index.ts';
-import type { AccessSubject } from './ca/types.ts';
+import type { KeyFile } from './access/ca/index.ts';
+import type { AccessSubject } from './access/ca/pki/types.ts';
+import type { StartupComponents } from './cluster/startup/raft-state.ts';
 import type { ConsensusStats, MemberStatus } from './consensus/index.ts';
 import type { ControllerStats } from './controller/runner.ts';
 import type { LeaderComponents } from './leader/components.ts';
 import type { StorageFault } from './model/health/storage-fault.ts';
 import type { ServerComponents } from './server/manager-services.ts';
 import type { ControlApi } from './server/operations.ts';
-import type { StartupComponents } from './startup/raft-state.ts';
 import type { AuditTrail, Commit, Kind, ReadTx } from './store/types.ts';
 
 /** The optional I/O defaults to this machine's; the simulator passes its own disk and network. */

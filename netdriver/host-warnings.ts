@@ -1,4 +1,4 @@
-import { portInUseWarning } from '../common/net/published-ports.ts';
+import { portInUseWarning } from '../common/edge/published-ports.ts';
 import type { NetDriverComponents, Parts } from './compose.ts';
 import { exhaustionsIn, exhaustionWarning } from './diagnostics/exhaustion.ts';
 import { HOST } from './kernel/types.ts';

@@ -7,14 +7,14 @@ export { driverOf, networkConfigOf } from './description/network-config.ts';
 export { UNUSED_PORT } from './diagnostics/path-checks.ts';
 export type * from './diagnostics/types.ts';
 export { clearKernel } from './drift/leftovers.ts';
+export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './gossip/index.ts';
 export {
   ADDRESS_PROTOCOL,
   type AddressCall,
   type AddressMessage,
   addressClient,
   serveAddressCall,
-} from './gossip/address-link.ts';
-export { type AcceptLink, createGossip, ManagerTunnels, MemberLinks } from './gossip/index.ts';
+} from './gossip/transport/address-link.ts';
 export type * from './gossip/types.ts';
 export { LinuxKernel } from './kernel/linux-kernel.ts';
 export { AddressChanges } from './kernel/netlink/address-changes.ts';

@@ -1,7 +1,7 @@
-import { errorMessage, SwarmError } from '../common/errors.ts';
-import type { AllowLists } from '../common/net/allow-lists.ts';
+import { errorMessage, SwarmError } from '../common/base/errors.ts';
+import { carriesIpv6 } from '../common/cluster/overlay-mtu.ts';
+import type { AllowLists } from '../common/edge/allow-lists.ts';
 import { isLoopback } from '../common/net/loopback.ts';
-import { carriesIpv6 } from '../common/net/overlay-mtu.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
 import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';

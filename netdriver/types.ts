@@ -1,4 +1,4 @@
-import type { AllowLists } from '../common/net/allow-lists.ts';
+import type { AllowLists } from '../common/edge/allow-lists.ts';
 import type { CanaryTask } from '../proto/gen/swarm/canary.ts';
 import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer, HeartbeatRequest } from '../proto/gen/swarm/dispatcher.ts';

@@ -10,13 +10,13 @@ const ENTRY = 'swarmctl/run.ts';
 
 /** Short commands import these and seldom call them. Each is loaded when an export is first read. */
 const LAZY = [
-  './common/docker/json-syntax.ts',
-  './common/go-template/index.ts',
-  './common/plan/keys.ts',
-  './common/routes/label.ts',
+  './common/formats/json/syntax.ts',
+  './common/formats/go-template/index.ts',
+  './common/stacks/plan-keys.ts',
+  './common/edge/routes/label.ts',
   './swarmctl/compose/load/load-project.ts',
-  './swarmctl/help/mistakes.ts',
-  './swarmctl/help/overview.ts',
+  './swarmctl/cli/help/mistakes.ts',
+  './swarmctl/cli/help/overview.ts',
 ];
 
 /** What differs between the server package's `swarmctl` and the client package's. */
@@ -101,7 +101,7 @@ export async function bundleCli(
   return [trial, chunks].flatMap(({ metafile }) => Object.keys(metafile.inputs));
 }
 
-/** A package's name, or a source's path as `./swarmctl/client.ts`. */
+/** A package's name, or a source's path as `./swarmctl/client/client.ts`. */
 function moduleId(root: string, { path, resolveDir }: OnResolveArgs): string {
   return path.startsWith('.') ? `./${relative(root, resolve(resolveDir, path))}` : path;
 }

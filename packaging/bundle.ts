@@ -30,7 +30,7 @@ async function bundleHelpers(root: string, folder: string): Promise<string[]> {
     banner: { js: REQUIRE },
     absWorkingDir: root,
     entryPoints: {
-      'fs-helper-main': 'worker/engine/fs-helper/fs-helper-main.ts',
+      'fs-helper-main': 'worker/engine/files/helper/fs-helper-main.ts',
       'grep-main': 'worker/engine/logs/grep/grep-main.ts',
       // The released name stays: running holders exec it after an upgrade.
       'standby-main': 'netdriver/resolver/fallback/fallback-main.ts',

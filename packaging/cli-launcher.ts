@@ -4,7 +4,7 @@
 // first call. The launcher is CommonJS, because the ES module loader costs a sixth of a short command.
 import { readFileSync, renameSync, unlink, writeFileSync } from 'node:fs';
 import { Script } from 'node:vm';
-import { compileCacheDirectory } from '../swarmctl/cache-directory.ts';
+import { compileCacheDirectory } from '../swarmctl/base/cache-directory.ts';
 
 type Exports = Readonly<Record<string, unknown>>;
 type Chunk = (module: { exports: Exports }, require: (id: string) => unknown) => void;

@@ -1,4 +1,4 @@
-/** `npm run docs:cli` writes packaging/swarmd.yaml, with every option commented out. */
+/** `npm run build -- docs` writes packaging/swarmd.yaml, with every option commented out. */
 import { writeFile } from 'node:fs/promises';
 import { DEFAULT_FILE, daemonOptions } from '../swarmd/options/options.ts';
 

@@ -9,8 +9,8 @@ is_stale() { # is_stale OUTPUT SOURCE...
   [ ! -e "$1" ] || [ -n "$(find "${@:2}" \( -name gen -o -name dist \) -prune -o -type f -newer "$1" -print -quit)" ]
 }
 
-if is_stale proto/gen/swarm/types.ts proto buf.gen.yaml package-lock.json; then npm run --silent build:proto; fi
+if is_stale proto/gen/swarm/types.ts proto buf.gen.yaml package-lock.json; then packaging/build.sh proto; fi
 if is_stale manager/raft/dist/index.js manager/raft; then
-  npm run --silent build:raft
+  packaging/build.sh raft
   touch manager/raft/dist/index.js
 fi

@@ -1,6 +1,6 @@
 /** `manual.ts swarmctl|swarmd|swarmd.yaml` prints that page of the manual, from the texts of `--help`. */
 import type { Command } from 'commander';
-import { VERSION } from '../common/version.ts';
+import { VERSION } from '../common/base/version.ts';
 import { DEFAULT_FILE, daemonOptions } from '../swarmd/options/options.ts';
 import {
   CONFIG_FILE_RULES,

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
 import type { Command } from 'commander';
-import { ApiClient } from '../swarmctl/client.ts';
-import type { Context } from '../swarmctl/context.ts';
+import { ApiClient } from '../swarmctl/client/client.ts';
+import type { Context } from '../swarmctl/output/context.ts';
 import { TextOutput } from '../swarmctl/output/text-output.ts';
 import { createProgram } from '../swarmctl/program.ts';
 import { createDaemonCommand } from '../swarmd/options/options.ts';

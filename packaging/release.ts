@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { CHECKSUMS } from '../swarmctl/release/manifest.ts';
+import { CHECKSUMS } from '../swarmctl/cluster/release/manifest.ts';
 import { buildClientPackage } from './client/package.ts';
 import { buildServerPackages, parseArchitectures } from './server-packages.ts';
 

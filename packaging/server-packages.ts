@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { VERSION } from '../common/version.ts';
-import { type Architecture, packageName } from '../swarmctl/release/manifest.ts';
+import { VERSION } from '../common/base/version.ts';
+import { type Architecture, packageName } from '../swarmctl/cluster/release/manifest.ts';
 import { STATE_FORMAT } from '../swarmd/machine/state-format.ts';
 import { buildDeb, tarballOf } from './deb.ts';
 import { addNative, NODE_ARCHITECTURES, writeCommon } from './tree.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import type { Architecture } from '../swarmctl/release/manifest.ts';
+import type { Architecture } from '../swarmctl/cluster/release/manifest.ts';
 import { bundle } from './bundle.ts';
 import { extract, fetchPackage, type Pin } from './downloads.ts';
 import { licensesOf } from './licenses.ts';

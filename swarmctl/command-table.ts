@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Context } from './context.ts';
+import type { Context } from './output/context.ts';
 
 /** A module of `commands/`: adds what it defines to `swarmctl`, or to a group like `swarmctl container`. */
 type Load = () => Promise<{

@@ -1,17 +1,17 @@
 import { type Command, CommanderError } from 'commander';
-import { CliError } from './cli-error.ts';
-import { ApiClient } from './client.ts';
-import { usageOf } from './command.ts';
-import { commandPath } from './command-path.ts';
+import { CliError } from './base/cli-error.ts';
+import { commandPath } from './base/command-path.ts';
+import { usageOf } from './cli/command.ts';
+import { clusterName, isDestructive } from './cli/destructive.ts';
+import { createRootCommand, type GlobalOptions, parseGlobalOptions } from './cli/global-options.ts';
+import { ApiClient } from './client/client.ts';
 import { addCommands } from './command-table.ts';
-import { type Caller, type Context, describeError } from './context.ts';
-import { clusterName, isDestructive } from './contexts/destructive.ts';
 import type { Failover } from './contexts/failover/failover.ts';
-import { createRootCommand, type GlobalOptions, parseGlobalOptions } from './global-options.ts';
+import { findTarget, type Target } from './contexts/resolve-target.ts';
 import { ignoreFlag } from './options/docker-flags.ts';
 import { applyImageEnvironment } from './options/image-environment.ts';
+import { type Caller, type Context, describeError } from './output/context.ts';
 import { type Output, TextOutput } from './output/text-output.ts';
-import { findTarget, type Target } from './target.ts';
 
 /** As the docker CLI: 125 where a flag is wrong. */
 const EXIT_BAD_FLAG = 125;

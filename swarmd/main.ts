@@ -21,7 +21,7 @@ const { limitArenas } = await import('./machine/process-memory.ts');
 limitArenas();
 
 const { systemClock } = await import('../common/async/clock.ts');
-const { raisePriority } = await import('../common/process/priority.ts');
+const { raisePriority } = await import('../common/system/process/priority.ts');
 raisePriority();
 
 const { tuneForServing, tuneForStartup } = await import('./machine/v8-tuning.ts');
@@ -32,11 +32,11 @@ const { createDaemonCommand } = await import('./options/options.ts');
 const [action] = createDaemonCommand().parse(process.argv).args;
 
 if (action) {
-  const { runSubcommand } = await import('./subcommand.ts');
+  const { runSubcommand } = await import('./program/subcommand.ts');
   process.exit(await runSubcommand(action, process.argv));
 }
 
-const { run } = await import('./run.ts');
+const { run } = await import('./program/run.ts');
 await run(process.argv);
 tuneForServing();
 const { economizeWhenIdle } = await import('./machine/idle.ts');

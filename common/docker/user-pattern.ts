@@ -1,8 +1,8 @@
 import { createContext, Script } from 'node:vm';
+import { errorCode } from '../base/system-errors.ts';
 import { ENGINE_LIMITS } from '../limits/engine.ts';
 import { REQUEST_LIMITS } from '../limits/http.ts';
 import { checkLimit, limitExceeded } from '../limits/limit.ts';
-import { errorCode } from '../system-errors.ts';
 
 const LIMIT = ENGINE_LIMITS.patternCpu;
 const TIMEOUT_MS = LIMIT.max * 1000;

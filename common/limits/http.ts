@@ -1,4 +1,4 @@
-import { MESSAGE_LENGTH_MAX } from '../errors.ts';
+import { MESSAGE_LENGTH_MAX } from '../base/errors.ts';
 import type { LimitTable } from './limit.ts';
 
 const KIB = 1024;

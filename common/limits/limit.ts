@@ -1,4 +1,4 @@
-import { SwarmError } from '../errors.ts';
+import { SwarmError } from '../base/errors.ts';
 
 /** An upper bound on a count, size, depth or duration that users control. */
 export interface Limit {

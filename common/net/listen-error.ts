@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../errors.ts';
+import { errorMessage, SwarmError } from '../base/errors.ts';
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'another process already listens there',

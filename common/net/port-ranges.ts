@@ -1,4 +1,4 @@
-import { invalid } from '../errors.ts';
+import { invalid } from '../base/errors.ts';
 import { PORT_MAX } from './port.ts';
 
 /** Inclusive. */

@@ -1,5 +1,5 @@
 import ipaddr from 'ipaddr.js';
-import { SwarmError } from '../errors.ts';
+import { SwarmError } from '../base/errors.ts';
 import { withoutBrackets } from './ip-port.ts';
 import { isLoopback } from './loopback.ts';
 

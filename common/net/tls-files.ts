@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
+import { PEM, readTextFile } from '../formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../limits/config-file.ts';
-import { PEM, readTextFile } from '../text-file.ts';
 
 /** The paths given by `--tlscacert`, `--tlscert` and `--tlskey`, for the daemon or the client. */
 export interface TlsFlags {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../async/clock.ts';
-import { errorMessage } from '../errors.ts';
+import { errorMessage } from '../base/errors.ts';
 import { checkLimit } from '../limits/limit.ts';
 import { PORT_FORWARD_LIMITS } from '../limits/port-forward.ts';
 import { Channel } from './channel.ts';

@@ -1,8 +1,8 @@
 // Actions on nodes. Each renders nothing where it does not apply or is not allowed.
 import { useEffect, useState } from 'preact/hooks';
-import type { NodeRow } from '../../common/dashboard.ts';
-import type { DrainStatus, DrainStep } from '../../common/docker/api-maintenance.ts';
-import type { NodeObject } from '../../common/docker/api-types.ts';
+import type { DrainStatus, DrainStep } from '../../common/api/cluster/maintenance.ts';
+import type { NodeRow } from '../../common/api/dashboard.ts';
+import type { NodeObject } from '../../common/api/docker/objects.ts';
 import { get, post } from '../api.ts';
 import { stateStatus } from '../state/status.ts';
 import { Badge, ErrorMessage } from '../ui/basics.tsx';

@@ -1,8 +1,8 @@
 // Actions on services and jobs. Each renders nothing where it does not apply or is not allowed.
 
-import type { ServiceRow } from '../../common/dashboard.ts';
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
-import { incremented } from '../../common/docker/large-integer.ts';
+import type { ServiceRow } from '../../common/api/dashboard.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { incremented } from '../../common/formats/json/large-integer.ts';
 import { get, post } from '../api.ts';
 import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';

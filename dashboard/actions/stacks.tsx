@@ -4,8 +4,8 @@ import type {
   StackObject,
   StackPlan,
   StackRollbackRequest,
-} from '../../common/docker/api-stack.ts';
-import { describeStackData, notableData } from '../../common/docker/stack-data-text.ts';
+} from '../../common/api/stacks/stack.ts';
+import { describeStackData, notableData } from '../../common/stacks/data-text.ts';
 import { post } from '../api.ts';
 import { Banner, ErrorMessage } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';

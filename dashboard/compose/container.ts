@@ -3,7 +3,7 @@ import type {
   ContainerSpec,
   Healthcheck,
   Privileges,
-} from '../../common/docker/api-service-spec.ts';
+} from '../../common/api/docker/service-spec.ts';
 import { duration, type Mapping, userLabels } from './values.ts';
 
 export function containerOf(container: ContainerSpec): Mapping {

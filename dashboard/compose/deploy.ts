@@ -5,7 +5,7 @@ import type {
   ServiceMode,
   ServiceSpec,
   UpdateConfig,
-} from '../../common/docker/api-service-spec.ts';
+} from '../../common/api/docker/service-spec.ts';
 import { duration, type Mapping, size } from './values.ts';
 
 export function deployOf(spec: ServiceSpec): Mapping {

@@ -1,6 +1,6 @@
 // A stack's revision as a Compose file. The managers store the resolved model, never the file's text.
 import { Document, isScalar, visit } from 'yaml';
-import type { RevisionSpec, StackNetwork } from '../../common/docker/api-stack.ts';
+import type { RevisionSpec, StackNetwork } from '../../common/api/stacks/stack.ts';
 import { Declarations } from './declarations.ts';
 import { servicesOf } from './service.ts';
 import { type Mapping, pruned, userLabels } from './values.ts';

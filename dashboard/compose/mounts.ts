@@ -1,9 +1,10 @@
 // A container's volumes, secrets and configs.
-import { POLICY_LABELS as POLICY } from '../../common/backups/policy-labels.ts';
-import type { ContainerSpec, FileTarget, Mount } from '../../common/docker/api-service-spec.ts';
-import { STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { VOLUME_POLICY_LABEL, WRITERS_LABEL } from '../../common/docker/volume-policy.ts';
-import { splitPair } from '../../common/text.ts';
+
+import type { ContainerSpec, FileTarget, Mount } from '../../common/api/docker/service-spec.ts';
+import { STACK_LABEL } from '../../common/api/stacks/stack.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { POLICY_LABELS as POLICY } from '../../common/data/backups/policy-labels.ts';
+import { VOLUME_POLICY_LABEL, WRITERS_LABEL } from '../../common/data/volume-policy.ts';
 import type { Declarations } from './declarations.ts';
 import { type Labels, type Mapping, pruned, size, userLabels } from './values.ts';
 

@@ -1,14 +1,15 @@
 // A service of a revision, and its sidecars, as entries of `services`.
-import { CRON_LABEL_PREFIX, CRON_LABELS } from '../../common/cron/labels.ts';
+
 import type {
   ContainerSpec,
   EndpointPort,
   Sidecar,
   TaskTemplate,
-} from '../../common/docker/api-service-spec.ts';
-import { type RevisionService, STACK_IMAGE_LABEL } from '../../common/docker/api-stack.ts';
-import { ROUTES_LABEL, splitRoutes } from '../../common/routes/route.ts';
-import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../common/service-policies/labels.ts';
+} from '../../common/api/docker/service-spec.ts';
+import { type RevisionService, STACK_IMAGE_LABEL } from '../../common/api/stacks/stack.ts';
+import { ROUTES_LABEL, splitRoutes } from '../../common/edge/routes/route.ts';
+import { CRON_LABEL_PREFIX, CRON_LABELS } from '../../common/formats/cron/labels.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../common/workloads/policies/labels.ts';
 import { containerOf, environmentOf } from './container.ts';
 import type { Declarations } from './declarations.ts';
 import { deployOf, resourcesOf } from './deploy.ts';

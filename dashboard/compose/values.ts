@@ -1,7 +1,7 @@
 // Values in Compose's notation.
-import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { formatDuration } from '../../common/docker/duration.ts';
-import { exactSize } from '../../common/docker/units.ts';
+import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../common/api/stacks/stack.ts';
+import { formatDuration } from '../../common/formats/duration.ts';
+import { exactSize } from '../../common/formats/units.ts';
 
 export type Mapping = Record<string, unknown>;
 export type Labels = Readonly<Record<string, string>>;

@@ -1,4 +1,3 @@
-import { Listeners } from '../../common/async/listeners.ts';
 import {
   DASHBOARD_PATHS,
   LOGIN_FRAGMENT,
@@ -6,7 +5,8 @@ import {
   type NewSession,
   type SessionInfo,
   SOCKET_PROTOCOL,
-} from '../../common/dashboard.ts';
+} from '../../common/api/dashboard.ts';
+import { Listeners } from '../../common/async/listeners.ts';
 
 // Not a cookie: browsers send a host's cookies to all its ports, and attach them to other sites' requests.
 const STORAGE_KEY = 'swarm-session';

@@ -1,5 +1,5 @@
+import { DASHBOARD_PATHS, type StateMessage, type Watch } from '../../common/api/dashboard.ts';
 import { type BackoffPolicy, backoffMs } from '../../common/async/backoff.ts';
-import { DASHBOARD_PATHS, type StateMessage, type Watch } from '../../common/dashboard.ts';
 import { currentSession, openSocket } from './session.ts';
 
 const RECONNECT: BackoffPolicy = { initialMs: 500, maxMs: 10_000 };

@@ -1,10 +1,10 @@
 // The pages that create and edit a service.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { isAllowed } from '../../common/access.ts';
-import type { ServiceRow } from '../../common/dashboard.ts';
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { isAllowed } from '../../common/api/access/roles.ts';
+import type { ServiceRow } from '../../common/api/dashboard.ts';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { ApiError, onSessionEnd } from '../connection/index.ts';
 import { href, NEW_SERVICE, parseRoute } from '../state/route.ts';
 import { Banner, Card, Empty, ErrorMessage, PageHeader } from '../ui/basics.tsx';

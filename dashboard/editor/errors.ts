@@ -1,9 +1,9 @@
 // Finds the field of each error: syntax here, and everything else from the manager's refusal.
 
-import { isReference } from '../../common/docker/image-reference.ts';
-import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../common/docker/units.ts';
+import { isReference } from '../../common/docker/images/reference.ts';
+import { shellWords } from '../../common/formats/shell-words.ts';
+import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../common/formats/units.ts';
 import { isPort } from '../../common/net/port.ts';
-import { shellWords } from '../../common/shell-words.ts';
 import {
   type Form,
   type FormErrors,

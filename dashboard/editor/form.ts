@@ -1,9 +1,9 @@
 // The service editor's input, as the user typed it.
-import type { Resources, ServiceSpec } from '../../common/docker/api-types.ts';
-import { splitReference } from '../../common/docker/image-reference.ts';
-import { exactSize } from '../../common/docker/units.ts';
-import { ROUTES_LABEL, splitRoutes } from '../../common/routes/route.ts';
-import { splitPair } from '../../common/text.ts';
+import type { Resources, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { splitReference } from '../../common/docker/images/reference.ts';
+import { ROUTES_LABEL, splitRoutes } from '../../common/edge/routes/route.ts';
+import { exactSize } from '../../common/formats/units.ts';
 
 export const RESOURCE_FIELDS = [
   { key: 'limitCpu', label: 'CPU limit', group: 'Limits', field: 'NanoCPUs' },

@@ -1,13 +1,14 @@
 // Plans a form with the requests of `service create|update --dry-run`, and applies that very spec.
-import type { ServicePlan } from '../../common/docker/api-stack.ts';
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
+
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import type { ServicePlan } from '../../common/api/stacks/stack.ts';
 import {
   choosePin,
   ifSameTag,
   imageOf,
   lookUpTag,
   withImage,
-} from '../../common/docker/image-pin.ts';
+} from '../../common/docker/images/pin.ts';
 import { get, post } from '../api.ts';
 import { ApiError } from '../connection/index.ts';
 import type { Form } from './form.ts';

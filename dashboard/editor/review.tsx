@@ -1,6 +1,6 @@
 // The dialog that shows a plan and applies it.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { servicePlanLines } from '../../common/docker/plan-lines.ts';
+import { servicePlanLines } from '../../common/stacks/plan-lines.ts';
 import { Banner, ErrorMessage } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { useRequest } from '../ui/requests.ts';

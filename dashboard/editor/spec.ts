@@ -1,10 +1,11 @@
 // Turns a valid form into a service spec.
-import { STACK_LABEL } from '../../common/docker/api-stack.ts';
-import type { ContainerSpec, ServiceSpec, TaskTemplate } from '../../common/docker/api-types.ts';
-import { parseSize } from '../../common/docker/units.ts';
-import { ROUTES_LABEL, splitRoutes } from '../../common/routes/route.ts';
-import { shellWords } from '../../common/shell-words.ts';
-import { splitPair } from '../../common/text.ts';
+
+import type { ContainerSpec, ServiceSpec, TaskTemplate } from '../../common/api/docker/objects.ts';
+import { STACK_LABEL } from '../../common/api/stacks/stack.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { ROUTES_LABEL, splitRoutes } from '../../common/edge/routes/route.ts';
+import { shellWords } from '../../common/formats/shell-words.ts';
+import { parseSize } from '../../common/formats/units.ts';
 import {
   type Form,
   filled,

@@ -3,8 +3,8 @@ import type {
   ExitReason,
   LogAnnotation,
 } from '../../common/docker/logs/annotations.ts';
-import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
+import { SIDECAR_LABEL } from '../../common/workloads/options/sidecars.ts';
 
 const HEADER_BYTES = 8;
 const ANNOTATION = 0;

@@ -1,6 +1,6 @@
 // The autoscaler's range, current demand and decisions.
-import type { AutoscaleStatus, Demand } from '../../common/docker/api-service-policies.ts';
-import { formatDemand } from '../../common/service-policies/figures.ts';
+import type { AutoscaleStatus, Demand } from '../../common/api/workloads/service-policies.ts';
+import { formatDemand } from '../../common/workloads/policies/figures.ts';
 import { Card, Empty, Facts, Time } from '../ui/basics.tsx';
 import { List } from '../ui/list.tsx';
 

@@ -6,8 +6,8 @@ import {
   type CanaryVerdict,
   isCanaryActive,
   type VersionFigures,
-} from '../../common/docker/api-service-policies.ts';
-import { formatErrors, formatLatency } from '../../common/service-policies/figures.ts';
+} from '../../common/api/workloads/service-policies.ts';
+import { formatErrors, formatLatency } from '../../common/workloads/policies/figures.ts';
 import { shortDuration } from '../state/format.ts';
 import type { Tone } from '../state/status.ts';
 import { Badge, Card, Time } from '../ui/basics.tsx';

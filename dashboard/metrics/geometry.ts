@@ -1,5 +1,5 @@
 // The geometry of a plot. One unit of x is one step, and y runs from 0 at the top to `HEIGHT`.
-import type { Values, VersionSeries } from '../../common/docker/api-service-metrics.ts';
+import type { Values, VersionSeries } from '../../common/api/workloads/service-metrics.ts';
 
 export const HEIGHT = 100;
 

@@ -1,7 +1,7 @@
 // The plots of a service's last hour, with one time range and one cursor.
 import { useState } from 'preact/hooks';
-import type { MetricSeries } from '../../common/docker/api-service-metrics.ts';
-import { formatLatency } from '../../common/service-policies/figures.ts';
+import type { MetricSeries } from '../../common/api/workloads/service-metrics.ts';
+import { formatLatency } from '../../common/workloads/policies/figures.ts';
 import { cpuText, percent, withoutDigest } from '../state/format.ts';
 import { Card } from '../ui/basics.tsx';
 import { errorRatios, peakOf } from './geometry.ts';

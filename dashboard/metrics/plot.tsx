@@ -3,7 +3,7 @@ import type {
   MetricSeries,
   Values,
   VersionSeries,
-} from '../../common/docker/api-service-metrics.ts';
+} from '../../common/api/workloads/service-metrics.ts';
 import { axisTop, gapPath, HEIGHT, linePath, peakOf } from './geometry.ts';
 
 export interface Metric {

@@ -1,7 +1,7 @@
-import type { ServiceMetrics } from '../../common/docker/api-service-metrics.ts';
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import { ROUTES_LABEL } from '../../common/routes/route.ts';
-import { CANARY_LABEL } from '../../common/service-policies/labels.ts';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import type { ServiceMetrics } from '../../common/api/workloads/service-metrics.ts';
+import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
+import { CANARY_LABEL } from '../../common/workloads/policies/labels.ts';
 import { ErrorMessage } from '../ui/basics.tsx';
 import { usePolled } from '../ui/requests.ts';
 import { Autoscale } from './autoscale.tsx';

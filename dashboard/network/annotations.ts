@@ -1,6 +1,6 @@
 // The results of `doctor` and `trace`, as marks on a network's diagram.
 
-import type { Problem, TraceVerdict } from '../../common/docker/api-diagnostics.ts';
+import type { Problem, TraceVerdict } from '../../common/api/health/diagnostics.ts';
 import type { Status, Tone } from '../state/status.ts';
 import type { Topology } from './topology.ts';
 

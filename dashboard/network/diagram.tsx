@@ -1,6 +1,6 @@
 // The SVG picture of a network.
-import type { NetworkRow } from '../../common/dashboard.ts';
-import { elide } from '../../common/text.ts';
+import type { NetworkRow } from '../../common/api/dashboard.ts';
+import { elide } from '../../common/base/text.ts';
 import { plural } from '../state/format.ts';
 import type { Status } from '../state/status.ts';
 import { Scroller } from '../ui/list.tsx';

@@ -1,7 +1,7 @@
 // Runs `doctor` and `trace`, and explains their results.
 import type { ComponentChildren } from 'preact';
-import type { NetworkRow } from '../../common/dashboard.ts';
-import type { Problem, TraceVerdict } from '../../common/docker/api-diagnostics.ts';
+import type { NetworkRow } from '../../common/api/dashboard.ts';
+import type { Problem, TraceVerdict } from '../../common/api/health/diagnostics.ts';
 import { get } from '../api.ts';
 import type { Status } from '../state/status.ts';
 import { Badge, Banner, Card, ErrorMessage } from '../ui/basics.tsx';

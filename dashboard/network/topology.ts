@@ -1,6 +1,6 @@
 // What is attached to one network: services with their VIPs, and nodes with their endpoints.
-import type { NetworkAddress, NetworkRow } from '../../common/dashboard.ts';
-import { groupBy } from '../../common/group-by.ts';
+import type { NetworkAddress, NetworkRow } from '../../common/api/dashboard.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import { compareNames, portText } from '../state/format.ts';
 import { type Tone, taskStatus } from '../state/status.ts';
 import type { Swarm } from '../state/swarm.ts';

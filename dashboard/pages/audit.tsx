@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { AUDIT_OUTCOMES, type AuditPage, type AuditRecord } from '../../common/audit.ts';
+import { AUDIT_OUTCOMES, type AuditPage, type AuditRecord } from '../../common/api/access/audit.ts';
 import { stateStatus } from '../state/status.ts';
 import { Badge, Banner, Empty, ErrorMessage, PageHeader, Time } from '../ui/basics.tsx';
 import { List } from '../ui/list.tsx';

@@ -1,7 +1,7 @@
 // Findings: what is wrong, why, and the action that helps.
 import { useState } from 'preact/hooks';
-import type { ServiceRow } from '../../common/dashboard.ts';
-import type { Diagnosis, Finding, FindingKind } from '../../common/findings.ts';
+import type { ServiceRow } from '../../common/api/dashboard.ts';
+import type { Diagnosis, Finding, FindingKind } from '../../common/api/health/findings.ts';
 import { Activate } from '../actions/nodes.tsx';
 import { Promote, Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
 import { filterRows, pageOf } from '../state/paging.ts';

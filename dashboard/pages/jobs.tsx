@@ -1,4 +1,4 @@
-import type { JobObject, JobRunObject } from '../../common/docker/api-jobs.ts';
+import type { JobObject, JobRunObject } from '../../common/api/workloads/jobs.ts';
 import { RunNow } from '../actions/services.tsx';
 import { shortDuration } from '../state/format.ts';
 import { type Status, stateStatus } from '../state/status.ts';

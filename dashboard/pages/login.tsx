@@ -1,4 +1,4 @@
-import type { SessionInfo } from '../../common/dashboard.ts';
+import type { SessionInfo } from '../../common/api/dashboard.ts';
 import { logIn } from '../connection/index.ts';
 import { Brand, ErrorMessage, PageHeader } from '../ui/basics.tsx';
 import { useRequest } from '../ui/requests.ts';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { NetworkRow } from '../../common/dashboard.ts';
+import type { NetworkRow } from '../../common/api/dashboard.ts';
 import { type Annotations, NO_ANNOTATIONS } from '../network/annotations.ts';
 import { Diagram } from '../network/diagram.tsx';
 import { Probes } from '../network/probes.tsx';

@@ -1,6 +1,6 @@
-import type { NodeRow } from '../../common/dashboard.ts';
-import type { DrainStatus } from '../../common/docker/api-maintenance.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
+import type { DrainStatus } from '../../common/api/cluster/maintenance.ts';
+import type { NodeRow } from '../../common/api/dashboard.ts';
+import { spacedBinarySize } from '../../common/formats/units.ts';
 import { Activate, Drain, DrainSteps } from '../actions/nodes.tsx';
 import { labelsText, percent, plural } from '../state/format.ts';
 import { lookUp } from '../state/names.ts';

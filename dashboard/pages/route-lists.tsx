@@ -1,5 +1,5 @@
 // The tables of routes, certificates and entry nodes.
-import type { ApiCertificate, ApiRoute } from '../../common/docker/api-routes.ts';
+import type { ApiCertificate, ApiRoute } from '../../common/api/routes.ts';
 import { href } from '../state/route.ts';
 import { stateStatus } from '../state/status.ts';
 import { entryNodeRows, type Traffic, trafficOf } from '../state/traffic.ts';

@@ -1,6 +1,7 @@
 // HTTP routes: all of them, those of a service, and one with the checks of `why`.
-import type { ApiCertificate, ApiRoute } from '../../common/docker/api-routes.ts';
-import { checkLabel, type Diagnosis } from '../../common/findings.ts';
+
+import { checkLabel, type Diagnosis } from '../../common/api/health/findings.ts';
+import type { ApiCertificate, ApiRoute } from '../../common/api/routes.ts';
 import type { Route } from '../state/route.ts';
 import { stateStatus } from '../state/status.ts';
 import { trafficOf } from '../state/traffic.ts';

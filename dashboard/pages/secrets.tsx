@@ -1,6 +1,7 @@
 // Secrets and configs: their names, and the services that use them. No request returns their data.
-import { versionOf } from '../../common/docker/file-versions.ts';
-import type { ObjectOwner } from '../../common/owners.ts';
+
+import type { ObjectOwner } from '../../common/api/access/owners.ts';
+import { versionOf } from '../../common/workloads/file-versions.ts';
 import { compareNames } from '../state/format.ts';
 import type { Route } from '../state/route.ts';
 import { Empty, Lines, Note, PageHeader, Pending, Time, Wrapped } from '../ui/basics.tsx';

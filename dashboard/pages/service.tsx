@@ -1,10 +1,10 @@
 // One service or job: its state, logs and terminal.
 
 import { useState } from 'preact/hooks';
-import type { ServiceRow } from '../../common/dashboard.ts';
-import type { Resources, ServiceObject } from '../../common/docker/api-types.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
-import { ROUTES_LABEL } from '../../common/routes/route.ts';
+import type { ServiceRow } from '../../common/api/dashboard.ts';
+import type { Resources, ServiceObject } from '../../common/api/docker/objects.ts';
+import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
+import { spacedBinarySize } from '../../common/formats/units.ts';
 import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';

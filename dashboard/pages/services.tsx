@@ -1,5 +1,5 @@
-import type { ServiceRow } from '../../common/dashboard.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
+import type { ServiceRow } from '../../common/api/dashboard.ts';
+import { spacedBinarySize } from '../../common/formats/units.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';

@@ -1,6 +1,6 @@
 // The tasks of a service or a node.
-import type { TaskRow } from '../../common/dashboard.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
+import type { TaskRow } from '../../common/api/dashboard.ts';
+import { spacedBinarySize } from '../../common/formats/units.ts';
 import { compareNames } from '../state/format.ts';
 import { hasEnded, taskStatus } from '../state/status.ts';
 import { Badge, Empty, Time, Wrapped } from '../ui/basics.tsx';

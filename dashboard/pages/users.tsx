@@ -1,5 +1,5 @@
 // Users and their credentials. A token itself is never stored.
-import type { UserCredential, UserObject } from '../../common/docker/api-users.ts';
+import type { UserCredential, UserObject } from '../../common/api/access/users.ts';
 import { compareNames, plural } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
 import type { Status } from '../state/status.ts';

@@ -1,5 +1,5 @@
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
-import { AUTOSCALE_LABEL } from '../../common/service-policies/labels.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { AUTOSCALE_LABEL } from '../../common/workloads/policies/labels.ts';
 
 /** For diffs. The autoscaler's count is no part of a change, and a rollback keeps it. */
 export function previousSpecOf({

@@ -1,10 +1,11 @@
 // What is backed up, and when.
-import { Schedule } from '../../common/cron/schedule.ts';
-import type { BackupTargetObject } from '../../common/docker/api-backups.ts';
+
+import type { BackupTargetObject } from '../../common/api/data/backups.ts';
 import type {
   VolumeBackupObject,
   VolumeProtectionObject,
-} from '../../common/docker/api-volume-policies.ts';
+} from '../../common/api/data/volume-policies.ts';
+import { Schedule } from '../../common/formats/cron/schedule.ts';
 import type { Status } from './status.ts';
 
 /** The backups that one policy asks for. */

@@ -1,5 +1,5 @@
 // Display text for numbers, times and names.
-import type { EndpointPort } from '../../common/docker/api-types.ts';
+import type { EndpointPort } from '../../common/api/docker/objects.ts';
 
 const TIME_UNITS = [
   ['d', 86_400_000],

@@ -1,7 +1,7 @@
 // The status of each kind of object, as a label and a tone.
-import type { NodeRow, ServiceRow, TaskRow } from '../../common/dashboard.ts';
-import type { StackObject } from '../../common/docker/api-stack.ts';
-import type { Finding, Severity, Verdict } from '../../common/findings.ts';
+import type { NodeRow, ServiceRow, TaskRow } from '../../common/api/dashboard.ts';
+import type { Finding, Severity, Verdict } from '../../common/api/health/findings.ts';
+import type { StackObject } from '../../common/api/stacks/stack.ts';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'busy' | 'idle';
 

@@ -1,7 +1,7 @@
 // The page's replica of the swarm's state, reduced from the state stream.
-import type { Rows, ServiceRow, StateMessage, Table, TaskRow } from '../../common/dashboard.ts';
-import type { Diagnosis, Finding, Verdict } from '../../common/findings.ts';
-import { groupBy } from '../../common/group-by.ts';
+import type { Rows, ServiceRow, StateMessage, Table, TaskRow } from '../../common/api/dashboard.ts';
+import type { Diagnosis, Finding, Verdict } from '../../common/api/health/findings.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import { compareNames } from './format.ts';
 import type { Health } from './status.ts';
 import { UsageHistory } from './usage.ts';

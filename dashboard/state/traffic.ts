@@ -1,6 +1,6 @@
 // Sums of the entry nodes' figures.
-import type { ApiRoute, ApiRouteNode } from '../../common/docker/api-routes.ts';
-import { groupBy } from '../../common/group-by.ts';
+import type { ApiRoute, ApiRouteNode } from '../../common/api/routes.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import { compareNames } from './format.ts';
 
 export interface Traffic {

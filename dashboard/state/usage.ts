@@ -1,5 +1,5 @@
 // Recent CPU and memory usage, accumulated from the stream's samples.
-import type { TaskRow, UsageMessage, UsageSample } from '../../common/dashboard.ts';
+import type { TaskRow, UsageMessage, UsageSample } from '../../common/api/dashboard.ts';
 import type { Point } from './chart-path.ts';
 
 export const HISTORY_MS = 10 * 60_000;

@@ -1,8 +1,8 @@
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import '@xterm/xterm/css/xterm.css';
+import { DASHBOARD_PATHS } from '../../common/api/dashboard.ts';
 import { onAbort } from '../../common/async/abort.ts';
-import { DASHBOARD_PATHS } from '../../common/dashboard.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { apiFetch, openSocket } from '../connection/index.ts';
 import { routeStylesThroughCssom } from './cssom-styles.ts';

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Role } from '../../common/access.ts';
-import { withComposeKeys } from '../../common/plan/keys.ts';
+import type { Role } from '../../common/api/access/roles.ts';
+import { withComposeKeys } from '../../common/stacks/plan-keys.ts';
 import { relativeTime } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
 import type { Status, Tone } from '../state/status.ts';

@@ -1,7 +1,7 @@
 // Meters and time series. Geometry is in SVG attributes, because the CSP forbids inline styles.
 
-import type { NodeRow } from '../../common/dashboard.ts';
-import { spacedBinarySize } from '../../common/docker/units.ts';
+import type { NodeRow } from '../../common/api/dashboard.ts';
+import { spacedBinarySize } from '../../common/formats/units.ts';
 import { CHART_HEIGHT, CHART_WIDTH, chartPaths, type Point } from '../state/chart-path.ts';
 import { cpuText, shortDuration } from '../state/format.ts';
 import type { Tone } from '../state/status.ts';

@@ -1,7 +1,7 @@
 // What every page reads: the swarm's state and the caller.
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import { type Caller, isAllowed, type Right } from '../../common/access.ts';
+import { type Caller, isAllowed, type Right } from '../../common/api/access/roles.ts';
 import type { Swarm } from '../state/swarm.ts';
 
 /** `swarm` is mutable; a new context value after each change makes its readers render. */

@@ -1,4 +1,4 @@
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { isSwarmError, SwarmError } from '../../common/base/errors.ts';
 
 /** Runs `check`, and names `subject` in its error: a request may have many objects. */
 export function about<T>(subject: string, check: () => T): T {

@@ -1,7 +1,7 @@
-import { abbreviate } from '../../common/abbreviate.ts';
+import { abbreviate } from '../../common/base/abbreviate.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
-import { supportsLevel } from '../model/cluster-level.ts';
+import { supportsLevel } from '../model/nodes/cluster-level.ts';
 import type { WriteTx } from '../store/types.ts';
 
 /** An older manager drops the records harmlessly, so they do not raise the required level. */

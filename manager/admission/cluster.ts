@@ -1,6 +1,6 @@
-import { normalizePem } from '../../common/crypto/pem.ts';
-import { durationMs } from '../../common/docker/duration.ts';
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
+import { durationMs } from '../../common/formats/duration.ts';
+import { normalizePem } from '../../common/formats/pem.ts';
 import {
   HEARTBEAT_PERIOD_MIN_MS,
   CLUSTER_LIMITS as LIMITS,
@@ -11,7 +11,7 @@ import {
   type ExternalCA,
   ExternalCA_CAProtocol,
 } from '../../proto/gen/swarm/specs.ts';
-import { sizeOf } from '../store/sizes.ts';
+import { sizeOf } from '../store/encoding/sizes.ts';
 import { type FieldLimits, fieldsOver, sizeOver } from './field-limits.ts';
 import { logDriverViolations } from './log-driver.ts';
 

@@ -1,12 +1,12 @@
-import { MTU_OPTION } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
-import { carriesIpv6, checkOverlayMtu } from '../../common/net/overlay-mtu.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/cluster/data-path.ts';
+import { carriesIpv6, checkOverlayMtu } from '../../common/cluster/overlay-mtu.ts';
+import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { type DataPathConfig, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
-import { switchingNodes } from '../model/data-path.ts';
-import { isIngress, isOverlay, networkName } from '../model/networks.ts';
-import { nodeName } from '../model/node-name.ts';
+import { switchingNodes } from '../model/networks/data-path.ts';
+import { isIngress, isOverlay, networkName } from '../model/networks/networks.ts';
+import { nodeName } from '../model/nodes/node-name.ts';
 import type { ReadTx } from '../store/types.ts';
 import { requireLevel } from './feature-gate.ts';
 

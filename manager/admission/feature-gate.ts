@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import {
   describeNodes,
   MIN_COMPATIBLE_LEVEL,
@@ -6,11 +6,11 @@ import {
   releaseOf,
   requireManagerLevel,
   runningReleaseOf,
-} from '../../common/feature-level.ts';
+} from '../../common/cluster/feature-level.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
-import { clusterLevel, raiseRequiredLevel, requiredLevel } from '../model/cluster-level.ts';
+import { clusterLevel, raiseRequiredLevel, requiredLevel } from '../model/nodes/cluster-level.ts';
 import { mayLead } from '../store/index-keys.ts';
 import type { Kind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 import { FEATURES, type Feature, featuresOf } from './features.ts';

@@ -1,44 +1,50 @@
-import { POLICY_LABELS } from '../../common/backups/policy-labels.ts';
-import { hasSchedule } from '../../common/cron/labels.ts';
-import { HOOK_PHASES } from '../../common/docker/hooks.ts';
-import { LISTEN_TIMEOUT_LABEL } from '../../common/docker/listen-timeout.ts';
-import { encryptionOf, VIP_OPTION } from '../../common/docker/network-options.ts';
-import { rebalancesAutomatically } from '../../common/docker/rebalance-label.ts';
-import {
-  SERVICE_OPTION_NAMES,
-  type ServiceOptionName,
-} from '../../common/docker/service-options.ts';
-import { SIDECARS_FEATURE_LEVEL } from '../../common/docker/sidecars.ts';
-import { INCLUDE_UNREADY_LABEL, includesUnready } from '../../common/docker/unready-tasks.ts';
-import { uploadOwner } from '../../common/docker/uploaded-images.ts';
-import { SEED_LABEL, WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
-import { SEED_FEATURE_LEVEL } from '../../common/docker/volume-seed.ts';
-import { LINEAGE_FEATURE_LEVEL } from '../../common/lineage.ts';
-import { ALLOW_LISTS_FEATURE_LEVEL, hasAllowList } from '../../common/net/allow-lists.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../common/net/data-path.ts';
-import { RESPONSE_TIMEOUT_LABEL } from '../../common/routes/response-timeout.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/cluster/data-path.ts';
+import { POLICY_LABELS } from '../../common/data/backups/policy-labels.ts';
+import { LINEAGE_FEATURE_LEVEL } from '../../common/data/lineage.ts';
+import { SEED_LABEL, WRITERS_FEATURE_LEVEL } from '../../common/data/volume-policy.ts';
+import { SEED_FEATURE_LEVEL } from '../../common/data/volume-seed.ts';
+import { uploadOwner } from '../../common/docker/images/uploaded-images.ts';
+import { encryptionOf, VIP_OPTION } from '../../common/docker/networks/network-options.ts';
+import { ALLOW_LISTS_FEATURE_LEVEL, hasAllowList } from '../../common/edge/allow-lists.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../../common/edge/routes/response-timeout.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
   ROUTES_FEATURE_LEVEL,
   type Route,
-} from '../../common/routes/route.ts';
+} from '../../common/edge/routes/route.ts';
+import { hasSchedule } from '../../common/formats/cron/labels.ts';
+import { LISTEN_TIMEOUT_LABEL } from '../../common/workloads/labels/listen-timeout.ts';
+import { rebalancesAutomatically } from '../../common/workloads/labels/rebalance-label.ts';
+import {
+  INCLUDE_UNREADY_LABEL,
+  includesUnready,
+} from '../../common/workloads/labels/unready-tasks.ts';
+import { HOOK_PHASES } from '../../common/workloads/options/hooks.ts';
+import { SIDECARS_FEATURE_LEVEL } from '../../common/workloads/options/sidecars.ts';
+import {
+  SERVICE_OPTION_NAMES,
+  type ServiceOptionName,
+} from '../../common/workloads/options/table.ts';
 import {
   SERVICE_POLICIES_FEATURE_LEVEL,
   type ServicePolicyName,
-} from '../../common/service-policies/labels.ts';
+} from '../../common/workloads/policies/labels.ts';
 import type { Network, Service } from '../../proto/gen/swarm/objects.ts';
 import type { Driver, PortConfig } from '../../proto/gen/swarm/types.ts';
-import { isEnlarged } from '../model/networks.ts';
+import { isEnlarged } from '../model/networks/networks.ts';
 import { OWNED_KINDS } from '../model/owners.ts';
 import { RESPONSES_FEATURE_LEVEL } from '../model/routes/response-check.ts';
-import { containerOf, networksOf } from '../model/specs.ts';
-import { declaresPerNodePolicies, declaresPolicies } from '../model/volumes/declared-policies.ts';
+import { containerOf, networksOf } from '../model/specs/specs.ts';
+import {
+  declaresPerNodePolicies,
+  declaresPolicies,
+} from '../model/volumes/copies/declared-policies.ts';
+import { PER_NODE_FEATURE_LEVEL } from '../model/volumes/copies/per-node.ts';
 import { manyWriterMounts, volumeMounts } from '../model/volumes/local-volumes.ts';
-import { PER_NODE_FEATURE_LEVEL } from '../model/volumes/per-node.ts';
 import type { Kind, ObjectTypes } from '../store/types.ts';
 import { hasUnsafeInteger } from './field-limits.ts';
 import { hasNewLogOption, isNewLogDriver } from './log-driver.ts';
-import { usesVolumePolicies } from './service/volume-policy.ts';
+import { usesVolumePolicies } from './service/volumes/policy.ts';
 
 /** Something that a stored object can use, and that releases below `level` do not implement. */
 export interface Feature {

@@ -1,8 +1,8 @@
-import { durationMs } from '../../common/docker/duration.ts';
-import { isNumber } from '../../common/docker/large-integer.ts';
+import { capitalize } from '../../common/base/text.ts';
+import { durationMs } from '../../common/formats/duration.ts';
+import { isNumber } from '../../common/formats/json/large-integer.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import type { Limit } from '../../common/limits/limit.ts';
-import { capitalize } from '../../common/text.ts';
 import type { Duration } from '../../proto/gen/google/protobuf/duration.ts';
 import {
   amountOver,

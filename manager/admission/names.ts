@@ -1,4 +1,4 @@
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
 

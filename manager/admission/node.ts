@@ -1,7 +1,7 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec } from '../../proto/gen/swarm/specs.ts';
-import { sizeOf } from '../store/sizes.ts';
+import { sizeOf } from '../store/encoding/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { checkPromotion } from './feature-gate.ts';
 import { fieldsOver, sizeOver } from './field-limits.ts';

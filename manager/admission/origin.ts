@@ -1,4 +1,4 @@
-import type { Caller } from '../../common/access.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
 import type { RequestCaller, RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 
 export function encodeCaller({ Name, Role, Via, Stacks }: Caller): RequestCaller {

@@ -1,12 +1,12 @@
 // The owner that a write gives an object.
 
-import { SHARED_LABEL } from '../../common/access.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SHARED_LABEL } from '../../common/api/access/roles.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import { Owner } from '../../proto/gen/swarm/owners.ts';
-import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
 import { seriesOf, storedVersions, versionIn } from '../model/file-versions.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/nodes/cluster-level.ts';
 import {
   describeOwner,
   OWNERS_FEATURE_LEVEL,
@@ -15,7 +15,7 @@ import {
   ownerRecordOf,
   owningStack,
 } from '../model/owners.ts';
-import { nameOf } from '../model/specs.ts';
+import { nameOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import { refuseTakenName } from '../store/transaction.ts';
 import type { FileKind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';

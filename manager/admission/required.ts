@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 
 /** Protobuf makes every message field optional. Throws SWM_INVALID_ARGUMENT if `field` is unset. */
 export function required<R, F extends keyof R & string>(request: R, field: F): NonNullable<R[F]> {

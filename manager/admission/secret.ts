@@ -1,10 +1,10 @@
-import { checkTemplate } from '../../common/docker/task-template.ts';
-import { invalid, SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
+import { checkTemplate } from '../../common/workloads/tasks/template.ts';
 import { type ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
+import { fileBytes } from '../store/encoding/sizes.ts';
 import { emptyObject } from '../store/kinds.ts';
-import { fileBytes } from '../store/sizes.ts';
 import type { FileKind, ObjectTypes, ReadTx, WriteTx } from '../store/types.ts';
 import { admitFeatures } from './feature-gate.ts';
 import { fieldsOver, sizeOver } from './field-limits.ts';

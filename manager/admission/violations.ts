@@ -1,6 +1,6 @@
-import { comparisonKey } from '../../common/docker/spec-diff.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { type Limit, limitExceeded } from '../../common/limits/limit.ts';
+import { comparisonKey } from '../../common/workloads/spec-diff.ts';
 
 /**
  * One rule that a spec breaks. Validators yield these instead of throwing, so that an update can be

@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { SwarmError } from '../../common/errors.ts';
-import type { Random } from '../../common/random.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import type { ConsensusApi } from '../consensus/types.ts';
 import { outOfSequence } from '../store/errors.ts';

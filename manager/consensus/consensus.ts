@@ -1,7 +1,7 @@
 import { describeStatus, type SoftState, StateType } from 'raft-ts';
 import { endsWithin } from '../../common/async/deadline.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { RaftMember, RaftMembership } from '../../proto/gen/swarm/raft.ts';
 import * as defaults from './constants.ts';
 import { leaderLost, noLeader, notLeader, raftFailed } from './errors.ts';

@@ -1,4 +1,4 @@
-import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
 import type { MemberStatus } from './types.ts';
 
 /** Docker Swarm's wording, which clients match. */

@@ -1,8 +1,8 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import type { SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import type { SwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { BootInit } from './log/boot.ts';
 import type { OpenLogDb } from './log/db.ts';
 import type { KeyRing } from './log/vault.ts';

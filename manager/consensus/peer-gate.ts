@@ -1,6 +1,6 @@
 import { MessageType } from 'raft-ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { RaftMessage, RaftSnapshotChunk } from '../../proto/gen/swarm/raft.ts';
 import type { RaftLoop } from './loop/raft-loop.ts';
 import type { MembersView } from './membership/members-view.ts';

@@ -1,7 +1,7 @@
 import { type Entry, type Message, MessageType, type ReadState, type SoftState } from 'raft-ts';
 import type { Timer } from '../../common/async/clock.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import type { SwarmError } from '../../common/errors.ts';
+import type { SwarmError } from '../../common/base/errors.ts';
 import * as defaults from './constants.ts';
 import type { ConsensusComponents, ConsensusInit } from './init.ts';
 import { Failover } from './leadership/failover.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/errors.ts';
-import type { Random } from '../../common/random.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
 import type { RaftMembership } from '../../proto/gen/swarm/raft.ts';
 import type { OpenLogDb } from './log/db.ts';
 import { LogDisk } from './log/disk.ts';

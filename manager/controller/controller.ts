@@ -1,6 +1,6 @@
 import type { BackoffPolicy } from '../../common/async/backoff.ts';
 import type { Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Kind, ReadTx, Store, StoreChange } from '../store/types.ts';
 
 /** The unit of reconciliation, backoff and logging. The object may no longer exist. */

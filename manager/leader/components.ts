@@ -1,15 +1,15 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
-import type { PostWebhook } from '../alerts/post-webhook.ts';
-import type { ManagerSecurity } from '../ca/index.ts';
-import type { CertificatePorts } from '../certificates/controller.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import type { ManagerSecurity } from '../access/ca/index.ts';
 import type { BackupExecutor, ClusterArchiver } from '../data/backups/executor.ts';
 import type { VolumeCopier } from '../data/operations/sources/move/copier.ts';
 import type { StandbyCopier } from '../data/standby/copier.ts';
-import type { GossipOpinion } from '../dispatcher/liveness.ts';
-import type { SendProbe } from '../response-checks/probe.ts';
+import type { CertificatePorts } from '../edge/certificates/controller.ts';
+import type { PostWebhook } from '../health/alerts/delivery/post-webhook.ts';
+import type { GossipOpinion } from '../nodes/dispatcher/liveness/liveness.ts';
+import type { SendProbe } from '../workloads/response-checks/probe.ts';
 
 /** What the leader needs from the daemon. */
 export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { Listeners } from '../../common/async/listeners.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Consensus, ReserveUse } from '../consensus/index.ts';
 import type { StorageFault } from '../model/health/storage-fault.ts';
 import type { Store } from '../store/types.ts';

@@ -1,16 +1,16 @@
 import type { Startable } from '../../common/async/startable.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { CertificateAuthority, type ExternalCaComponents } from '../ca/index.ts';
-import { type ClusterSetup, setUpCluster } from '../cluster/setup.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { CertificateAuthority, type ExternalCaComponents } from '../access/ca/index.ts';
+import { type ClusterSetup, setUpCluster } from '../cluster/settings/setup.ts';
 import type { Consensus } from '../consensus/index.ts';
 import { ControllerRunner, type ControllerStats } from '../controller/runner.ts';
-import { Dispatcher } from '../dispatcher/dispatcher.ts';
-import { rotateGrantKeys } from '../dispatcher/grant-keys.ts';
-import { isHostUp } from '../dispatcher/host-probe.ts';
-import { LogBroker } from '../logbroker/log-broker.ts';
-import { SampleFeed } from '../samples/sample-feed.ts';
-import { Scheduler } from '../scheduler/scheduler.ts';
+import { rotateGrantKeys } from '../nodes/dispatcher/assignments/grant-keys.ts';
+import { Dispatcher } from '../nodes/dispatcher/dispatcher.ts';
+import { isHostUp } from '../nodes/dispatcher/host-probe.ts';
+import { LogBroker } from '../workloads/logbroker/log-broker.ts';
+import { SampleFeed } from '../workloads/samples/sample-feed.ts';
+import { Scheduler } from '../workloads/scheduler/scheduler.ts';
 import type { LeaderComponents } from './components.ts';
 import { type AllControllerComponents, CONTROLLERS } from './controllers.ts';
 

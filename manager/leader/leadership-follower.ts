@@ -2,8 +2,8 @@ import { waitFor } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { Listeners } from '../../common/async/listeners.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 const RETRY_MS = 1_000;
 

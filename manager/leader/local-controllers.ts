@@ -1,7 +1,7 @@
-import { QuorumNotifier, type QuorumNotifierComponents } from '../alerts/quorum-notifier.ts';
-import { AutolockReconciler } from '../ca/autolock-reconciler.ts';
+import { AutolockReconciler } from '../access/ca/node/autolock-reconciler.ts';
+import { quorumAlertPath } from '../cluster/startup/raft-state.ts';
 import { ControllerRunner } from '../controller/runner.ts';
-import { quorumAlertPath } from '../startup/raft-state.ts';
+import { QuorumNotifier, type QuorumNotifierComponents } from '../health/alerts/quorum/notifier.ts';
 import type { LeaderComponents } from './components.ts';
 
 type Components = LeaderComponents &

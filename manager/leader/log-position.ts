@@ -1,4 +1,4 @@
-import { SIDECAR_LABEL } from '../../common/docker/sidecars.ts';
+import { SIDECAR_LABEL } from '../../common/workloads/options/sidecars.ts';
 import type { LogMessage, SubscribeLogsRequest } from '../../proto/gen/swarm/logs.ts';
 
 /** The last moment of which lines were told, and how many of that moment. */

@@ -1,4 +1,4 @@
-import type { StoredBackup } from '../../common/backups/stored-backup.ts';
+import type { StoredBackup } from '../../common/data/backups/stored-backup.ts';
 import type { Cluster } from '../../proto/gen/swarm/objects.ts';
 
 /** Whether a backup is the cluster's own, or an ancestor's from before the recovery. */

@@ -1,6 +1,6 @@
 // Which `depends_on` of a stack's service a replacement task must wait for.
 
-import { groupBy } from '../../common/group-by.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   StackDependency_Condition as Condition,
@@ -10,19 +10,14 @@ import { NodeState, TaskReason, TaskState } from '../../proto/gen/swarm/types.ts
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { consecutiveFailures, keepsFailing } from './health/failures.ts';
-import { isOwnFailure, reasonOf } from './health/reason.ts';
-import {
-  DEPENDENCY_WAIT_MS,
-  NODE_REPORT_MS,
-  UNPLACED_DEPENDENCY_WAIT_MS,
-} from './health/thresholds.ts';
-import { latestIteration } from './jobs.ts';
-import { isGlobal, isJob } from './modes.ts';
-import { isInvalid } from './nodes.ts';
-import { mayRestart } from './restart-policy.ts';
-import { slotKey } from './slots.ts';
-import { nameOf } from './specs.ts';
-import { declaredServices } from './stack-content.ts';
+import { isInvalid } from './nodes/nodes.ts';
+import { latestIteration } from './services/jobs.ts';
+import { slotKey } from './services/slots.ts';
+import { isGlobal, isJob } from './specs/modes.ts';
+import { nameOf } from './specs/specs.ts';
+import { declaredServices } from './specs/stack-content.ts';
+import { isOwnFailure, reasonOf } from './tasks/reason.ts';
+import { mayRestart } from './tasks/restart-policy.ts';
 import {
   byAge,
   hasEnded,
@@ -31,7 +26,8 @@ import {
   iterationOf,
   stateOf,
   stateSince,
-} from './tasks.ts';
+} from './tasks/tasks.ts';
+import { DEPENDENCY_WAIT_MS, NODE_REPORT_MS, UNPLACED_DEPENDENCY_WAIT_MS } from './thresholds.ts';
 
 export interface Dependency {
   readonly service: Service;

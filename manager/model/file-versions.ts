@@ -5,7 +5,7 @@ import {
   ownersVersions,
   versionOf,
   versionsOf,
-} from '../../common/docker/file-versions.ts';
+} from '../../common/workloads/file-versions.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 import { owningStack, stacksUsing } from './owners.ts';

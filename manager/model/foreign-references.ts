@@ -1,13 +1,13 @@
 // Admins may use any stack's networks, secrets and configs, but must hear of it: that stack's
 // deployers control them, and may have taken a name that the admin meant for something else.
 
-import { containersIn } from '../../common/task-containers.ts';
+import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import type { ContainerSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { type SharedKind, stacksUsing } from './owners.ts';
 import { type Resolved, resolveOwned } from './resolve-owned.ts';
 import { routeSecretsOf } from './routes/hosts.ts';
-import { nameOf, networksOf } from './specs.ts';
+import { nameOf, networksOf } from './specs/specs.ts';
 
 interface Workload {
   readonly spec?: ServiceSpec | undefined;

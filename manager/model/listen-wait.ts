@@ -1,18 +1,23 @@
 // The ports on which a new task must listen before it counts as running.
 
+import { routedPortsOf } from '../../common/edge/routed-ports.ts';
 import {
   LISTEN_TIMEOUT_LABEL,
   LISTEN_TIMEOUT_MAX_MS,
   parseListenTimeout,
-} from '../../common/docker/listen-timeout.ts';
-import { isRoutedPort, openedPorts, targetOf, watchedPorts } from '../../common/net/listening.ts';
-import { routedPortsOf } from '../../common/net/routed-ports.ts';
+} from '../../common/workloads/labels/listen-timeout.ts';
+import {
+  isRoutedPort,
+  openedPorts,
+  targetOf,
+  watchedPorts,
+} from '../../common/workloads/tasks/listening.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
-import { isDirty } from './dirty.ts';
-import { reasonOf } from './health/reason.ts';
 import { claimOf, routesOf } from './routes/hosts.ts';
-import { isRunnable, isRunning } from './tasks.ts';
+import { isDirty } from './services/dirty.ts';
+import { reasonOf } from './tasks/reason.ts';
+import { isRunnable, isRunning } from './tasks/tasks.ts';
 
 const DEFAULT_TIMEOUT_MS = 150_000;
 /** The default timeout is at least this multiple of the predecessor's startup time. */

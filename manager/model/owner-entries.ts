@@ -1,8 +1,8 @@
+import type { OwnerEntry } from '../../common/api/access/owners.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { OwnerEntry } from '../../common/owners.ts';
 import type { ReadTx } from '../store/types.ts';
 import { OWNED_KINDS, ownershipOf } from './owners.ts';
-import { nameOf } from './specs.ts';
+import { nameOf } from './specs/specs.ts';
 import { volumeOwnerships } from './volumes/ownership.ts';
 
 /** The owner of every object and volume. */

@@ -1,11 +1,11 @@
 // Ownership says who may change and use an object. Membership (`stackOf`) says which stack lists it.
 
-import { SHARED_LABEL } from '../../common/access.ts';
+import { SHARED_LABEL } from '../../common/api/access/roles.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { Owner } from '../../proto/gen/swarm/owners.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ObjectTypes, ReadTx, Selector } from '../store/types.ts';
-import { nameOf } from './specs.ts';
+import { nameOf } from './specs/specs.ts';
 
 export const OWNERS_FEATURE_LEVEL = 3;
 export const OWNED_KINDS = ['service', 'network', 'secret', 'config'] as const;

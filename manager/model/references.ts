@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../store/types.ts';
 import { routeSecretsOf } from './routes/hosts.ts';
-import { filesIn, networksOf } from './specs.ts';
+import { filesIn, networksOf } from './specs/specs.ts';
 
 /**
  * What a stored spec refers to and the store no longer has, as `secret NAME`. Only the current spec of a

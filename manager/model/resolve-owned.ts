@@ -1,6 +1,6 @@
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
 import { referencedVersion } from './file-versions.ts';
-import { findNetwork } from './networks.ts';
+import { findNetwork } from './networks/networks.ts';
 import { isUsableBy, type OwnedKind, type Ownership, ownershipOf } from './owners.ts';
 
 export interface Resolved<K extends OwnedKind> extends Ownership {

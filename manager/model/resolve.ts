@@ -1,11 +1,11 @@
-import { candidatesHint } from '../../common/candidates.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { candidatesHint } from '../../common/base/candidates.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../store/errors.ts';
 import type { AnyObject } from '../store/kinds.ts';
 import type { Kind, ObjectTypes, ReadTx } from '../store/types.ts';
-import { taskName } from './task-name.ts';
+import { taskName } from './tasks/task-name.ts';
 
 /**
  * Docker's look-up of whatever a user calls an object: full id, then full name, then unique id

@@ -1,22 +1,22 @@
 // Which version of a service a rollback is to restore.
 
-import { isRouted } from '../../common/net/routed-ports.ts';
+import { isRouted } from '../../common/edge/routed-ports.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   TaskReason,
   UpdateStatus_UpdateState as UpdateState,
 } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
-import { isSameButForAllowLists } from './allow-lists.ts';
-import { withReplicas } from './autoscale.ts';
-import { isDirty } from './dirty.ts';
 import { lifetime } from './health/failures.ts';
-import { reasonOf } from './health/reason.ts';
-import { RECOVERING_MS } from './health/thresholds.ts';
-import { isDown } from './nodes.ts';
+import { isSameButForAllowLists } from './networks/allow-lists.ts';
+import { isDown } from './nodes/nodes.ts';
 import { removedReferences } from './references.ts';
 import { isUnproven } from './routes/response-check.ts';
-import { isRunnable, isRunning, stateSince } from './tasks.ts';
+import { withReplicas } from './services/autoscale.ts';
+import { isDirty } from './services/dirty.ts';
+import { reasonOf } from './tasks/reason.ts';
+import { isRunnable, isRunning, stateSince } from './tasks/tasks.ts';
+import { RECOVERING_MS } from './thresholds.ts';
 
 /** The stored spec, unless its update has paused or has no proven task yet, and the one before serves. */
 export function servingVersion(tx: ReadTx, stored: Service): Service {

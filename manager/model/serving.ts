@@ -1,16 +1,17 @@
 // Which of a service's tasks answer.
-import { isListening } from '../../common/net/listening.ts';
-import { isRouted, routedPortsOf, usesIngress } from '../../common/net/routed-ports.ts';
+
+import { isRouted, routedPortsOf, usesIngress } from '../../common/edge/routed-ports.ts';
+import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { listenStatusOf } from './listen-wait.ts';
-import { isJob, replicasOf } from './modes.ts';
-import { isConntrackFull, isDown } from './nodes.ts';
-import { nameOf } from './specs.ts';
-import { byAge, isRunnable, isRunning, stateOf } from './tasks.ts';
-import { unreachablePeersOf } from './unreachable-peers.ts';
+import { isConntrackFull, isDown } from './nodes/nodes.ts';
+import { unreachablePeersOf } from './nodes/unreachable-peers.ts';
+import { isJob, replicasOf } from './specs/modes.ts';
+import { nameOf } from './specs/specs.ts';
+import { byAge, isRunnable, isRunning, stateOf } from './tasks/tasks.ts';
 
 /** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
 export type FaultKind =

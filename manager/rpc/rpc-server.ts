@@ -7,10 +7,10 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { Clock } from '../../common/async/clock.ts';
-import { listenersOf } from '../../common/grpc/internals.ts';
-import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
 import { listenError } from '../../common/net/listen-error.ts';
+import { GRPC_OPTIONS } from '../../common/system/grpc/options.ts';
 import { AnonymousConnections } from './anonymous-connections.ts';
+import { listenersOf } from './grpc-internals.ts';
 
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 const SHUTDOWN_GRACE_MS = 300;

@@ -1,7 +1,7 @@
 import { type Client, Metadata } from '@grpc/grpc-js';
 import type { Clock } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { fromServiceError } from '../../common/grpc/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { fromServiceError } from '../../common/system/grpc/errors.ts';
 
 /** A unary method as ts-proto's service definitions describe it. */
 export interface UnaryMethod<Request, Response> {

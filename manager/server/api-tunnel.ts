@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
-import { SwarmError } from '../../common/errors.ts';
-import { halfOpenStream } from '../../common/grpc/byte-stream.ts';
-import { toServiceError } from '../../common/grpc/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { halfOpenStream } from '../../common/system/grpc/byte-stream.ts';
+import { toServiceError } from '../../common/system/grpc/errors.ts';
 import type { ApiTunnelServer } from '../../proto/gen/swarm/api_tunnel.ts';
-import { callerOf } from '../ca/index.ts';
+import { callerOf } from '../access/ca/index.ts';
 
 export const TASK_ID_HEADER = 'swarm-task-id';
 

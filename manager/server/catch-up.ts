@@ -1,6 +1,6 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 
 /** A leader answers within a heartbeat; without one there is no point in waiting longer. */
 const LIMIT_MS = 1_000;

@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
-import { byteStream } from '../../common/grpc/byte-stream.ts';
+import { byteStream } from '../../common/system/grpc/byte-stream.ts';
 import type { GossipTunnelServer } from '../../proto/gen/swarm/gossip.ts';
-import { callerOf } from '../ca/index.ts';
+import { callerOf } from '../access/ca/index.ts';
 
 /** Hands a tunnel from an authenticated node to the gossip of this manager's node. */
 export type AcceptGossipTunnel = (nodeId: string, stream: Duplex) => void;

@@ -1,7 +1,7 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { isSwarmError } from '../../common/errors.ts';
-import { isFromHandler } from '../../common/grpc/errors.ts';
-import { readStream } from '../../common/grpc/stream.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import { isFromHandler } from '../../common/system/grpc/errors.ts';
+import { readStream } from '../../common/system/grpc/stream.ts';
 import {
   type LogMessage,
   LogsService,

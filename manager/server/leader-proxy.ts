@@ -10,11 +10,11 @@ import type {
   UntypedHandleCall,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { SwarmError } from '../../common/errors.ts';
-import { isFromHandler, toServiceError } from '../../common/grpc/errors.ts';
-import { Exchange, serveExchange } from '../../common/grpc/exchange.ts';
-import { findCaller, forwardedBy, forwardingMetadata } from '../ca/index.ts';
-import type { CertificateIdentity } from '../ca/types.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { isFromHandler, toServiceError } from '../../common/system/grpc/errors.ts';
+import { Exchange, serveExchange } from '../../common/system/grpc/exchange.ts';
+import { findCaller, forwardedBy, forwardingMetadata } from '../access/ca/index.ts';
+import type { CertificateIdentity } from '../access/ca/pki/types.ts';
 
 export interface LeaderProxyComponents {
   readonly isLeader: () => boolean;

@@ -5,7 +5,7 @@ import {
   nodeAccessIn,
   OpenCalls,
   onAccessRevoked,
-} from '../ca/index.ts';
+} from '../access/ca/index.ts';
 import { type RpcListener, RpcServer } from '../rpc/rpc-server.ts';
 import { CatchUp } from './catch-up.ts';
 import { addManagerServices, type ManagerServicesComponents } from './manager-services.ts';

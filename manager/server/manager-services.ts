@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { ApiTunnelService } from '../../proto/gen/swarm/api_tunnel.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { ControlStreamService } from '../../proto/gen/swarm/control.ts';
@@ -7,7 +7,6 @@ import { GossipTunnelService } from '../../proto/gen/swarm/gossip.ts';
 import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { checkRaftJoin } from '../admission/feature-gate.ts';
 import {
   type Caller,
   callerOf,
@@ -16,20 +15,21 @@ import {
   nodeCaService,
   refuseIncompatibleNode,
   trustBundleOf,
-} from '../ca/index.ts';
+} from '../access/ca/index.ts';
+import { checkRaftJoin } from '../admission/feature-gate.ts';
 import {
   type Consensus,
   createRaftMembershipService,
   createRaftService,
 } from '../consensus/index.ts';
-import { dispatcherService } from '../dispatcher/service.ts';
 import type { LeaderComponents } from '../leader/components.ts';
 import type { LeaderRole } from '../leader/leader-role.ts';
 import { waitForNextLeader } from '../leader/leader-wait.ts';
-import { logBrokerService, logsService } from '../logbroker/service.ts';
-import { resourceAllocatorService } from '../networks/attachments.ts';
+import { dispatcherService } from '../nodes/dispatcher/service.ts';
 import type { RpcListener, RpcServerComponents } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
+import { logBrokerService, logsService } from '../workloads/logbroker/service.ts';
+import { resourceAllocatorService } from '../workloads/networks/attachments.ts';
 import { type AcceptApiTunnel, apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';

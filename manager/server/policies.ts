@@ -1,6 +1,6 @@
 // Who may run each operation, besides admins. The compiler requires a line for every `Control` RPC.
 
-import type { Right } from '../../common/access.ts';
+import type { Right } from '../../common/api/access/roles.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
 import type { ControlService, RemoveRequest } from '../../proto/gen/swarm/control.ts';
 import type { ConfigSpec } from '../../proto/gen/swarm/specs.ts';
@@ -15,7 +15,6 @@ import {
 import type { Subject } from '../admission/policy/judge.ts';
 import { requireRight } from '../admission/policy/refusals.ts';
 import { required } from '../admission/required.ts';
-import { authorizeRenewal } from '../certificates/operations.ts';
 import {
   authorizeBackup,
   authorizeCancel,
@@ -23,7 +22,8 @@ import {
   authorizeRestoreRole,
 } from '../data/backups/access.ts';
 import { authorizePromotion } from '../data/operations/sources/promotion/operations.ts';
-import { authorizeOneOff } from '../one-off/operations.ts';
+import { authorizeRenewal } from '../edge/certificates/operations.ts';
+import { authorizeOneOff } from '../stacks/one-off/operations.ts';
 import { authorizeFileMove, authorizeFileRemoval } from '../stacks/policy/file-removals.ts';
 import {
   authorizeDeploy,

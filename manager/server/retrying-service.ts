@@ -5,8 +5,8 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { Clock } from '../../common/async/clock.ts';
-import { isSwarmError } from '../../common/errors.ts';
-import { fromServiceError, neverConnected } from '../../common/grpc/errors.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import { fromServiceError, neverConnected } from '../../common/system/grpc/errors.ts';
 
 export interface RetryingServiceComponents {
   readonly clock: Clock;

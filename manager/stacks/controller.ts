@@ -1,6 +1,6 @@
-import { PRE_START_LABEL } from '../../common/docker/api-stack.ts';
-import { isSwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { PRE_START_LABEL } from '../../common/api/stacks/stack.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import {
   StackRevision_State as RevisionState,
   type Stack,
@@ -8,9 +8,9 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
-import { isRelevantNodeChange } from '../model/relevance.ts';
-import { nameOf } from '../model/specs.ts';
-import { isUnderWay } from '../model/stack-content.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { isUnderWay } from '../model/specs/stack-content.ts';
+import { isRelevantNodeChange } from '../model/tasks/relevance.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { type StackContext, withStackLock } from './new-revision.ts';

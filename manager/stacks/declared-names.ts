@@ -1,12 +1,12 @@
-import { isShortName } from '../../common/docker/service-names.ts';
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
+import { isShortName } from '../../common/workloads/service-names.ts';
 import type { ServiceNames, StackNames } from '../../proto/gen/swarm/dns.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { Stack_State as State } from '../../proto/gen/swarm/stacks.ts';
-import { deployerNamesOn, hostnameOf } from '../model/dns-names.ts';
-import { findNetwork } from '../model/networks.ts';
-import { nameOf, networksOf } from '../model/specs.ts';
+import { deployerNamesOn, hostnameOf } from '../model/networks/dns-names.ts';
+import { findNetwork } from '../model/networks/networks.ts';
+import { nameOf, networksOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { contentOf, findStack } from './revisions.ts';

@@ -1,16 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
-import { nextVersion, VERSION_LABEL, VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
-import { groupBy } from '../../common/group-by.ts';
+import { groupBy } from '../../common/base/group-by.ts';
+import {
+  nextVersion,
+  VERSION_LABEL,
+  VERSION_OF_LABEL,
+} from '../../common/workloads/file-versions.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../proto/gen/swarm/specs.ts';
 import type { StackFile } from '../../proto/gen/swarm/stacks.ts';
 import { Annotations } from '../../proto/gen/swarm/types.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { versionIn } from '../model/file-versions.ts';
 import { resolveOwned } from '../model/resolve-owned.ts';
-import { nameOf } from '../model/specs.ts';
+import { nameOf } from '../model/specs/specs.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
 import { findOwned } from './ownership.ts';
-import { findByName } from './specs.ts';
 
 export const FILE_KINDS = ['secret', 'config'] as const;
 

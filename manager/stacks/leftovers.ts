@@ -1,18 +1,18 @@
 // The objects that a stack no longer needs. Volumes are never among them.
 
 import type { Steps } from '../../common/async/time-slices.ts';
-import { VERSION_OF_LABEL } from '../../common/docker/file-versions.ts';
+import { VERSION_OF_LABEL } from '../../common/workloads/file-versions.ts';
 import type { Stack, StackContent } from '../../proto/gen/swarm/stacks.ts';
+import { preStartName, preStartOf } from '../admission/stack/pre-start.ts';
 import { versionIn } from '../model/file-versions.ts';
 import { describeOwner, owningStack, usersOf } from '../model/owners.ts';
-import { nameOf } from '../model/specs.ts';
-import { describeTask } from '../model/task-name.ts';
-import { hasEnded, isRunnable } from '../model/tasks.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { describeTask } from '../model/tasks/task-name.ts';
+import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { Kind, ReadTx } from '../store/types.ts';
 import { FILE_KINDS, fileKey } from './files.ts';
 import { ownMembers } from './ownership.ts';
-import { preStartName, preStartOf } from './pre-start.ts';
 import { isLingering } from './progress.ts';
 import { contentOf, filesOf, partIds, serviceOf } from './revisions.ts';
 

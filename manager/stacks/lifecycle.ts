@@ -1,23 +1,23 @@
 // Stops, starts and restarts one service. None of these makes a revision or replaces the previous spec.
 
-import { conflict, failedPrecondition } from '../../common/errors.ts';
+import { conflict, failedPrecondition } from '../../common/base/errors.ts';
 import type { Empty, ServiceActionRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { refuseInCanary } from '../admission/service/canary.ts';
+import { refuseInCanary } from '../admission/service/policies/canary.ts';
+import { preStartOf } from '../admission/stack/pre-start.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
-import { withForcedUpdate } from '../model/dirty.ts';
 import { healthOf } from '../model/health/convergence.ts';
-import { nextIteration } from '../model/jobs.ts';
-import { isJob } from '../model/modes.ts';
-import { nameOf } from '../model/specs.ts';
-import { isUnderWay } from '../model/stack-content.ts';
-import { isUpdating } from '../model/update-config.ts';
-import { withStopped } from '../services/stopped.ts';
-import { withWakingUpdate } from '../services/woken.ts';
+import { withForcedUpdate } from '../model/services/dirty.ts';
+import { nextIteration } from '../model/services/jobs.ts';
+import { isUpdating } from '../model/services/update-config.ts';
+import { isJob } from '../model/specs/modes.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { isUnderWay } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
-import { preStartOf } from './pre-start.ts';
+import { withStopped } from '../workloads/services/stopped.ts';
+import { withWakingUpdate } from '../workloads/services/woken.ts';
 import { findStack } from './revisions.ts';
 
 type Change = (tx: WriteTx, service: Service, now: number) => Service;

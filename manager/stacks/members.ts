@@ -1,16 +1,16 @@
+import type { StackMember } from '../../common/api/stacks/commands.ts';
+import type { StackDependency } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { StackDependency } from '../../common/docker/api-stack.ts';
-import type { StackMember } from '../../common/docker/api-stack-commands.ts';
 import { StackDependency_Condition as Condition } from '../../proto/gen/swarm/stacks.ts';
-import { isSleeping } from '../model/autoscale.ts';
-import { activeCanary, stableVersionOf } from '../model/canary.ts';
+import { preStartOf } from '../admission/stack/pre-start.ts';
 import { healthOf } from '../model/health/convergence.ts';
-import { isJob } from '../model/modes.ts';
+import { isSleeping } from '../model/services/autoscale.ts';
+import { activeCanary, stableVersionOf } from '../model/services/canary.ts';
 import { servingOf } from '../model/serving.ts';
-import { nameOf } from '../model/specs.ts';
-import { declaredServices } from '../model/stack-content.ts';
+import { isJob } from '../model/specs/modes.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { declaredServices } from '../model/specs/stack-content.ts';
 import type { ReadTx } from '../store/types.ts';
-import { preStartOf } from './pre-start.ts';
 import { serviceKey } from './revisions.ts';
 import { statusOf } from './status.ts';
 

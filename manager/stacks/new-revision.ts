@@ -1,11 +1,14 @@
 import { Mutex } from '../../common/async/semaphore.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
-import { newId } from '../../common/ids.ts';
+import { newId } from '../../common/base/ids.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../common/data/volume-stamp.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  ROUTES_FEATURE_LEVEL,
+} from '../../common/edge/routes/route.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL, ROUTES_FEATURE_LEVEL } from '../../common/routes/route.ts';
-import { STAMPS_FEATURE_LEVEL } from '../../common/volume-stamp.ts';
 import {
   StackEntry_Action as Action,
   Stack,
@@ -22,17 +25,18 @@ import { auditChange } from '../admission/audit.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
 import { conflictViolations } from '../admission/protection/groups.ts';
 import { overrideWarnings } from '../admission/routes/entry-ports.ts';
-import { disagreements } from '../admission/service/volume-writers.ts';
+import { disagreements } from '../admission/service/volumes/writers.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { specWarnings } from '../admission/stored-problems.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { type ControlContext, now, type WriteContext, writeOnce } from '../admission/write.ts';
-import { raiseRequiredLevel, supportsLevel } from '../model/cluster-level.ts';
+import { raiseRequiredLevel, supportsLevel } from '../model/nodes/cluster-level.ts';
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import { handoverDetails } from '../model/routes/handovers.ts';
-import { nameOf } from '../model/specs.ts';
-import { declaresPolicies } from '../model/volumes/declared-policies.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { declaresPolicies } from '../model/volumes/copies/declared-policies.ts';
 import { manyWriterMounts } from '../model/volumes/local-volumes.ts';
-import { sizeOf } from '../store/sizes.ts';
+import { sizeOf } from '../store/encoding/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data/data-plan.ts';
 import { prunedServices } from './leftovers.ts';
@@ -50,7 +54,6 @@ import {
   splitContent,
 } from './revisions.ts';
 import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
-import { findByName } from './specs.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 
 export type StackContext = Pick<

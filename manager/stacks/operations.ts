@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type {
@@ -22,10 +22,11 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { decodeCaller, restrictedCaller } from '../admission/origin.ts';
 import type { RollbackKind } from '../admission/rollback-kind.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { writeOnce } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
-import { nameOf } from '../model/specs.ts';
-import { isUnderWay } from '../model/stack-content.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { isUnderWay } from '../model/specs/stack-content.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
 import { checkExternalVolumes } from './data/external-volumes.ts';
@@ -52,7 +53,6 @@ import {
   stackState,
 } from './revisions.ts';
 import { stackCertificateWarnings } from './routes.ts';
-import { findByName } from './specs.ts';
 import { checkedModel } from './validate.ts';
 
 const DEFAULT_TIMEOUT_SECONDS = 300;

@@ -1,13 +1,13 @@
 // A stack lists its members by label. These functions keep it off those that another owner has.
 
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { foreignReferences } from '../model/foreign-references.ts';
 import { type OwnedKind, owningStack } from '../model/owners.ts';
-import { nameOf } from '../model/specs.ts';
+import { nameOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ObjectTypes, ReadTx } from '../store/types.ts';
-import { findByName } from './specs.ts';
 
 /**
  * The stack's object of that name. Throws SWM_CONFLICT if the object is outside the stack, or another

@@ -1,8 +1,8 @@
 // Where each service of a rollout stands. It is derived from the store alone, so a new leader and the
 // API of any manager come to the same result.
 
-import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
-import { routeName } from '../../common/routes/route.ts';
+import type { StackServiceStatus } from '../../common/api/stacks/stack.ts';
+import { routeName } from '../../common/edge/routes/route.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import {
   StackEntry_Action as Action,
@@ -11,13 +11,15 @@ import {
   type StackDependency,
   type StackEntry,
 } from '../../proto/gen/swarm/stacks.ts';
+import { preStartRun } from '../admission/stack/pre-start.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { type Health, healthOf } from '../model/health/convergence.ts';
-import { isJob, replicasOf } from '../model/modes.ts';
-import { isDown } from '../model/nodes.ts';
+import { isDown } from '../model/nodes/nodes.ts';
 import { isAnswered } from '../model/routes/handovers.ts';
 import { claimOf, routesOf } from '../model/routes/hosts.ts';
-import { nameOf } from '../model/specs.ts';
-import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks.ts';
+import { isJob, replicasOf } from '../model/specs/modes.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
   describeWritten,
@@ -26,9 +28,7 @@ import {
   wantedData,
   writtenData,
 } from './data/writers.ts';
-import { preStartRun } from './pre-start.ts';
 import { serviceOf } from './revisions.ts';
-import { findByName } from './specs.ts';
 
 /** A write of a rollout. */
 export type Step =

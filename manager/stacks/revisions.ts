@@ -1,8 +1,8 @@
+import type { StackState } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { StackState } from '../../common/docker/api-stack.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
-import { containersIn } from '../../common/task-containers.ts';
+import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
@@ -18,9 +18,9 @@ import {
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { routeSecretsOf } from '../model/routes/hosts.ts';
-import { nameOf } from '../model/specs.ts';
-import { contentOf, findStack, partIds, serviceOf } from '../model/stack-content.ts';
-import { sizeOf } from '../store/sizes.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { contentOf, findStack, partIds, serviceOf } from '../model/specs/stack-content.ts';
+import { sizeOf } from '../store/encoding/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
 

@@ -1,5 +1,5 @@
 import type { Steps } from '../../common/async/time-slices.ts';
-import { type Route, routeName } from '../../common/routes/route.ts';
+import { type Route, routeName } from '../../common/edge/routes/route.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { TakenRoute } from '../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
@@ -8,16 +8,16 @@ import { about } from '../admission/about.ts';
 import { withDerivedRoutes, withoutRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
 import { hostWarnings } from '../admission/routes/warnings.ts';
-import { withDerivedPolicies } from '../admission/service/policy-labels.ts';
+import { withDerivedPolicies } from '../admission/service/policies/labels.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { entryPortClashes, publishedEntryPorts } from '../model/routes/entry-ports.ts';
 import { afterHandovers, claimsOfRoute } from '../model/routes/handovers.ts';
 import { claimsOfHost, routesOf } from '../model/routes/hosts.ts';
-import { nameOf } from '../model/specs.ts';
+import { nameOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import type { FileVersions } from './files.ts';
-import { findByName } from './specs.ts';
 
 /** A spec of a model, with the routes and policies of its labels. Without `versions`, secrets keep their base names. */
 export function withPlannedRoutes(

@@ -1,24 +1,24 @@
+import type { StackObject, StackServiceStatus } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
-import { sidecarsIn } from '../../common/task-containers.ts';
+import { sidecarsIn } from '../../common/workloads/tasks/containers.ts';
 import {
   StackEntry_Action as Action,
   type Stack,
   type StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
-import { activeCanary } from '../model/canary.ts';
+import { preStartOf } from '../admission/stack/pre-start.ts';
+import { findByName } from '../admission/stack/specs.ts';
 import { healthOf } from '../model/health/convergence.ts';
-import { nameOf } from '../model/specs.ts';
-import { isUnderWay } from '../model/stack-content.ts';
-import { hasEnded, isRunnable } from '../model/tasks.ts';
+import { activeCanary } from '../model/services/canary.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { isUnderWay } from '../model/specs/stack-content.ts';
+import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
-import { preStartOf } from './pre-start.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
 import { contentOf, findStack, keyOf, serviceKey, stackState } from './revisions.ts';
-import { findByName } from './specs.ts';
 
 export interface StackStatus {
   readonly object: StackObject;

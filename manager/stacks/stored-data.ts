@@ -1,5 +1,5 @@
+import { fileDigest } from '../../common/api/stacks/file-digests.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import { fileDigest } from '../../common/docker/stack-file-digests.ts';
 import { versionIn } from '../model/file-versions.ts';
 import type { ReadTx } from '../store/types.ts';
 import { FILE_KINDS } from './files.ts';

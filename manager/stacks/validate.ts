@@ -1,6 +1,6 @@
+import { PRE_START_LABEL, STACK_LABEL } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import { PRE_START_LABEL, STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DeployStackRequest } from '../../proto/gen/swarm/control.ts';
@@ -17,12 +17,12 @@ import { Annotations } from '../../proto/gen/swarm/types.ts';
 import { about } from '../admission/about.ts';
 import { validateDnsName, validateFileName } from '../admission/names.ts';
 import { withSettledPorts } from '../admission/service/defaults.ts';
-import { isJob } from '../model/modes.ts';
-import { restartOf } from '../model/restart-policy.ts';
-import { qualifiedNames } from '../model/sidecars.ts';
-import { nameOf } from '../model/specs.ts';
-import { sizeOf } from '../store/sizes.ts';
-import { preStartName } from './pre-start.ts';
+import { preStartName } from '../admission/stack/pre-start.ts';
+import { isJob } from '../model/specs/modes.ts';
+import { qualifiedNames } from '../model/specs/sidecars.ts';
+import { nameOf } from '../model/specs/specs.ts';
+import { restartOf } from '../model/tasks/restart-policy.ts';
+import { sizeOf } from '../store/encoding/sizes.ts';
 
 interface Annotated {
   readonly annotations?: Annotations | undefined;

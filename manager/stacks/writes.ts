@@ -1,6 +1,6 @@
 // The writes of a rollout. A request rehearses them in a draft; the leader's loop commits them.
 
-import { newId } from '../../common/ids.ts';
+import { newId } from '../../common/base/ids.ts';
 import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
@@ -8,31 +8,31 @@ import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
 import { about } from '../admission/about.ts';
 import { admitFeatures } from '../admission/feature-gate.ts';
 import { withRoutes } from '../admission/routes/derive.ts';
-import { revokeGrants } from '../admission/service/volume-access.ts';
+import { revokeGrants } from '../admission/service/volumes/access.ts';
+import { preStartName, preStartSpec, withStepLimits } from '../admission/stack/pre-start.ts';
+import { byId, byName, findByName, isSameSpec, mergedSpec } from '../admission/stack/specs.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
-import { activeCanary } from '../model/canary.ts';
-import { withForcedUpdate } from '../model/dirty.ts';
-import { isJob } from '../model/modes.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
-import { nameOf } from '../model/specs.ts';
-import { isUpdatePaused } from '../model/update-config.ts';
-import { insertNetwork } from '../networks/operations.ts';
-import { putFile } from '../secrets/operations.ts';
-import { putService } from '../services/operations.ts';
-import { withStopped } from '../services/stopped.ts';
-import { withWakingUpdate } from '../services/woken.ts';
+import { activeCanary } from '../model/services/canary.ts';
+import { withForcedUpdate } from '../model/services/dirty.ts';
+import { isUpdatePaused } from '../model/services/update-config.ts';
+import { isJob } from '../model/specs/modes.ts';
+import { nameOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
+import { insertNetwork } from '../workloads/networks/operations.ts';
+import { putFile } from '../workloads/secrets/operations.ts';
+import { putService } from '../workloads/services/operations.ts';
+import { withStopped } from '../workloads/services/stopped.ts';
+import { withWakingUpdate } from '../workloads/services/woken.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
 import { withoutEntryRoutes } from './plan/taken-routes.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
-import { preStartName, preStartSpec, withStepLimits } from './pre-start.ts';
 import type { Step } from './progress.ts';
 import { serviceOf } from './revisions.ts';
 import { lostRoutes, retainedRoutes } from './routes.ts';
-import { byId, byName, findByName, isSameSpec, mergedSpec } from './specs.ts';
 
 export interface RolloutContext extends WriteContext {
   readonly stack: string;

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Kind } from './types.ts';
 
 export function notFound(kind: Kind, ref: string): SwarmError {

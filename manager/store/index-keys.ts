@@ -1,7 +1,7 @@
-import { STACK_LABEL } from '../../common/docker/api-stack.ts';
-import { VERSION_OF_LABEL, versionPrefix } from '../../common/docker/file-versions.ts';
-import { containersIn } from '../../common/task-containers.ts';
-import { isSlotVolumeName } from '../../common/volume-stamp.ts';
+import { STACK_LABEL } from '../../common/api/stacks/stack.ts';
+import { isSlotVolumeName } from '../../common/data/volume-stamp.ts';
+import { VERSION_OF_LABEL, versionPrefix } from '../../common/workloads/file-versions.ts';
+import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import type { BackupRun } from '../../proto/gen/swarm/backups.ts';
 import type {
   Config,

@@ -1,5 +1,5 @@
-import { requireManagerLevel } from '../../common/feature-level.ts';
-import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/base/version.ts';
+import { requireManagerLevel } from '../../common/cluster/feature-level.ts';
 import type { StateMachine } from '../consensus/types.ts';
 import type { Store } from './types.ts';
 

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { RequestId } from './types.ts';
 

@@ -1,7 +1,7 @@
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { footprintOf, isFrozen, slotCount } from './footprint.ts';
-import { serviceSpecBytes } from './sizes.ts';
+import { footprintOf, isFrozen, slotCount } from './encoding/footprint.ts';
+import { serviceSpecBytes } from './encoding/sizes.ts';
 import type { ReadTx, ServiceTotals } from './types.ts';
 
 export const ZERO_TOTALS: ServiceTotals = {

@@ -1,7 +1,7 @@
+import { fileBytes } from './encoding/sizes.ts';
 import { keysOf, lookupOf } from './index-keys.ts';
 import { type AnyObject, kinds } from './kinds.ts';
 import { RunningTotals } from './service-totals.ts';
-import { fileBytes } from './sizes.ts';
 import type { FileKind, Kind, ObjectTypes, Selector } from './types.ts';
 
 /** The ids under one index key: most keys have one, which then needs no set of its own. */

@@ -3,7 +3,13 @@ import { limitExceeded } from '../../common/limits/limit.ts';
 import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import type { StoreRequest } from '../../proto/gen/swarm/store.ts';
 import type { Meta } from '../../proto/gen/swarm/types.ts';
-import { type Action, atVersion, encodeAction, encodeRemoval, encodeTransaction } from './codec.ts';
+import {
+  type Action,
+  atVersion,
+  encodeAction,
+  encodeRemoval,
+  encodeTransaction,
+} from './encoding/codec.ts';
 import { idTaken, nameTaken, notFound, outOfSequence } from './errors.ts';
 import { type AnyObject, hasSameSpec, uniqueName } from './kinds.ts';
 import type { Overlay, OverlayEntry } from './overlay.ts';

@@ -1,6 +1,5 @@
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { TABLE } from '../base/names.ts';
-import { RETURN_MARK } from '../base/return-routes.ts';
 import {
   FAMILIES,
   type Family,
@@ -12,6 +11,7 @@ import {
   word,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain, Ruleset, RulesetPart } from '../kernel/nftables/ruleset.ts';
+import { RETURN_MARK } from '../kernel/return-routes.ts';
 import { clientSlots, lastBytesOf } from './client-slots.ts';
 import { choosesByIpvs, markOfPort, markOfService } from './ipvs.ts';
 import type { Backend, BalancerPlan, PublishedPort } from './types.ts';

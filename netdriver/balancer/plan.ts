@@ -1,6 +1,6 @@
-import { append } from '../../common/group-by.ts';
-import { consecutiveRanges } from '../../common/ranges.ts';
-import { commonRanges } from '../../common/routes/ranges.ts';
+import { append } from '../../common/base/group-by.ts';
+import { consecutiveRanges } from '../../common/base/ranges.ts';
+import { commonRanges } from '../../common/edge/routes/ranges.ts';
 import { hostSideIpv6Of, hostSideOf } from '../base/host-side.ts';
 import { parseIp } from '../base/ipv4.ts';
 import { protocolName } from '../kernel/protocol.ts';

@@ -1,4 +1,4 @@
-import { consecutiveRanges } from '../../common/ranges.ts';
+import { consecutiveRanges } from '../../common/base/ranges.ts';
 import type { EndpointEntry, IngressPort } from '../records/endpoint.ts';
 
 /** A task is behind the published ports from `first` to `last`, all with the settings of `port`. */

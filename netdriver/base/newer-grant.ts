@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { grantKeyOf, readGrant } from '../../common/crypto/grants.ts';
+import { grantKeyOf, readGrant } from '../../common/system/crypto/grants.ts';
 
 /** A grant is replaced when the managers sign with another key or change an allow list, not each time they sign. */
 export function newerGrant(held: string, fresh: string): string {

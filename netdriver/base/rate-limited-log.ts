@@ -1,5 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 const INTERVAL_MS = 60_000;
 

@@ -1,4 +1,4 @@
-import * as is from '../../common/storage/shape.ts';
+import * as is from '../../common/system/storage/shape.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type {
   EndpointConfig,

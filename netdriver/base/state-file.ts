@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { Mutex } from '../../common/async/semaphore.ts';
-import { errorMessage, isSwarmError, type SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
-import { damagedFile } from '../../common/storage/damage.ts';
-import type { StoredFormat } from '../../common/storage/stored-format.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { errorMessage, isSwarmError, type SwarmError } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../common/system/storage/checksum.ts';
+import { damagedFile } from '../../common/system/storage/damage.ts';
+import type { StoredFormat } from '../../common/system/storage/stored-format.ts';
 
 /** A JSON file that outlives the daemon: always whole, as the last save or the one before left it. */
 export class StateFile<T extends object> {

@@ -1,5 +1,5 @@
-import type { DeviceSettings } from '../../common/docker/endpoint-options.ts';
-import type { AllowLists } from '../../common/net/allow-lists.ts';
+import type { DeviceSettings } from '../../common/docker/networks/endpoint-options.ts';
+import type { AllowLists } from '../../common/edge/allow-lists.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import type { GossipPort, RoutedPort } from '../../proto/gen/swarm/gossip.ts';

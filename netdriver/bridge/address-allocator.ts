@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import * as cidr from '../../common/net/cidr.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { type EndpointAddresses, ipv4For, ipv6For } from '../base/dual-stack.ts';

@@ -1,13 +1,13 @@
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { undoing } from '../../common/async/undo.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import {
   ICC_OPTION,
   isSwitchedOff,
   MASQUERADE_OPTION,
   sourceAddressOf,
-} from '../../common/docker/bridge-options.ts';
-import { MTU_OPTION } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
+} from '../../common/docker/networks/bridge-options.ts';
+import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
 import { addressesOf, hasIpv6, ipv6Sysctls } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';

@@ -1,4 +1,4 @@
-import { forbidden, SwarmError } from '../../common/errors.ts';
+import { forbidden, SwarmError } from '../../common/base/errors.ts';
 import type { LocalNetwork, LocalNetworkSpec, SubnetConfig } from '../base/types.ts';
 
 /** A network that only holds settings, with its subnets as they were given. */

@@ -1,4 +1,4 @@
-import { isDeviceName } from '../../common/docker/network-options.ts';
+import { isDeviceName } from '../../common/docker/networks/network-options.ts';
 import { device, type Family, type RuleText, rule } from '../kernel/nftables/rule-text.ts';
 import type { Link } from '../kernel/types.ts';
 import type { EnabledForwarding } from './ip-forwarding.ts';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
-import { isBindTarget } from '../../common/net/published-ports.ts';
+import { isBindTarget } from '../../common/edge/published-ports.ts';
 import { Contributions } from '../base/contributions.ts';
 import { DirtyKeys } from '../base/dirty-keys.ts';
 import { ipOf } from '../base/ipv4.ts';

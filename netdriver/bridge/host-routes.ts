@@ -1,4 +1,4 @@
-import { RETURN_TABLE } from '../base/return-routes.ts';
+import { RETURN_TABLE } from '../kernel/return-routes.ts';
 import { LOCAL_TABLE, type Route } from '../kernel/types.ts';
 
 /** Shorter prefixes are ways to everywhere: VPNs split the default route into two or more. */

@@ -1,7 +1,7 @@
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { StateFile } from '../base/state-file.ts';
 import type { Family } from '../kernel/nftables/rule-text.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';

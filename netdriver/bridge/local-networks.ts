@@ -1,13 +1,16 @@
 import type { Clock } from '../../common/async/clock.ts';
-import { ICC_OPTION, MASQUERADE_OPTION } from '../../common/docker/bridge-options.ts';
-import { checkNetworkOptions, DEVICE_OPTION } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { newHexId } from '../../common/ids.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { newHexId } from '../../common/base/ids.ts';
+import type { Random } from '../../common/base/random.ts';
+import { ICC_OPTION, MASQUERADE_OPTION } from '../../common/docker/networks/bridge-options.ts';
+import {
+  checkNetworkOptions,
+  DEVICE_OPTION,
+} from '../../common/docker/networks/network-options.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import type { Random } from '../../common/random.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { hasIpv6, ipv4SubnetsOf } from '../base/dual-stack.ts';
 import { bridgeDevice, DEFAULT_BRIDGE_DEVICE, GATEWAY_NETWORK } from '../base/names.ts';
 import { localNetworkShape } from '../base/shapes.ts';

@@ -1,4 +1,4 @@
-import { groupBy } from '../../common/group-by.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import { Contributions } from '../base/contributions.ts';
 import type { HostPort } from './port-rules.ts';
 

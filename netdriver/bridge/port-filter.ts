@@ -3,9 +3,9 @@
 // The filter is in the table of the ports' DNAT, and changes in the same transactions, so no port is ever
 // without it. It judges each forwarded packet by its connection, in both directions: a narrower list thus
 // also stops established flows, whose conntrack entries must stay for that.
-import { append, groupBy } from '../../common/group-by.ts';
+import { append, groupBy } from '../../common/base/group-by.ts';
+import { consecutiveRanges } from '../../common/base/ranges.ts';
 import { formatSubnet, overlaps, parseSubnet } from '../../common/net/cidr.ts';
-import { consecutiveRanges } from '../../common/ranges.ts';
 import { TABLE } from '../base/names.ts';
 import {
   FAMILIES,

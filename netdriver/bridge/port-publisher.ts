@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { isSwarmError, SwarmError } from '../../common/errors.ts';
+import { isSwarmError, SwarmError } from '../../common/base/errors.ts';
+import { type AllowLists, allowListKey } from '../../common/edge/allow-lists.ts';
+import { isBindTarget } from '../../common/edge/published-ports.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
-import { type AllowLists, allowListKey } from '../../common/net/allow-lists.ts';
 import { withPort } from '../../common/net/ip-port.ts';
-import { isBindTarget } from '../../common/net/published-ports.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import type { PortBinding } from '../base/types.ts';
 import { HOST, isKernelError, type Kernel, type PortReservation } from '../kernel/types.ts';

@@ -1,4 +1,4 @@
-import { consecutiveRanges } from '../../common/ranges.ts';
+import { consecutiveRanges } from '../../common/base/ranges.ts';
 import {
   FAMILIES,
   type Family,

@@ -4,7 +4,6 @@
 // not exist. Traffic between containers is marked, and skips it. Marking the replies instead would fail
 // strict reverse path filtering, unless `src_valid_mark` were set on interfaces that are not ours.
 import { overlaps } from '../../common/net/dual-stack.ts';
-import { RETURN_TABLE } from '../base/return-routes.ts';
 import {
   FAMILIES,
   type Family,
@@ -13,6 +12,7 @@ import {
   rule,
 } from '../kernel/nftables/rule-text.ts';
 import type { NftChain } from '../kernel/nftables/ruleset.ts';
+import { RETURN_TABLE } from '../kernel/return-routes.ts';
 import type { LinkOp, NamespaceState, Route } from '../kernel/types.ts';
 import { prefixLength } from './host-routes.ts';
 

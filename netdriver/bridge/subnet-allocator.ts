@@ -1,5 +1,6 @@
-import { SwarmError } from '../../common/errors.ts';
-import { newHexId } from '../../common/ids.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { newHexId } from '../../common/base/ids.ts';
+import type { Random } from '../../common/base/random.ts';
 import {
   canonicalIpv6,
   overlaps as ipv6Overlap,
@@ -7,7 +8,6 @@ import {
   ordinalsOf,
   pairedIpv6Of,
 } from '../../common/net/dual-stack.ts';
-import type { Random } from '../../common/random.ts';
 import { numberedSubnet } from '../base/dual-stack.ts';
 import { contains, ipOf, overlaps, parseCidr, subnetOf } from '../base/ipv4.ts';
 import type { LocalNetwork, SubnetConfig } from '../base/types.ts';

@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
 import { allOf } from '../../common/async/undo.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { modeInEffect, sendsEncrypted } from '../../common/cluster/data-path.ts';
+import { outerPort } from '../../common/cluster/data-path-ports.ts';
 import { DATA_PATH_LIMITS } from '../../common/limits/data-path.ts';
-import type { Logger } from '../../common/logger.ts';
-import { modeInEffect, sendsEncrypted } from '../../common/net/data-path.ts';
-import { outerPort } from '../../common/net/data-path-ports.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import {
   type DataPath,
   type DataPathMode,

@@ -1,4 +1,4 @@
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { canonicalIpv6, isOrdinal } from '../../common/net/dual-stack.ts';
 import type { Network } from '../../proto/gen/swarm/objects.ts';
 import type { IPAMConfig } from '../../proto/gen/swarm/types.ts';

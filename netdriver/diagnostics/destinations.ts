@@ -1,6 +1,6 @@
-import { MTU_OPTION } from '../../common/docker/network-options.ts';
-import { outerPort } from '../../common/net/data-path-ports.ts';
-import { outerMtu, overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { outerPort } from '../../common/cluster/data-path-ports.ts';
+import { outerMtu, overlayMtu } from '../../common/cluster/overlay-mtu.ts';
+import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { endpointIpv6, ipv4For } from '../base/dual-stack.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import { overlayNetns } from '../base/names.ts';

@@ -1,9 +1,9 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import type { Encryption } from '../../common/docker/network-options.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Encryption } from '../../common/docker/networks/network-options.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 const LOOK_MS = 60_000;
 

@@ -1,5 +1,5 @@
 import { Semaphore } from '../../common/async/semaphore.ts';
-import { overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { overlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { primaryAddressOf } from '../base/dual-stack.ts';
 import { ipOf } from '../base/ipv4.ts';
 import type { NetworkPaths, PathCheck, ProbeResult } from '../base/types.ts';

@@ -1,7 +1,7 @@
 import { promises as dns } from 'node:dns';
 import packet, { type Question } from 'dns-packet';
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { type Random, randomInt } from '../../common/random.ts';
+import { type Random, randomInt } from '../../common/base/random.ts';
 import { ipOf } from '../base/ipv4.ts';
 import { isContainerBridge, isOurNetns } from '../base/names.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';

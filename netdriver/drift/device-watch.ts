@@ -1,9 +1,9 @@
-import { encryptionOf } from '../../common/docker/network-options.ts';
+import { encryptionOf } from '../../common/docker/networks/network-options.ts';
 import type { Bridges } from '../bridge/bridges.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { LocalNetworks } from '../bridge/local-networks.ts';
-import type { IngressGate } from '../ingress/ingress-gate.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';
+import type { IngressGate } from '../overlay/ingress-gate.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import { tunnelsOf } from '../overlay/tunnels.ts';
 import {

@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import { ordinalsOf, pairedIpv6Of } from '../../common/net/dual-stack.ts';
 import { formatIp, ipOf, parseIp } from '../base/ipv4.ts';
 import type { HostBridge } from '../bridge/host-rules.ts';

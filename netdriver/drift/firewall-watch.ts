@@ -1,4 +1,4 @@
-import { outerPort } from '../../common/net/data-path-ports.ts';
+import { outerPort } from '../../common/cluster/data-path-ports.ts';
 import type { HostFirewall } from '../bridge/host-firewall.ts';
 import type { MemberFilter } from '../data-path/member-filter.ts';
 import type { GossipApi } from '../gossip/types.ts';

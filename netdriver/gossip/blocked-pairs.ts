@@ -1,6 +1,6 @@
 import { parseIpPort } from '../../common/net/ip-port.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
-import type { Announcement } from './network-membership.ts';
+import type { Announcement } from './tables/network-membership.ts';
 
 const WARNINGS_MAX = 10;
 

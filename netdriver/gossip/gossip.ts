@@ -1,5 +1,5 @@
 import { Listeners } from '../../common/async/listeners.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SwarmIdentity } from '../base/types.ts';
 import { type GossipComponents, GossipSession } from './session.ts';

@@ -1,14 +1,14 @@
 import type { Pacing } from '../../common/async/time-slices.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { Gossip } from './gossip.ts';
-import { ManagerTunnels } from './manager-tunnels.ts';
-import { MemberLinks } from './member-links.ts';
-import { TlsTransport } from './tls-transport.ts';
+import { ManagerTunnels } from './transport/manager-tunnels.ts';
+import { MemberLinks } from './transport/member-links.ts';
+import { TlsTransport } from './transport/tls-transport.ts';
 
 export { Gossip } from './gossip.ts';
-export { ManagerTunnels } from './manager-tunnels.ts';
-export { type AcceptLink, MemberLinks } from './member-links.ts';
+export { ManagerTunnels } from './transport/manager-tunnels.ts';
+export { type AcceptLink, MemberLinks } from './transport/member-links.ts';
 export type * from './types.ts';
 
 /** Gossip as the daemon runs it: over TLS, with `links` through the same port. */

@@ -1,9 +1,9 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { AntiEntropy } from './anti-entropy.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { CATCH_UP_MS, DISCONNECT_AFTER_MS } from './constants.ts';
-import type { FailureDetector } from './failure-detector.ts';
-import type { GossipTransport } from './transport.ts';
+import type { FailureDetector } from './liveness/failure-detector.ts';
+import type { AntiEntropy } from './sync/anti-entropy.ts';
+import type { GossipTransport } from './transport/transport.ts';
 import type { GossipMember } from './types.ts';
 
 export interface PeerLivenessComponents {

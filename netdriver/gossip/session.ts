@@ -1,13 +1,12 @@
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { type Random, randomInt, shuffled } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { parseIpPort } from '../../common/net/ip-port.ts';
-import { type Random, randomInt, shuffled } from '../../common/random.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 import { ClusterGossip, GossipRows, SyncRequest } from '../../proto/gen/swarm/gossip.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { SwarmIdentity } from '../base/types.ts';
-import { AntiEntropy } from './anti-entropy.ts';
 import { blockedPairWarnings } from './blocked-pairs.ts';
 import {
   CLUSTER_TOPIC,
@@ -17,23 +16,28 @@ import {
   REAP_INTERVAL_MS,
   SYNC_INTERVAL_MS,
 } from './constants.ts';
-import { sealEntry } from './entry.ts';
-import { type Effect, FailureDetector } from './failure-detector.ts';
-import { FirstSyncs } from './first-syncs.ts';
-import { IndirectPeers } from './indirect-peers.ts';
-import { Intake } from './intake.ts';
-import { Keyring } from './keyring.ts';
+import { type Effect, FailureDetector } from './liveness/failure-detector.ts';
+import { Prober } from './liveness/prober.ts';
 import { neighboursOf, rankPeers } from './neighbours.ts';
-import { type Announcement, NetworkMembership, sealAnnouncement } from './network-membership.ts';
-import { Outbox } from './outbox.ts';
 import { PeerLiveness } from './peer-liveness.ts';
-import { Prober } from './prober.ts';
-import { Requests } from './requests.ts';
-import { SyncRelay } from './sync-relay.ts';
-import { type Changes, Tables } from './tables.ts';
+import { AntiEntropy } from './sync/anti-entropy.ts';
+import { FirstSyncs } from './sync/first-syncs.ts';
+import { IndirectPeers } from './sync/indirect-peers.ts';
+import { SyncRelay } from './sync/sync-relay.ts';
+import { sealEntry } from './tables/entry.ts';
+import { Intake } from './tables/intake.ts';
+import { Keyring } from './tables/keyring.ts';
+import {
+  type Announcement,
+  NetworkMembership,
+  sealAnnouncement,
+} from './tables/network-membership.ts';
+import { Outbox } from './tables/outbox.ts';
+import { type Changes, Tables } from './tables/tables.ts';
+import { TombstoneGc } from './tables/tombstone-gc.ts';
 import { Ticker } from './ticker.ts';
-import { TombstoneGc } from './tombstone-gc.ts';
-import type { GossipTransport, RequestProtocol } from './transport.ts';
+import { Requests } from './transport/requests.ts';
+import type { GossipTransport, RequestProtocol } from './transport/transport.ts';
 import type { DataPathCheck, GossipChange, GossipMember, GossipTable } from './types.ts';
 import { usablePeers } from './usable-peers.ts';
 

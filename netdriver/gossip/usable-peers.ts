@@ -1,5 +1,5 @@
-import { isPeerId } from '../../common/crypto/gossip-identity.ts';
 import { parseIpPort } from '../../common/net/ip-port.ts';
+import { isPeerId } from '../../common/system/crypto/gossip-identity.ts';
 import type { GossipPeer } from '../../proto/gen/swarm/dispatcher.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { Listeners } from '../../common/async/listeners.ts';
-import { encryptionOf } from '../../common/docker/network-options.ts';
+import { encryptionOf } from '../../common/docker/networks/network-options.ts';
 import type { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { DirtyKeys } from '../base/dirty-keys.ts';
 import type { Kernel } from '../kernel/types.ts';

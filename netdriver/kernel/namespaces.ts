@@ -8,7 +8,7 @@ import {
   statfsSync,
   writeFileSync,
 } from 'node:fs';
-import { ignoringErrors } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/base/system-errors.ts';
 import { errnoError, syscall } from './syscalls.ts';
 import { HOST, isKernelError, KernelError, type Netns } from './types.ts';
 

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { ignoringErrors } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/base/system-errors.ts';
 import { KernelError } from './types.ts';
 
 /** Of the namespace that this thread is in. Nothing happens when there is none of that name. */

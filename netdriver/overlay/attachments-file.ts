@@ -1,6 +1,6 @@
-import type { Logger } from '../../common/logger.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import type { DataPathMode } from '../../proto/gen/swarm/data_path.ts';
 import { networkShape } from '../base/shapes.ts';
 import { StateFile } from '../base/state-file.ts';

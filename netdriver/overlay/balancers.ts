@@ -1,12 +1,11 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { undoing } from '../../common/async/undo.ts';
-import { overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { overlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import type { BalancerEngineFactory } from '../balancer/engine.ts';
 import { LoadBalancer } from '../balancer/load-balancer.ts';
 import type { PortRelay } from '../balancer/types.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import type { NetworkConfig } from '../base/types.ts';
-import type { IngressGate } from '../ingress/ingress-gate.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { Repair } from '../reconcile/reconciler.ts';
 import {
@@ -16,6 +15,7 @@ import {
   balancerNetnsOf,
   type OverlayAttachment,
 } from './balancer-endpoint.ts';
+import type { IngressGate } from './ingress-gate.ts';
 import type { Overlay } from './overlay.ts';
 import { configureOps } from './plan.ts';
 

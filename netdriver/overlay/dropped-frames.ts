@@ -1,5 +1,5 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 /** Between two lines about one sender. */
 const INTERVAL_MS = 60 * 60_000;

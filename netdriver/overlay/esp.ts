@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { TABLE } from '../base/names.ts';
 import { StateFile } from '../base/state-file.ts';

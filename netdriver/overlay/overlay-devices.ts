@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/async/clock.ts';
-import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { carriesIpv6, overlayMtu } from '../../common/net/overlay-mtu.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { carriesIpv6, overlayMtu } from '../../common/cluster/overlay-mtu.ts';
+import { IPV6_MTU_MIN, MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import { isOurNetns, overlayNetns } from '../base/names.ts';
 import type { NetworkConfig } from '../base/types.ts';

@@ -1,5 +1,5 @@
+import { overlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { addressesOf } from '../base/dual-stack.ts';
 import { contains, ipOf, macOf, prefixOf } from '../base/ipv4.ts';
 import type { NetworkConfig, SubnetConfig } from '../base/types.ts';

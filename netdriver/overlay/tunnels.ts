@@ -1,6 +1,6 @@
-import { type Encryption, encryptionOf } from '../../common/docker/network-options.ts';
-import { sendsEncrypted } from '../../common/net/data-path.ts';
-import { outerPort } from '../../common/net/data-path-ports.ts';
+import { sendsEncrypted } from '../../common/cluster/data-path.ts';
+import { outerPort } from '../../common/cluster/data-path-ports.ts';
+import { type Encryption, encryptionOf } from '../../common/docker/networks/network-options.ts';
 import { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
 import type { NetworkConfig } from '../base/types.ts';

@@ -1,5 +1,5 @@
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { WIREGUARD_NETNS } from '../base/names.ts';
 import { HOST, type Kernel } from '../kernel/types.ts';

@@ -11,8 +11,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ignoringErrors } from '../../common/base/system-errors.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
-import { ignoringErrors } from '../../common/system-errors.ts';
 import { syscall } from '../kernel/syscalls.ts';
 
 /** MS_NOSUID, MS_NODEV and MS_NOEXEC. */

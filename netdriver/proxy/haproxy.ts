@@ -3,8 +3,8 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
-import { atNormalPriority } from '../../common/process/priority.ts';
-import { isTooOld, REQUIRED_PROGRAMS } from '../../common/required-programs.ts';
+import { atNormalPriority } from '../../common/system/process/priority.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../common/system/required-programs.ts';
 import { openFileLimit } from '../kernel/descriptor-limit.ts';
 import { type Exit, runDetached, runProgram } from '../kernel/process/spawn.ts';
 import {

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync } from 'node:fs';
 import type { Clock } from '../../common/async/clock.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { portOwner } from '../kernel/sockets/port-owner.ts';
 import { duplicateFrom } from '../kernel/sockets/shared-sockets.ts';
 import { listenExclusively } from '../kernel/sockets/sockets.ts';

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { endsWithin } from '../../common/async/deadline.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { EntryListeners } from '../../proto/gen/swarm/routes.ts';
 import type { PortOverride } from '../bridge/port-override.ts';
 import {

@@ -1,7 +1,7 @@
 import { waitFor } from '../../common/async/abort.ts';
 import { Listeners } from '../../common/async/listeners.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import type { EntryListeners, FailingRoute, RefusedRoute } from '../../proto/gen/swarm/routes.ts';
 import type { CheckedService, TrafficSample } from '../../proto/gen/swarm/samples.ts';
 import { ProxyDirectory } from './directory.ts';

@@ -1,4 +1,4 @@
-import { routeName } from '../../common/routes/route.ts';
+import { routeName } from '../../common/edge/routes/route.ts';
 import type { HostRoute, VirtualHost } from '../../proto/gen/swarm/routes.ts';
 import type { RouteTable } from './types.ts';
 

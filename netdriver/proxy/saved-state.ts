@@ -1,8 +1,8 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
-import { ignoreMissing } from '../../common/system-errors.ts';
+import { ignoreMissing } from '../../common/base/system-errors.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { EntrySettings, VirtualHost } from '../../proto/gen/swarm/routes.ts';
 import { StateFile } from '../base/state-file.ts';
 import { type ProxyDirectory, TABLE_FILE } from './directory.ts';

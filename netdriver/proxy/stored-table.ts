@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { EntrySettings, HostRoute, VirtualHost } from '../../proto/gen/swarm/routes.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import { StateFile } from '../base/state-file.ts';

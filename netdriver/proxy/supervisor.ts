@@ -3,10 +3,10 @@ import { untilNextTick } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { formatRoute } from '../../common/routes/format.ts';
-import { wildcardOf } from '../../common/routes/route.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { formatRoute } from '../../common/edge/routes/format.ts';
+import { wildcardOf } from '../../common/edge/routes/route.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type {
   EntryListeners,
   FailingRoute,

@@ -1,4 +1,4 @@
-import type { ApiAccessLogEntry } from '../../common/docker/api-routes.ts';
+import type { ApiAccessLogEntry } from '../../common/api/routes.ts';
 import type {
   EntryListeners,
   EntrySettings,

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { Clock } from '../../common/async/clock.ts';
-import { ignoringErrors } from '../../common/system-errors.ts';
+import { ignoringErrors } from '../../common/base/system-errors.ts';
 
 const POLL_MS = 5_000;
 /** For files that stay as they were at a failed attempt: a missing library may have been installed. */

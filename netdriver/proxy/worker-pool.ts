@@ -1,6 +1,6 @@
 import { freemem } from 'node:os';
 import { sleep } from '../../common/async/clock.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { StateFile } from '../base/state-file.ts';
 import { type Backend, countingNames, type HaproxyVersion } from './config/index.ts';
 import { requestCount, sumResponses, TOTALS_FORMAT, type Totals } from './counters.ts';

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { ignoringErrors } from '../../common/system-errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { ignoringErrors } from '../../common/base/system-errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { Coalescer } from '../base/coalescer.ts';
 import {
   addCertificate,

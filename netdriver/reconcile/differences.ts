@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import { formatSubnet, parseSubnet } from '../../common/net/cidr.ts';
 import { canonicalIpv6, ipv6SubnetOf } from '../../common/net/dual-stack.ts';
 import { linkLocalOf } from '../base/dual-stack.ts';

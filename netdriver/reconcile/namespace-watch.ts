@@ -1,9 +1,9 @@
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Netns } from '../kernel/types.ts';
 import { Reconciler, type Repair } from './reconciler.ts';
 

@@ -1,9 +1,9 @@
 import { type Clock, type Timer, untilNextTick } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 /** The polling interval for kernel notifications. */
 const LOOK_MS = 500;

@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import type { Kernel, LinkOp, Netns } from '../kernel/types.ts';
 import { describeDrift } from './describe-drift.ts';
 import { differences, needsIpv6 } from './differences.ts';

@@ -1,10 +1,10 @@
-import { isAlias } from '../../common/docker/container-names.ts';
-import { OWN_HOSTNAME } from '../../common/docker/service-names.ts';
+import { isAlias } from '../../common/docker/containers/names.ts';
+import { isBindTarget } from '../../common/edge/published-ports.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { parseSubnet } from '../../common/net/cidr.ts';
 import { isPort, PORT_MAX } from '../../common/net/port.ts';
-import { isBindTarget } from '../../common/net/published-ports.ts';
-import { isCanaryId } from '../../common/samples/canary-id.ts';
+import { isCanaryId } from '../../common/workloads/samples/canary-id.ts';
+import { OWN_HOSTNAME } from '../../common/workloads/service-names.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import type {

@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import { claimsOf, holdingTheirAddress, withoutConflicts } from './conflicts.ts';
 import type { EndpointEntry } from './endpoint.ts';
 

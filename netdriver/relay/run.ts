@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { systemClock } from '../../common/async/clock.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import type { RelayPlan } from '../balancer/types.ts';
 import { Namespaces } from '../kernel/namespaces.ts';
 import { RelaySockets } from '../kernel/sockets/relay-sockets.ts';

@@ -1,6 +1,6 @@
 import type { Answer, Question, RecordType } from 'dns-packet';
+import { type Random, shuffled } from '../../common/base/random.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { type Random, shuffled } from '../../common/random.ts';
 import { isIp } from '../base/ipv4.ts';
 import type { NameTable } from './name-table.ts';
 

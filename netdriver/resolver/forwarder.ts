@@ -1,9 +1,9 @@
 import { createSocket } from 'node:dgram';
 import { isIPv6, Socket } from 'node:net';
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
+import { type Random, randomInt } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
-import { type Random, randomInt } from '../../common/random.ts';
 import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';
 import { isAnswerTo } from './messages.ts';

@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import type { NameRestrictions } from '../../proto/gen/swarm/dns.ts';
 import { parseIp } from '../base/ipv4.ts';
 

@@ -1,4 +1,4 @@
-import { hasSlot, isShortName, matchesPattern } from '../../common/docker/service-names.ts';
+import { hasSlot, isShortName, matchesPattern } from '../../common/workloads/service-names.ts';
 import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import type { NamedEndpoint } from './name-table.ts';
 import { isRestricted, type Selection, serviceNameOf, withAliases } from './selections.ts';

@@ -1,6 +1,6 @@
 import { EndpointRecord } from '../../proto/gen/swarm/gossip.ts';
 import { newerGrant } from '../base/newer-grant.ts';
-import { convergenceTime } from '../gossip/convergence-time.ts';
+import { convergenceTime } from '../gossip/sync/convergence-time.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { EndpointEntry } from '../records/endpoint.ts';

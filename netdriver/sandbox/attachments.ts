@@ -2,7 +2,7 @@
 
 import type { UndoStack } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { ipOf, macOf } from '../base/ipv4.ts';
 import type { EndpointConfig } from '../base/types.ts';
 import type { Bridges } from '../bridge/bridges.ts';

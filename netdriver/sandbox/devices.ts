@@ -1,6 +1,6 @@
-import { devicePrefixOf } from '../../common/docker/network-options.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { devicePrefixOf } from '../../common/docker/networks/network-options.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import type { EndpointConfig } from '../base/types.ts';
 import type { Kernel, Netns } from '../kernel/types.ts';

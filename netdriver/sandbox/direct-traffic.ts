@@ -1,11 +1,11 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { TABLE } from '../base/names.ts';
 import type { DirectTrafficApi } from '../base/types.ts';
 import type { Kernel } from '../kernel/types.ts';
-import { DIRECT_TRAFFIC_CHAIN, familiesOf, includesDirect } from './direct-traffic-rules.ts';
+import { DIRECT_TRAFFIC_CHAIN, familiesOf, includesDirect } from './rules/direct-traffic.ts';
 import type { Sandbox } from './sandbox.ts';
 import type { Wiring } from './wiring.ts';
 

@@ -1,5 +1,5 @@
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { GossipApi, GossipChange } from '../gossip/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { Records } from '../records/records.ts';

@@ -1,6 +1,6 @@
 import { type Clock, type Timer, untilNextTick } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { GossipApi } from '../gossip/types.ts';
 import type { Kernel } from '../kernel/types.ts';
 import type { Overlays } from '../overlay/overlays.ts';

@@ -1,14 +1,14 @@
+import { overlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { isOrdinal } from '../../common/net/dual-stack.ts';
-import { overlayMtu } from '../../common/net/overlay-mtu.ts';
 import { hasIpv6 } from '../base/dual-stack.ts';
 import { contains, ipOf } from '../base/ipv4.ts';
-import { returnRouteOps } from '../base/return-routes.ts';
 import {
   addressOps,
   configureOps as bridgeOps,
   defaultRouteOps,
   mtuOf,
 } from '../bridge/bridges.ts';
+import { returnRouteOps } from '../kernel/return-routes.ts';
 import type { LinkOp } from '../kernel/types.ts';
 import { configureOps as overlayOps } from '../overlay/plan.ts';
 import type { NamespacePlan } from '../reconcile/restore.ts';

@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../common/async/keyed-lock.ts';
 import { allOf, undoing } from '../../common/async/undo.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { hasIpv6, ipv4SubnetsOf } from '../base/dual-stack.ts';
 import type { EndpointConfig } from '../base/types.ts';
 import type { Bridges } from '../bridge/bridges.ts';
@@ -19,7 +19,6 @@ import type { Repair } from '../reconcile/reconciler.ts';
 import { restore } from '../reconcile/restore.ts';
 import type { Records } from '../records/records.ts';
 import { RESOLVER_ADDRESS } from '../resolver/resolv-conf.ts';
-import { applyRules, deleteUdpFlows } from './apply-rules.ts';
 import { attachEndpoint, checkMode, detachEndpoint } from './attachments.ts';
 import { clientRouteOps, clientRoutesIn, routedNodes } from './client-routes.ts';
 import { refuseUnknownSysctls, setUpDevice } from './devices.ts';
@@ -27,6 +26,7 @@ import { Egress } from './egress.ts';
 import { overlayEndpoint } from './endpoint-records.ts';
 import type { NameDirectory } from './name-directory.ts';
 import type { Resolvers } from './resolvers.ts';
+import { applyRules, deleteUdpFlows } from './rules/apply.ts';
 import type { Sandbox, SandboxEndpoint } from './sandbox.ts';
 import { ingressSysctls, sandboxPlan } from './sandbox-plan.ts';
 

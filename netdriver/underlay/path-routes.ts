@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { overlaps } from '../../common/net/dual-stack.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import { StateFile } from '../base/state-file.ts';
 import { HOST, type Kernel, type Route } from '../kernel/types.ts';
 

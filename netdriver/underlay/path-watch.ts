@@ -1,10 +1,10 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { type Random, shuffled } from '../../common/base/random.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
-import type { Logger } from '../../common/logger.ts';
-import { type Random, shuffled } from '../../common/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { NetworkPaths, PathCheck, ProbeResult } from '../base/types.ts';
 import { BlackHoles, type Measurement } from './black-holes.ts';
 import type { PathRoutes } from './path-routes.ts';

@@ -1,10 +1,10 @@
 import { type Clock, untilNextTick } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { type Random, shuffled } from '../../common/base/random.ts';
 import { FINDING_LIMITS } from '../../common/limits/findings.ts';
-import type { Logger } from '../../common/logger.ts';
-import { type Random, shuffled } from '../../common/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 const INTERVAL_MS = 30_000;
 const SUSPECT_INTERVAL_MS = 4_000;

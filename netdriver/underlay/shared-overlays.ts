@@ -1,4 +1,4 @@
-import { outerMtu } from '../../common/net/overlay-mtu.ts';
+import { outerMtu } from '../../common/cluster/overlay-mtu.ts';
 import type { Overlays } from '../overlay/overlays.ts';
 import type { Records } from '../records/records.ts';
 import type { SharedOverlay } from './path-watch.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Plugin } from 'esbuild';
-import type { ReleaseManifest } from '../../swarmctl/release/manifest.ts';
+import type { ReleaseManifest } from '../../swarmctl/cluster/release/manifest.ts';
 import { bundleCli } from '../bundle-cli.ts';
 import { licensesOf, packagesIn } from '../licenses.ts';
 
@@ -12,7 +12,7 @@ const NAME = 'swarm-ts-client';
 const withoutNativeCode: Plugin = {
   name: 'without-native-code',
   setup({ onLoad }) {
-    onLoad({ filter: /\/swarmctl\/copy\/capabilities\.ts$/ }, () => ({
+    onLoad({ filter: /\/swarmctl\/base\/capabilities\.ts$/ }, () => ({
       contents: 'export const loadCapabilities = async () => undefined;',
     }));
   },

@@ -14,6 +14,4 @@ fi
 export npm_config_global=false npm_config_dry_run=false
 [ -x node_modules/.bin/esbuild ] ||
   npm install --prefix . --include=dev --no-save --ignore-scripts --no-audit --no-fund >&2
-npm run --silent build:proto
-npm run --silent build:raft
-npm run --silent build:npm
+packaging/build.sh proto raft npm

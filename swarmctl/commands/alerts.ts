@@ -7,9 +7,9 @@ import {
   type WebhookCreateRequest,
   type WebhookObject,
   type WebhookTestResult,
-} from '../../common/alerts.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, forEachName, print } from '../context.ts';
+} from '../../common/api/health/alerts.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, forEachName, print } from '../output/context.ts';
 import { ago, naturalCompare } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 

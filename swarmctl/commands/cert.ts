@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
-import type { ApiCertificate, ApiCertificateRoot } from '../../common/docker/api-routes.ts';
-import { humanDuration } from '../../common/docker/units.ts';
-import { parseRouteName } from '../../common/routes/address.ts';
-import { wildcardOf } from '../../common/routes/route.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
-import { type Context, forEachName, print } from '../context.ts';
+import type { ApiCertificate, ApiCertificateRoot } from '../../common/api/routes.ts';
+import { parseRouteName } from '../../common/edge/routes/address.ts';
+import { wildcardOf } from '../../common/edge/routes/route.ts';
+import { humanDuration } from '../../common/formats/units.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery } from '../client/client.ts';
+import { poll } from '../client/poll.ts';
 import { collect, parseDuration } from '../options/parse.ts';
+import { type Context, forEachName, print } from '../output/context.ts';
 import { ago } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
-import { poll } from '../poll.ts';
 import { applyToRoutes } from '../service/route-wait.ts';
 
 const DEFAULT_TIMEOUT_NS = 300e9;

@@ -1,13 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ROLES } from '../../common/access.ts';
-import { type DashboardLogin, LOGIN_FRAGMENT } from '../../common/dashboard.ts';
+import { ROLES } from '../../common/api/access/roles.ts';
+import { type DashboardLogin, LOGIN_FRAGMENT } from '../../common/api/dashboard.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { PORT_MAX } from '../../common/net/port.ts';
-import { type Context, print } from '../context.ts';
-import { openInBrowser } from '../dashboard/browser.ts';
-import { holdLogin, LOGINS_PATH } from '../dashboard/login.ts';
-import { openTunnel } from '../dashboard/tunnel.ts';
+import { openInBrowser } from '../monitor/dashboard/browser.ts';
+import { holdLogin, LOGINS_PATH } from '../monitor/dashboard/login.ts';
+import { openTunnel } from '../monitor/dashboard/tunnel.ts';
 import { parseCount } from '../options/parse.ts';
+import { type Context, print } from '../output/context.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const VALIDITY = `The link works once, within ${DASHBOARD_LIMITS.link.max / 60} minutes.`;

@@ -1,19 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { CRON_LABELS } from '../../common/cron/labels.ts';
-import type { JobObject } from '../../common/docker/api-jobs.ts';
-import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
-import { ApiError, filtersQuery } from '../client.ts';
-import { type Context, forEachName, print } from '../context.ts';
-import type { LogsFlags } from '../logs/print-logs.ts';
-import { serviceLogs } from '../logs/service-logs.ts';
+import type { ServiceObject, TaskObject } from '../../common/api/docker/objects.ts';
+import type { JobObject } from '../../common/api/workloads/jobs.ts';
+import { CRON_LABELS } from '../../common/formats/cron/labels.ts';
+import { CliError } from '../base/cli-error.ts';
+import { ApiError, filtersQuery } from '../client/client.ts';
+import type { LogsFlags } from '../monitor/logs/print-logs.ts';
+import { serviceLogs } from '../monitor/logs/service-logs.ts';
 import { parseCount } from '../options/parse.ts';
+import { type Context, forEachName, print } from '../output/context.ts';
 import { naturalCompare } from '../output/human.ts';
-import { JOB_COLUMNS, lastRunOf, runColumns } from '../output/job-list.ts';
 import { LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
-import { fetchJob } from '../service/jobs.ts';
-import { StartWatch } from '../service/start-watch.ts';
+import { JOB_COLUMNS, lastRunOf, runColumns } from '../output/objects/job-list.ts';
+import { fetchJob } from '../service/progress/jobs.ts';
+import { StartWatch } from '../service/progress/start-watch.ts';
 
 const POLL_MS = 200;
 

@@ -1,9 +1,15 @@
-import type { DrainStatus, DrainStep } from '../../common/docker/api-maintenance.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, print } from '../context.ts';
+import type { DrainStatus, DrainStep } from '../../common/api/cluster/maintenance.ts';
+import { CliError } from '../base/cli-error.ts';
+import {
+  blockedLines,
+  describeStep,
+  drainTable,
+  followDrain,
+  isBlocked,
+} from '../cluster/swarm/drain.ts';
+import { type Context, print } from '../output/context.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { blockedLines, describeStep, drainTable, followDrain, isBlocked } from '../swarm/drain.ts';
 
 export interface DrainFlags {
   readonly wait?: boolean;

@@ -1,6 +1,6 @@
-import type { RemovalPreview } from '../../common/docker/api-maintenance.ts';
-import type { Context } from '../context.ts';
+import type { RemovalPreview } from '../../common/api/cluster/maintenance.ts';
 import { confirm } from '../options/prompt.ts';
+import type { Context } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 
 /** Names the data that the swarm loses with a node. Only a person at a terminal is asked to confirm. */

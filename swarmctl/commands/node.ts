@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Info, NodeObject, NodeSpec, TlsInfo } from '../../common/docker/api-types.ts';
-import { capitalize, splitPair } from '../../common/text.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
-import { type Context, forEachName, print } from '../context.ts';
+import type { Info, NodeObject, NodeSpec, TlsInfo } from '../../common/api/docker/objects.ts';
+import { capitalize, splitPair } from '../../common/base/text.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery } from '../client/client.ts';
 import { collect, parseAvailability, toMap } from '../options/parse.ts';
+import { type Context, forEachName, print } from '../output/context.ts';
 import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../output/list.ts';
-import { printNode } from '../output/node-pretty.ts';
-import { printTasks } from '../output/task-list.ts';
-import { printVersionWarnings } from '../output/version-warnings.ts';
+import { printNode } from '../output/objects/node-pretty.ts';
+import { printTasks } from '../output/objects/task-list.ts';
+import { printVersionWarnings } from '../output/objects/version-warnings.ts';
 import { type DrainFlags, drain } from './node-drain.ts';
 import { confirmRemoval } from './node-removal.ts';
 

@@ -5,9 +5,9 @@ import {
   type OwnerKind,
   type OwnerSetRequest,
   type OwnerShareRequest,
-} from '../../common/owners.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, print } from '../context.ts';
+} from '../../common/api/access/owners.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, print } from '../output/context.ts';
 import { naturalCompare } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
 

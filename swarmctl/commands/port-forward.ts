@@ -1,13 +1,13 @@
 import { once, setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Command } from 'commander';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
 import { systemClock } from '../../common/async/clock.ts';
-import type { ServiceObject } from '../../common/docker/api-types.ts';
 import { PORT_FORWARD_LIMITS } from '../../common/limits/port-forward.ts';
 import { resetSocket } from '../../common/port-forward/channel.ts';
-import { CliError } from '../cli-error.ts';
-import { isNotFound } from '../client.ts';
-import { type Context, describeError, print } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import { isNotFound } from '../client/client.ts';
+import { type Context, describeError, print } from '../output/context.ts';
 import { Forwarder, type Selector } from '../port-forward/forwarder.ts';
 import { type LoopbackListener, listenOnLoopback } from '../port-forward/listen.ts';
 import { type PortMapping, parseMappings } from '../port-forward/mappings.ts';

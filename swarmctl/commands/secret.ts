@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
+import type { Versioned } from '../../common/api/docker/objects.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import type { Versioned } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
-import { type Context, forEachName, print } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery } from '../client/client.ts';
 import { collect, toMap } from '../options/parse.ts';
+import { type Context, forEachName, print } from '../output/context.ts';
 import { ago, labelsText, naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../output/list.ts';

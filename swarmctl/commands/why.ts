@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { type Diagnosis, isFailure } from '../../common/findings.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, print } from '../context.ts';
-import { diagnosisLines } from '../output/findings.ts';
+import { type Diagnosis, isFailure } from '../../common/api/health/findings.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, print } from '../output/context.ts';
+import { diagnosisLines } from '../output/objects/findings.ts';
 
 interface WhyFlags {
   format?: string;

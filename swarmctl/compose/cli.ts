@@ -1,11 +1,11 @@
 /** The command line's side of the loader: its options, and the real file system. */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
+import { decodeText, readTextFile } from '../../common/formats/text-file.ts';
 import { COMPOSE_LIMITS } from '../../common/limits/compose.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { decodeText, readTextFile } from '../../common/text-file.ts';
-import type { Context } from '../context.ts';
 import { collect, splitCsv } from '../options/parse.ts';
+import type { Context } from '../output/context.ts';
 import { isOutsideProject } from './load/default-files.ts';
 import type { LoadOptions } from './load/load-project.ts';
 import type { Host } from './load/session.ts';

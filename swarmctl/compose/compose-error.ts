@@ -1,5 +1,5 @@
-import { abbreviate } from '../../common/abbreviate.ts';
-import { CliError } from '../cli-error.ts';
+import { abbreviate } from '../../common/base/abbreviate.ts';
+import { CliError } from '../base/cli-error.ts';
 
 const MESSAGE_LENGTH_MAX = 1_000;
 

@@ -1,6 +1,6 @@
 /** The service key `x-routes`. */
-import { parseRoute, routeFromFields } from '../../common/routes/parse.ts';
-import type { Route } from '../../common/routes/route.ts';
+import { parseRoute, routeFromFields } from '../../common/edge/routes/parse.ts';
+import type { Route } from '../../common/edge/routes/route.ts';
 
 export const ROUTES_KEY = 'x-routes';
 

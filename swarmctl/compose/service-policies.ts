@@ -1,6 +1,6 @@
 /** The service keys `x-canary` and `x-autoscale`. */
-import type { ServicePolicyName } from '../../common/service-policies/labels.ts';
-import { normalizePolicy } from '../../common/service-policies/normalize.ts';
+import type { ServicePolicyName } from '../../common/workloads/policies/labels.ts';
+import { normalizePolicy } from '../service/spec/policy-labels.ts';
 
 export const SERVICE_POLICY_KEYS = ['x-canary', 'x-autoscale'] as const;
 

@@ -1,5 +1,5 @@
 /** The model of `x-standby`, `x-backup`, `x-snapshot` and `x-writers`. */
-import type { Writers } from '../../common/docker/volume-policy.ts';
+import type { Writers } from '../../common/data/volume-policy.ts';
 import type { Nanoseconds } from './values.ts';
 
 export const POLICY_KEYS = ['x-standby', 'x-backup', 'x-snapshot', 'x-writers'] as const;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import { type Frame, FrameParser } from '../../common/docker/multiplex.ts';
-import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
+import { type Frame, FrameParser } from '../../common/docker/containers/multiplex.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Context } from '../output/context.ts';
 
 /**
  * Prints a container's output until it ends: as it comes from a terminal, else taken apart into

@@ -1,13 +1,13 @@
-import { compact } from '../../common/compact.ts';
-import { deviceConfig } from '../../common/docker/devices.ts';
-import { CliError } from '../cli-error.ts';
-import type { Caller } from '../context.ts';
+import { compact } from '../../common/base/compact.ts';
+import { deviceConfig } from '../../common/docker/containers/devices.ts';
+import { CliError } from '../base/cli-error.ts';
 import { endpointsOf } from '../options/container-networks.ts';
 import type { PortMapping } from '../options/container-ports.ts';
 import { securityOption } from '../options/container-values.ts';
 import { environment, readEntries } from '../options/environment.ts';
 import { healthcheckOf } from '../options/health.ts';
 import { toMap } from '../options/parse.ts';
+import type { Caller } from '../output/context.ts';
 import type { CreateFlags } from './flags.ts';
 import { resources } from './resources.ts';
 

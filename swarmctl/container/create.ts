@@ -1,10 +1,10 @@
 import { open, rm } from 'node:fs/promises';
-import { familiarReference } from '../../common/docker/image-reference.ts';
-import { CliError } from '../cli-error.ts';
-import { isNotFound } from '../client.ts';
-import { type Context, describeError } from '../context.ts';
+import { familiarReference } from '../../common/docker/images/reference.ts';
+import { CliError } from '../base/cli-error.ts';
+import { isNotFound } from '../client/client.ts';
 import { pullImage } from '../images/pull.ts';
 import { parseImage } from '../images/reference.ts';
+import { type Context, describeError } from '../output/context.ts';
 import { progressTarget } from '../output/json-progress.ts';
 import { createBody } from './create-body.ts';
 import type { CreateFlags } from './flags.ts';

@@ -1,6 +1,6 @@
 import { Transform, type TransformCallback } from 'node:stream';
-import { detachKeyCode, splitDetachKeys } from '../../common/docker/detach-keys.ts';
-import { CliError } from '../cli-error.ts';
+import { detachKeyCode, splitDetachKeys } from '../../common/docker/containers/detach-keys.ts';
+import { CliError } from '../base/cli-error.ts';
 
 /** The bytes of `ctrl-p,ctrl-q`, `a,b` or `DEL`. */
 export function parseDetachKeys(text: string | undefined): number[] {

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { DeviceRequest } from '../../common/docker/devices.ts';
+import type { DeviceRequest } from '../../common/docker/containers/devices.ts';
 import { type NetworkOption, parseContainerNetwork } from '../options/container-networks.ts';
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Context } from '../context.ts';
+import type { Context } from '../output/context.ts';
 import { containerPath } from './paths.ts';
 import { followSize, proxySignals, runSession, type SessionInit } from './session.ts';
 import type { Waiting } from './wait.ts';

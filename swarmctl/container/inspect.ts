@@ -1,4 +1,4 @@
-import type { Context } from '../context.ts';
+import type { Context } from '../output/context.ts';
 import { containerPath } from './paths.ts';
 
 /** What the commands read of GET /containers/{id}/json. */

@@ -1,11 +1,11 @@
 /** The resource limits of `run`, `create` and `update`: their flags, and their fields in the API. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { compact } from '../../common/compact.ts';
-import type { Ulimit } from '../../common/docker/api-types.ts';
-import { BLKIO_WEIGHT } from '../../common/docker/cgroup-options.ts';
-import { deviceValue } from '../../common/docker/service-option-values.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { CliError } from '../cli-error.ts';
+import type { Ulimit } from '../../common/api/docker/objects.ts';
+import { compact } from '../../common/base/compact.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { BLKIO_WEIGHT } from '../../common/docker/containers/cgroup-options.ts';
+import { deviceValue } from '../../common/workloads/options/values.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseUlimit } from '../options/container-values.ts';
 import { ignoreFlag, refuseFlag } from '../options/docker-flags.ts';
 import {

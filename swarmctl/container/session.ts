@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
-import { CliError } from '../cli-error.ts';
-import { type Context, isConnectionLost } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, isConnectionLost } from '../output/context.ts';
 import { copyOutput } from './copy-output.ts';
 import { DetachWatcher, parseDetachKeys } from './detach-keys.ts';
 

@@ -1,6 +1,6 @@
 import { json } from 'node:stream/consumers';
-import { CliError } from '../cli-error.ts';
-import { type Context, describeError } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, describeError } from '../output/context.ts';
 import { EXIT_NOT_RUN } from './create.ts';
 import { containerPath } from './paths.ts';
 

@@ -1,10 +1,10 @@
 import { buffer } from 'node:stream/consumers';
+import { TarReader } from '../../common/formats/tar/reader.ts';
+import { endMarker, packBytes } from '../../common/formats/tar/writer.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
-import { TarReader } from '../../common/tar/reader.ts';
-import { endMarker, packBytes } from '../../common/tar/writer.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseJsonObject } from '../options/json.ts';
 import { contextHost, PEM_FILES, type StoredContext } from './store.ts';
 

@@ -1,6 +1,6 @@
-import { CliError } from '../cli-error.ts';
-import type { Caller, TargetFlags } from '../context.ts';
-import { readDockerConfig } from '../docker-config.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Caller, TargetFlags } from '../output/context.ts';
+import { readDockerConfig } from './docker-config.ts';
 
 /** Is not stored, and stands for the host of `-H` or the environment, or else the local socket. */
 export const DEFAULT_CONTEXT = 'default';

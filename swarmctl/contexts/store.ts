@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { CliError } from '../cli-error.ts';
-import type { Caller } from '../context.ts';
-import { dockerConfigDirectory, readJsonFile, updateDockerConfig } from '../docker-config.ts';
+import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Caller } from '../output/context.ts';
+import { dockerConfigDirectory, readJsonFile, updateDockerConfig } from './docker-config.ts';
 import { DEFAULT_CONTEXT, overridingVariable } from './selection.ts';
 
 const NAME = /^[a-zA-Z0-9][a-zA-Z0-9_.+-]{1,254}$/;

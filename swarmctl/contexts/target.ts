@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { CliError } from '../cli-error.ts';
-import type { ApiOptions } from '../client.ts';
-import { type Credentials, filesIn } from '../connection.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { ApiOptions } from '../client/client.ts';
+import { type Credentials, filesIn } from '../client/connection.ts';
 import { endpointsOf } from './failover/endpoints.ts';
 import { CONNECT_TIMEOUT_MS, Failover, type RecoveryLoader } from './failover/failover.ts';
 import { contextHost, contextPaths, readContext } from './store.ts';

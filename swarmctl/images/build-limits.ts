@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Query } from '../client.ts';
+import type { Query } from '../client/client.ts';
 import { parseUlimit } from '../options/container-values.ts';
 import { collectParsed, parseBytes, parseCount, parseInteger } from '../options/parse.ts';
 

@@ -1,13 +1,13 @@
 // The short progress of a deploy's builds. A builder's output is shown only for a step that fails.
 
 import { type Clock, systemClock, type Timer } from '../../common/async/clock.ts';
-import { formatDuration } from '../../common/docker/duration.ts';
-import type { ProgressMessage } from '../../common/docker/pull-progress.ts';
-import { humanSize } from '../../common/docker/units.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { elide, plural } from '../../common/base/text.ts';
+import type { ProgressMessage } from '../../common/docker/images/pull-progress.ts';
+import { formatDuration } from '../../common/formats/duration.ts';
+import { humanSize } from '../../common/formats/units.ts';
 import { BUILD_OUTPUT_LIMITS as LIMITS } from '../../common/limits/image.ts';
-import { elide, plural } from '../../common/text.ts';
-import { type Context, print } from '../context.ts';
+import { type Context, print } from '../output/context.ts';
 import { ProgressPrinter, progressTarget } from '../output/json-progress.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine, withoutStyles } from '../output/text-output.ts';

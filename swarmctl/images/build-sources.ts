@@ -1,8 +1,8 @@
 // Build secrets and additional contexts, as flags and Compose files write them.
-import { checkContextName, checkSecretId } from '../../common/build/build-inputs.ts';
+import { checkContextName, checkSecretId } from '../../common/docker/build/inputs.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseImage } from './reference.ts';
 
 export interface BuildSecret {

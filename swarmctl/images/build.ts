@@ -1,10 +1,10 @@
 import type { Readable } from 'node:stream';
-import { type BuildInputs, CONTEXT_INCOMPLETE } from '../../common/build/build-inputs.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { type BuildInputs, CONTEXT_INCOMPLETE } from '../../common/docker/build/inputs.ts';
 import { CONTEXT_LIMITS } from '../../common/limits/image.ts';
-import { CliError } from '../cli-error.ts';
-import type { Query } from '../client.ts';
-import type { Context } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Query } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
 import { showProgress } from '../output/json-progress.ts';
 import type { ProgressSink } from './build-progress.ts';
 import type { BuildSecret } from './build-sources.ts';

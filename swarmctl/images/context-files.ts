@@ -1,13 +1,13 @@
 // Which files of a directory belong to a build context.
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { Dockerignore } from '../../common/dockerfile/dockerignore.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { Dockerignore } from '../../common/docker/dockerfile/dockerignore.ts';
+import { LINE_COMMENTS, readTextFile } from '../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
-import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
-import { CliError } from '../cli-error.ts';
-import type { PackOptions } from '../copy/pack-tree.ts';
-import { IS_WINDOWS, isOutside, relativePosix, toPosix } from '../platform/paths.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { PackOptions } from '../base/pack-tree.ts';
+import { IS_WINDOWS, isOutside, relativePosix, toPosix } from '../base/platform/paths.ts';
 
 export interface ContextOptions {
   /** A path in the context, the text of a Dockerfile that is not part of it, or false for an additional context. */

@@ -2,16 +2,22 @@
 import { createHash, type Hash } from 'node:crypto';
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ContextEntry, digestOf } from '../../common/build/context-manifest.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { type ContextEntry, digestOf } from '../../common/docker/build/context-manifest.ts';
+import {
+  bytesOf,
+  decodeUtf8,
+  type Entry,
+  encodeUtf8,
+  parentOf,
+} from '../../common/formats/tar/entry.ts';
+import { paddingOf } from '../../common/formats/tar/format.ts';
+import { endMarker, fileEntry, headersOf } from '../../common/formats/tar/writer.ts';
+import { LINE_COMMENTS, readTextFile } from '../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
-import { errorCode } from '../../common/system-errors.ts';
-import { bytesOf, decodeUtf8, type Entry, encodeUtf8, parentOf } from '../../common/tar/entry.ts';
-import { paddingOf } from '../../common/tar/format.ts';
-import { endMarker, fileEntry, headersOf } from '../../common/tar/writer.ts';
-import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
-import { CliError } from '../cli-error.ts';
-import { treeEntries } from '../copy/pack-tree.ts';
+import { CliError } from '../base/cli-error.ts';
+import { treeEntries } from '../base/pack-tree.ts';
 import { type ContextOptions, dockerfileNames, selectFiles } from './context-files.ts';
 
 const CHUNK_BYTES = 1024 * 1024;

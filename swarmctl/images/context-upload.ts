@@ -2,11 +2,11 @@ import type { IncomingMessage } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { constants, createGzip } from 'node:zlib';
-import { type MissingBlobs, PAGE_LIST } from '../../common/build/build-inputs.ts';
-import { encodePages } from '../../common/build/context-manifest.ts';
-import { fileEntry } from '../../common/tar/writer.ts';
-import { CliError } from '../cli-error.ts';
-import { type ApiClient, ignoreNotFound, type Query } from '../client.ts';
+import { encodePages } from '../../common/docker/build/context-manifest.ts';
+import { type MissingBlobs, PAGE_LIST } from '../../common/docker/build/inputs.ts';
+import { fileEntry } from '../../common/formats/tar/writer.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type ApiClient, ignoreNotFound, type Query } from '../client/client.ts';
 import { type ContextSnapshot, type Member, memberOf, packMembers } from './context-snapshot.ts';
 
 const SENDS_PER_BLOB = 3;

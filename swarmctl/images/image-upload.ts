@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { json } from 'node:stream/consumers';
-import type { UploadedImage, UploadUsage } from '../../common/docker/uploaded-images.ts';
-import { TarReader } from '../../common/tar/reader.ts';
-import { endMarker, headersOf, packEntry } from '../../common/tar/writer.ts';
-import { type ApiClient, ApiError } from '../client.ts';
+import type { UploadedImage, UploadUsage } from '../../common/docker/images/uploaded-images.ts';
+import { TarReader } from '../../common/formats/tar/reader.ts';
+import { endMarker, headersOf, packEntry } from '../../common/formats/tar/writer.ts';
+import { type ApiClient, ApiError } from '../client/client.ts';
 import { gzipped, postChunks } from './context-upload.ts';
 
 /** Smaller members, such as the config, are always sent. */

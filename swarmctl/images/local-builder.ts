@@ -3,12 +3,12 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
-import { splitReference } from '../../common/docker/image-reference.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { errorCode } from '../../common/system-errors.ts';
-import { CliError } from '../cli-error.ts';
-import type { Query } from '../client.ts';
-import type { Context } from '../context.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { splitReference } from '../../common/docker/images/reference.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Query } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
 import { withoutStyles } from '../output/text-output.ts';
 import type { ProgressSink } from './build-progress.ts';
 import type { BuildSecret } from './build-sources.ts';

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { CredentialHelper, HUB_SERVER } from '../../common/docker/credential-helper.ts';
-import { type RegistryAuth, readAuthConfig } from '../../common/docker/registry-auth.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Caller } from '../context.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { CredentialHelper, HUB_SERVER } from '../../common/docker/images/credential-helper.ts';
+import { type RegistryAuth, readAuthConfig } from '../../common/docker/images/registry-auth.ts';
 import {
   dockerConfigDirectory,
   readDockerConfig,
   readJsonFile,
   updateDockerConfig,
-} from '../docker-config.ts';
+} from '../contexts/docker-config.ts';
+import type { Caller } from '../output/context.ts';
 
 const HUB_HOSTS = ['', 'docker.io', 'index.docker.io', 'registry-1.docker.io'];
 

@@ -1,4 +1,4 @@
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 
 export const PLATFORM_CHECK = [
   '--platform <os/arch>',

@@ -1,6 +1,6 @@
-import { type Reference, repositoryOf, versionOf } from '../../common/docker/image-reference.ts';
-import type { ApiClient } from '../client.ts';
-import type { Context } from '../context.ts';
+import { type Reference, repositoryOf, versionOf } from '../../common/docker/images/reference.ts';
+import type { ApiClient } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
 import { type ProgressTarget, showProgress } from '../output/json-progress.ts';
 import { registryAuth } from './registry-auth.ts';
 

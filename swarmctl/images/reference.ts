@@ -4,8 +4,8 @@ import {
   type Reference,
   splitDomain,
   splitReference,
-} from '../../common/docker/image-reference.ts';
-import { CliError } from '../cli-error.ts';
+} from '../../common/docker/images/reference.ts';
+import { CliError } from '../base/cli-error.ts';
 
 /** An image as people write it: busybox, host:5000/a/b:tag, name@sha256:…. Throws CliError. */
 export function parseImage(text: string): Reference {

@@ -1,4 +1,4 @@
-import type { Caller } from '../context.ts';
+import type { Caller } from '../output/context.ts';
 import { LoginStore, serverOf } from './login-store.ts';
 import { parseImage } from './reference.ts';
 

@@ -1,8 +1,8 @@
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { BUILD_LIMITS } from '../../common/limits/image.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
+import { diskFiles } from '../base/disk-files.ts';
 import { splitCsv } from '../options/parse.ts';
-import { diskFiles } from '../stack/convert/disk-files.ts';
 import { type BuildSecret, checkSecret } from './build-sources.ts';
 
 const SECRET_FIELD = /^(id|src|source|env|type(?==(?:file|env)$))=(.+)$/is;

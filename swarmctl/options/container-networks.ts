@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
-import { splitPair } from '../../common/text.ts';
-import { CliError } from '../cli-error.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseFields } from './parse.ts';
 
 /** What the API takes for a container's place on a network. */

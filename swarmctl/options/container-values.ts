@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import type { Ulimit } from '../../common/docker/api-types.ts';
-import { exactInteger } from '../../common/docker/large-integer.ts';
+import type { Ulimit } from '../../common/api/docker/objects.ts';
+import { exactInteger } from '../../common/formats/json/large-integer.ts';
+import { readTextFile } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
-import { readTextFile } from '../../common/text-file.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseJsonObject } from './json.ts';
 import { refuseWindowsSource } from './mount.ts';
 

@@ -1,6 +1,10 @@
 import { InvalidArgumentError } from 'commander';
-import { type DeviceRequest, deviceSource, gpuRequest } from '../../common/docker/devices.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import {
+  type DeviceRequest,
+  deviceSource,
+  gpuRequest,
+} from '../../common/docker/containers/devices.ts';
 
 export const DEVICE_SYNTAX = 'HOST[:CONTAINER][:rwm], or a CDI name such as vendor.com/gpu=0';
 

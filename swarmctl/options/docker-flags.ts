@@ -1,7 +1,7 @@
 /** Flags of the `docker` CLI that the help does not list: aliases, and those without an effect here. */
 import { type Command, Option } from 'commander';
-import { booleanOf } from '../../common/boolean.ts';
-import { AliasOption } from '../../common/cli/pflag-command.ts';
+import { booleanOf } from '../../common/base/boolean.ts';
+import { AliasOption } from '../../common/formats/flags/pflag-command.ts';
 
 /** Makes `alias`, such as `--net`, a second name of a flag that the command already has. */
 export function aliasFlag(command: Command, alias: string, name: string): Command {

@@ -1,8 +1,8 @@
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { LINE_COMMENTS, readTextFile } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { LINE_COMMENTS, readTextFile } from '../../common/text-file.ts';
-import { CliError } from '../cli-error.ts';
-import type { Caller } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Caller } from '../output/context.ts';
 
 /**
  * `--env-file` and `--env` as a container's environment, later ones over earlier ones. A name

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { compact } from '../../common/compact.ts';
-import type { Healthcheck } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
+import type { Healthcheck } from '../../common/api/docker/objects.ts';
+import { compact } from '../../common/base/compact.ts';
+import { CliError } from '../base/cli-error.ts';
 import { parseCount, parseDuration } from './parse.ts';
 
 export interface HealthFlags {

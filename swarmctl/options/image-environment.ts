@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { booleanOf } from '../../common/boolean.ts';
-import type { Caller } from '../context.ts';
+import { booleanOf } from '../../common/base/boolean.ts';
+import type { Caller } from '../output/context.ts';
 
 /** Elsewhere `--platform` selects among stored images, and Docker gives it no default. */
 const TAKE_DEFAULT_PLATFORM = ['run', 'create', 'pull', 'build', 'import'];

@@ -1,5 +1,5 @@
-import { findJsonFault } from '../../common/docker/json-syntax.ts';
-import { CliError } from '../cli-error.ts';
+import { findJsonFault } from '../../common/formats/json/syntax.ts';
+import { CliError } from '../base/cli-error.ts';
 
 /** Throws CliError with the line. `JSON.parse` would quote the text, which may hold a password. */
 export function parseJsonObject<T>(text: string, name: string): T {

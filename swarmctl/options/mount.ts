@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
-import { tmpfsOptionPairs } from '../../common/docker/tmpfs-options.ts';
-import { splitPair } from '../../common/text.ts';
-import { IS_WINDOWS, isWindowsPath } from '../platform/paths.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { tmpfsOptionPairs } from '../../common/docker/containers/tmpfs-options.ts';
+import { IS_WINDOWS, isWindowsPath } from '../base/platform/paths.ts';
 import { parseBooleanField, parseBytes, parseFields, parseFileMode } from './parse.ts';
 
 type Json = Record<string, unknown>;

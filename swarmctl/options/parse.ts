@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from 'commander';
-import { booleanOf } from '../../common/boolean.ts';
-import { parseDurationNs } from '../../common/docker/duration.ts';
-import { parseSize } from '../../common/docker/units.ts';
-import { splitPair } from '../../common/text.ts';
+import { booleanOf } from '../../common/base/boolean.ts';
+import { splitPair } from '../../common/base/text.ts';
+import { parseDurationNs } from '../../common/formats/duration.ts';
+import { parseSize } from '../../common/formats/units.ts';
 
 /** For options that may be given several times. */
 export const collect = (value: string, before: readonly string[] = []): string[] => [

@@ -5,7 +5,7 @@ import {
   type PortRange,
   parsePortRange,
   splitPortKey,
-} from '../../common/docker/ports.ts';
+} from '../../common/docker/containers/ports.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
 
 export type Fail = (problem: string) => never;

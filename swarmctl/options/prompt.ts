@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Context } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 
 /** Reads one line from the terminal or a pipe. */

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import type { EndpointPort } from '../../common/docker/api-types.ts';
-import { isDeviceName } from '../../common/docker/network-options.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { parseAllowList } from '../../common/net/allow-lists.ts';
+import type { EndpointPort } from '../../common/api/docker/objects.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { isDeviceName } from '../../common/docker/networks/network-options.ts';
+import { parseAllowList } from '../../common/edge/allow-lists.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
 import { parseFields } from './parse.ts';
 import {

@@ -1,4 +1,4 @@
-import { humanDuration } from '../../common/docker/units.ts';
+import { humanDuration } from '../../common/formats/units.ts';
 
 export function ago(timestamp: string | number, now: number): string {
   const then = typeof timestamp === 'number' ? timestamp : Date.parse(timestamp);

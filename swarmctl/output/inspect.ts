@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { stringifyJson } from '../../common/docker/exact-json.ts';
-import { isNotFound } from '../client.ts';
-import { type Context, describeError, print, withErrorCode } from '../context.ts';
+import { stringifyJson } from '../../common/formats/json/exact.ts';
+import { isNotFound } from '../client/client.ts';
+import { type Context, describeError, print, withErrorCode } from './context.ts';
 import { compile, render } from './list.ts';
 
 /** Adds the subcommand that shows objects of a kind as the API has them. It may get more options. */

@@ -1,5 +1,5 @@
 import { readJsonLines } from '../../common/async/json-lines.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 
 /** The JSON values of a stream that has one in each line. */
 export function jsonLines<T>(source: AsyncIterable<Buffer>): AsyncGenerator<T> {

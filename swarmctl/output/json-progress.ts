@@ -1,8 +1,8 @@
-import type { ProgressMessage } from '../../common/docker/pull-progress.ts';
-import { humanSize } from '../../common/docker/units.ts';
-import { CliError } from '../cli-error.ts';
-import { ApiError } from '../client.ts';
-import type { Context } from '../context.ts';
+import type { ProgressMessage } from '../../common/docker/images/pull-progress.ts';
+import { humanSize } from '../../common/formats/units.ts';
+import { CliError } from '../base/cli-error.ts';
+import { ApiError } from '../client/client.ts';
+import type { Context } from './context.ts';
 import { jsonLines } from './json-lines.ts';
 import { escapeLine, type TextOutput, withoutStyles } from './text-output.ts';
 

@@ -1,4 +1,4 @@
-import { type Context, print } from '../context.ts';
+import { type Context, print } from './context.ts';
 import { escapeLine } from './text-output.ts';
 
 const DEFAULT_COLUMNS = 80;

@@ -1,7 +1,7 @@
-import { Budget, Template, TemplateError } from '../../common/go-template/index.ts';
+import { Budget, Template, TemplateError } from '../../common/formats/go-template/index.ts';
 import { TEMPLATE_LIMITS } from '../../common/limits/template.ts';
-import { CliError } from '../cli-error.ts';
-import { type Context, print } from '../context.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type Context, print } from './context.ts';
 import { renderTable } from './table.ts';
 import { escapeLine } from './text-output.ts';
 

@@ -1,5 +1,5 @@
-import type { VolumeMoveObject } from '../../common/docker/api-volume-move.ts';
-import { humanSize } from '../../common/docker/units.ts';
+import type { VolumeMoveObject } from '../../common/api/data/volume-move.ts';
+import { humanSize } from '../../common/formats/units.ts';
 import { progressBar } from './json-progress.ts';
 
 const BAR_WIDTH = 24;

@@ -1,5 +1,5 @@
-import type { Info } from '../../common/docker/api-types.ts';
-import type { Context } from '../context.ts';
+import type { Info } from '../../common/api/docker/objects.ts';
+import type { Context } from './context.ts';
 import { escapeLine } from './text-output.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { CONTROL, escapeLine } from '../../common/escape.ts';
+import { CONTROL, escapeLine } from '../../common/base/escape.ts';
 
 export { escapeLine };
 

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
+import type { NodeObject, TaskObject } from '../../common/api/docker/objects.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
-import type { NodeObject, TaskObject } from '../../common/docker/api-types.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { PORT_FORWARD_LIMITS as LIMITS } from '../../common/limits/port-forward.ts';
 import { RefusedError, Tunnel } from '../../common/port-forward/tunnel.ts';
-import { CliError } from '../cli-error.ts';
-import { type ApiClient, ApiError, isNotFound } from '../client.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type ApiClient, ApiError, isNotFound } from '../client/client.ts';
 import { containerPath } from '../container/paths.ts';
 import { hasProcess, runningTasks } from '../stack/members.ts';
 

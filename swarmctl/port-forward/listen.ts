@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 import type { PortMapping } from './mappings.ts';
 
 const NO_IPV6 = ['EADDRNOTAVAIL', 'EAFNOSUPPORT'];

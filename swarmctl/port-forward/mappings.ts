@@ -1,6 +1,6 @@
 import { PORT_FORWARD_LIMITS } from '../../common/limits/port-forward.ts';
 import { PORT_MAX } from '../../common/net/port.ts';
-import { CliError } from '../cli-error.ts';
+import { CliError } from '../base/cli-error.ts';
 
 export interface PortMapping {
   /** 0 for any free port. */

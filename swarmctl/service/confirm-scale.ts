@@ -1,8 +1,8 @@
-import type { ServicePlan } from '../../common/docker/api-stack.ts';
-import type { ServiceSpec } from '../../common/docker/api-types.ts';
-import { declaresManyWriters } from '../../common/docker/volume-policy.ts';
-import type { Context } from '../context.ts';
+import type { ServiceSpec } from '../../common/api/docker/objects.ts';
+import type { ServicePlan } from '../../common/api/stacks/stack.ts';
+import { declaresManyWriters } from '../../common/data/volume-policy.ts';
 import { confirm } from '../options/prompt.ts';
+import type { Context } from '../output/context.ts';
 import { printWarnings } from './warnings.ts';
 
 /** Whether a person is about to give a second replica to a service that writes to a one-writer volume. */

@@ -1,7 +1,7 @@
-import type { ServicePlan } from '../../common/docker/api-stack.ts';
-import { CliError } from '../cli-error.ts';
-import { type ApiClient, isNotFound } from '../client.ts';
-import { type Context, print } from '../context.ts';
+import type { ServicePlan } from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { type ApiClient, isNotFound } from '../client/client.ts';
+import { type Context, print } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 
 export const DRY_RUN = ['--dry-run', 'print the plan, and change nothing'] as const;
@@ -12,7 +12,7 @@ export async function printServicePlan(
   path: string,
   request: Parameters<ApiClient['post']>[1],
 ): Promise<void> {
-  const { servicePlanLines } = await import('../../common/docker/plan-lines.ts');
+  const { servicePlanLines } = await import('../../common/stacks/plan-lines.ts');
   const plan = await context.api.post<ServicePlan>(path, request).catch((error) => {
     if (!isNotFound(error) || error.message !== 'page not found') throw error;
     throw new CliError(

@@ -1,14 +1,15 @@
 // Finds the versions of rotated secrets and configs by their base names.
-import type { ContainerSpec } from '../../common/docker/api-types.ts';
+
+import type { ObjectOwner } from '../../common/api/access/owners.ts';
+import type { ContainerSpec } from '../../common/api/docker/objects.ts';
 import {
   type NamedFile,
   ownersVersions,
   versionPrefix,
   versionsOf,
-} from '../../common/docker/file-versions.ts';
-import type { ObjectOwner } from '../../common/owners.ts';
-import { filtersQuery } from '../client.ts';
-import type { Context } from '../context.ts';
+} from '../../common/workloads/file-versions.ts';
+import { filtersQuery } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
 
 export type FileKind = 'secret' | 'config';
 

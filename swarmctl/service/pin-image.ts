@@ -1,5 +1,5 @@
-import type { DistributionInspect } from '../../common/docker/api-distribution.ts';
-import type { ServiceSpec } from '../../common/docker/api-service-spec.ts';
+import type { DistributionInspect } from '../../common/api/docker/distribution.ts';
+import type { ServiceSpec } from '../../common/api/docker/service-spec.ts';
 import {
   choosePin,
   ifSameTag,
@@ -11,12 +11,12 @@ import {
   pinnedAs,
   taggedName,
   withImage,
-} from '../../common/docker/image-pin.ts';
-import { CliError } from '../cli-error.ts';
-import { isNotFound } from '../client.ts';
-import type { Context } from '../context.ts';
+} from '../../common/docker/images/pin.ts';
+import { CliError } from '../base/cli-error.ts';
+import { isNotFound } from '../client/client.ts';
 import { parseImage } from '../images/reference.ts';
 import { registryAuth } from '../images/registry-auth.ts';
+import type { Context } from '../output/context.ts';
 
 /** Pins the image to its digest, so that all tasks run the same image and only where it can run. */
 export async function pinImage(

@@ -1,18 +1,18 @@
 // `secret rotate` and `config rotate`. Each step acts on the current state, so that repeating the
 // command completes an interrupted one.
 
-import { hasSchedule } from '../../common/cron/labels.ts';
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
-import { versionOf } from '../../common/docker/file-versions.ts';
-import { containerSpecsOf } from '../../common/docker/sidecars.ts';
-import { formatRoutes } from '../../common/routes/format.ts';
-import { storedRoutes } from '../../common/routes/label.ts';
-import { ROUTES_LABEL } from '../../common/routes/route.ts';
-import { mapRouteSecrets, routeSecrets } from '../../common/routes/secrets.ts';
-import { CliError } from '../cli-error.ts';
-import { ignoreNotFound } from '../client.ts';
-import { type Context, describeError, print } from '../context.ts';
-import { retryStale } from '../retry-stale.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { formatRoutes } from '../../common/edge/routes/format.ts';
+import { storedRoutes } from '../../common/edge/routes/label.ts';
+import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
+import { mapRouteSecrets, routeSecrets } from '../../common/edge/routes/secrets.ts';
+import { hasSchedule } from '../../common/formats/cron/labels.ts';
+import { versionOf } from '../../common/workloads/file-versions.ts';
+import { containerSpecsOf } from '../../common/workloads/options/sidecars.ts';
+import { CliError } from '../base/cli-error.ts';
+import { ignoreNotFound } from '../client/client.ts';
+import { retryStale } from '../client/retry-stale.ts';
+import { type Context, describeError, print } from '../output/context.ts';
 import {
   type FileKind,
   fetchVersions,
@@ -21,7 +21,7 @@ import {
   referencesOf,
   type StoredFile,
 } from './file-versions.ts';
-import { waitUntilConverged } from './progress.ts';
+import { waitUntilConverged } from './progress/progress.ts';
 import { waitForServiceRoutes } from './routes.ts';
 import { printWarnings, type Warned } from './warnings.ts';
 

@@ -1,9 +1,9 @@
-import { isSwarmError } from '../../common/errors.ts';
-import { normalizeHost, normalizePath, parseRouteName } from '../../common/routes/address.ts';
-import { formatRoutes } from '../../common/routes/format.ts';
-import { parseRoute, parseRoutes } from '../../common/routes/parse.ts';
-import { routeName } from '../../common/routes/route.ts';
-import { CliError } from '../cli-error.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import { normalizeHost, normalizePath, parseRouteName } from '../../common/edge/routes/address.ts';
+import { formatRoutes } from '../../common/edge/routes/format.ts';
+import { parseRoute, parseRoutes } from '../../common/edge/routes/parse.ts';
+import { routeName } from '../../common/edge/routes/route.ts';
+import { CliError } from '../base/cli-error.ts';
 import { toMap } from '../options/parse.ts';
 
 /** The label `swarm.routes` after `--route-rm` and `--route-add`. A replaced route keeps its place. */

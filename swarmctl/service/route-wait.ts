@@ -1,12 +1,12 @@
-import type { ApiRoute } from '../../common/docker/api-routes.ts';
-import { groupBy } from '../../common/group-by.ts';
-import { truncatedList } from '../../common/text.ts';
-import { CliError } from '../cli-error.ts';
-import { ApiError, filtersQuery, ignoreNotFound } from '../client.ts';
-import { type Context, print } from '../context.ts';
+import type { ApiRoute } from '../../common/api/routes.ts';
+import { groupBy } from '../../common/base/group-by.ts';
+import { truncatedList } from '../../common/base/text.ts';
+import { CliError } from '../base/cli-error.ts';
+import { ApiError, filtersQuery, ignoreNotFound } from '../client/client.ts';
+import { poll } from '../client/poll.ts';
+import { type Context, print } from '../output/context.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { poll } from '../poll.ts';
 
 /** Long enough for an ACME order. */
 const PENDING_TIMEOUT_MS = 90_000;

@@ -1,10 +1,10 @@
 // The route steps of service commands. Each loads its code only for a service with routes.
 
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
-import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/routes/route.ts';
-import { ignoreNotFound } from '../client.ts';
-import type { Context } from '../context.ts';
-import { hasRoutes, routesOf } from '../output/routes.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { ROUTES_FEATURE_LEVEL, ROUTES_LABEL } from '../../common/edge/routes/route.ts';
+import { ignoreNotFound } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
+import { hasRoutes, routesOf } from '../output/objects/routes.ts';
 import { requireSupport } from './support.ts';
 
 export const TAKE_ROUTES = [

@@ -1,5 +1,5 @@
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import type { Context } from '../context.ts';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import type { Context } from '../output/context.ts';
 
 export function sleepingText({ Spec: { Name } }: ServiceObject): string {
   return `service ${Name} is sleeping and has no task: a request to its route wakes it ("swarmctl route ls -f service=${Name}"), and min=1 in --autoscale keeps it awake`;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ServiceObject, ServiceSpec } from '../../common/docker/api-types.ts';
-import type { Context } from '../context.ts';
-import { retryStale } from '../retry-stale.ts';
+import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { retryStale } from '../client/retry-stale.ts';
+import type { Context } from '../output/context.ts';
 import { confirmWarnings, maySplitData } from './confirm-scale.ts';
 import { printServicePlan } from './dry-run.ts';
 import { requireSpecSupport } from './support.ts';

@@ -1,9 +1,9 @@
-import { ALLOW_LABEL } from '../../common/docker/allow-label.ts';
-import type { Info, ServiceSpec } from '../../common/docker/api-types.ts';
-import { declaresManyWriters, WRITERS_FEATURE_LEVEL } from '../../common/docker/volume-policy.ts';
-import { ALLOW_LISTS_FEATURE_LEVEL } from '../../common/net/allow-lists.ts';
-import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
+import type { Info, ServiceSpec } from '../../common/api/docker/objects.ts';
+import { declaresManyWriters, WRITERS_FEATURE_LEVEL } from '../../common/data/volume-policy.ts';
+import { ALLOW_LISTS_FEATURE_LEVEL } from '../../common/edge/allow-lists.ts';
+import { ALLOW_LABEL } from '../../common/workloads/labels/allow-label.ts';
+import { CliError } from '../base/cli-error.ts';
+import type { Context } from '../output/context.ts';
 
 /** For a feature that a label carries: an older daemon would store the label and ignore it. */
 export async function requireSupport(

@@ -1,13 +1,13 @@
-import { compact } from '../../common/compact.ts';
 import type {
   EndpointSpec,
   Mount,
   ServiceSpec,
   TaskTemplate,
-} from '../../common/docker/api-service-spec.ts';
-import { optionsIn } from '../../common/docker/service-option-labels.ts';
-import { declaresManyWriters } from '../../common/docker/volume-policy.ts';
-import { hasRoutes } from '../output/routes.ts';
+} from '../../common/api/docker/service-spec.ts';
+import { compact } from '../../common/base/compact.ts';
+import { declaresManyWriters } from '../../common/data/volume-policy.ts';
+import { optionsIn } from '../../common/workloads/options/labels.ts';
+import { hasRoutes } from '../output/objects/routes.ts';
 import { hasManyWriters } from './support.ts';
 
 type Order = string | undefined;

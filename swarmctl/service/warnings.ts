@@ -1,5 +1,5 @@
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import type { Context } from '../context.ts';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import type { Context } from '../output/context.ts';
 
 /** An answer to a request that creates or updates a service. */
 export interface Warned {

@@ -1,12 +1,12 @@
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
 import {
   STACK_LABEL,
   type StackObject,
   type StackRevision,
-} from '../../common/docker/api-stack.ts';
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery, ignoreNotFound, isNotFound } from '../client.ts';
-import type { Context } from '../context.ts';
+} from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery, ignoreNotFound, isNotFound } from '../client/client.ts';
+import type { Context } from '../output/context.ts';
 
 export function stackPath(name: string, action = ''): string {
   if (name === '') throw new CliError('the stack name is empty');

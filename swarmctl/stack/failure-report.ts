@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { StackServiceStatus } from '../../common/docker/api-stack.ts';
-import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
-import type { Diagnosis } from '../../common/findings.ts';
-import { plural } from '../../common/text.ts';
-import { filtersQuery, ignoreNotFound } from '../client.ts';
-import { type Context, describeError } from '../context.ts';
-import { findingLines } from '../output/findings.ts';
+import type { ServiceObject, TaskObject } from '../../common/api/docker/objects.ts';
+import type { Diagnosis } from '../../common/api/health/findings.ts';
+import type { StackServiceStatus } from '../../common/api/stacks/stack.ts';
+import { plural } from '../../common/base/text.ts';
+import { filtersQuery, ignoreNotFound } from '../client/client.ts';
+import { poll } from '../client/poll.ts';
+import { type Context, describeError } from '../output/context.ts';
+import { findingLines } from '../output/objects/findings.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { poll } from '../poll.ts';
-import { fetchDiagnosis } from '../service/findings.ts';
+import { fetchDiagnosis } from '../service/progress/findings.ts';
 
 export interface Failure {
   readonly service: StackServiceStatus;

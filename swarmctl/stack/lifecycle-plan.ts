@@ -1,6 +1,7 @@
 /** Which services `stack stop`, `start` and `restart` act on, and in which order. Pure. */
-import type { StackDependency } from '../../common/docker/api-stack.ts';
-import type { ServiceAction, StackMember } from '../../common/docker/api-stack-commands.ts';
+
+import type { ServiceAction, StackMember } from '../../common/api/stacks/commands.ts';
+import type { StackDependency } from '../../common/api/stacks/stack.ts';
 
 /** By the key of each service. */
 export type Actions = ReadonlyMap<string, ServiceAction>;

@@ -1,11 +1,11 @@
-import type { StackObject } from '../../common/docker/api-stack.ts';
-import type { StackMember } from '../../common/docker/api-stack-commands.ts';
-import { ERROR_GRACE_MS } from '../../common/findings.ts';
-import { CliError } from '../cli-error.ts';
-import type { Context } from '../context.ts';
+import { ERROR_GRACE_MS } from '../../common/api/health/findings.ts';
+import type { StackMember } from '../../common/api/stacks/commands.ts';
+import type { StackObject } from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { poll } from '../client/poll.ts';
+import type { Context } from '../output/context.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { poll } from '../poll.ts';
 import { explainOldDaemon, stackPath } from './api.ts';
 import { examine, failureLines } from './failure-report.ts';
 import { type Actions, dueMembers, isSettled, isStopped } from './lifecycle-plan.ts';

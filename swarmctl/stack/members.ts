@@ -1,11 +1,11 @@
 /** Resolves the short names of a stack's services to services, tasks and containers. */
 import { Option } from 'commander';
-import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
-import type { ServiceObject, TaskObject } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery, ignoreNotFound } from '../client.ts';
-import type { Context } from '../context.ts';
+import type { ServiceObject, TaskObject } from '../../common/api/docker/objects.ts';
+import type { StackObject, StackServiceStatus } from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery, ignoreNotFound } from '../client/client.ts';
 import { parseCount } from '../options/parse.ts';
+import type { Context } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { sleepingText } from '../service/sleeping.ts';
 

@@ -3,13 +3,13 @@ import type { Command } from 'commander';
 import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
-} from '../../common/docker/api-cluster-volumes.ts';
-import type { StackObject } from '../../common/docker/api-stack.ts';
-import type { ServiceObject } from '../../common/docker/api-types.ts';
-import { CliError } from '../cli-error.ts';
-import { filtersQuery } from '../client.ts';
-import type { Context } from '../context.ts';
-import { queryEveryNode } from '../every-node.ts';
+} from '../../common/api/data/cluster-volumes.ts';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import type { StackObject } from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { filtersQuery } from '../client/client.ts';
+import { queryEveryNode } from '../client/every-node.ts';
+import type { Context } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { findMember } from './members.ts';
 import { findProjectName, findProjectStack, namesProject, type ProjectFlags } from './project.ts';

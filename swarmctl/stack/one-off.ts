@@ -1,14 +1,14 @@
 /** The client's side of a one-off job. The managers remove the job when its status stream closes. */
 
-import type { RunRequest, RunStatus } from '../../common/docker/api-stack-commands.ts';
-import { errorMessage } from '../../common/errors.ts';
-import { CliError } from '../cli-error.ts';
+import type { RunRequest, RunStatus } from '../../common/api/stacks/commands.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { CliError } from '../base/cli-error.ts';
 import { EXIT_NOT_RUN, startExitCode } from '../container/create.ts';
 import { runInForeground } from '../container/foreground.ts';
 import { containerPath } from '../container/paths.ts';
 import { proxySignals } from '../container/session.ts';
 import { startWaiting } from '../container/wait.ts';
-import { type Context, print } from '../context.ts';
+import { type Context, print } from '../output/context.ts';
 import { jsonLines } from '../output/json-lines.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { onAllNodes } from './members.ts';

@@ -1,9 +1,9 @@
 /** The flags that `stack exec` and `stack run` share. */
 import { type Command, Option } from 'commander';
 import { requireTerminal } from '../container/session.ts';
-import type { Context } from '../context.ts';
 import { aliasFlag } from '../options/docker-flags.ts';
 import { collect } from '../options/parse.ts';
+import type { Context } from '../output/context.ts';
 
 export interface ProcessFlags {
   readonly detach?: boolean;

@@ -1,4 +1,4 @@
-import type { StackObject, StackServiceStatus } from '../../common/docker/api-stack.ts';
+import type { StackObject, StackServiceStatus } from '../../common/api/stacks/stack.ts';
 
 /** Task states that are brief, and would each add a line to a log. A task's `ready` is not its service's. */
 const BRIEF_STATES = new Set(['new', 'pending', 'assigned', 'accepted', 'ready']);

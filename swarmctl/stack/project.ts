@@ -1,11 +1,11 @@
 /** Finds the stack that a command means when it names none. */
 import { type Command, Option } from 'commander';
-import type { StackObject } from '../../common/docker/api-stack.ts';
-import { CliError } from '../cli-error.ts';
-import { isNotFound } from '../client.ts';
+import type { StackObject } from '../../common/api/stacks/stack.ts';
+import { CliError } from '../base/cli-error.ts';
+import { isNotFound } from '../client/client.ts';
 import { type ComposeOptions, composeProjectName } from '../compose/index.ts';
-import type { Context } from '../context.ts';
 import { collect } from '../options/parse.ts';
+import type { Context } from '../output/context.ts';
 import { findStack, stackPath } from './api.ts';
 
 export type ProjectFlags = ComposeOptions;

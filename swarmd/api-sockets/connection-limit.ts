@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Limit } from '../../common/limits/limit.ts';
 
 /** Throws SWM_RESOURCE_EXHAUSTED if `open` connections leave no capacity for another. */

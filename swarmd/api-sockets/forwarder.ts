@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
 import { API_SOCKET_LIMITS } from '../../common/limits/api-socket.ts';
 import { refuseConnection } from '../api/http/early-response.ts';
 import { splice } from '../api/http/upgrade.ts';

@@ -1,7 +1,7 @@
-import type { Caller } from '../../common/access.ts';
-import { parseApiSocket } from '../../common/docker/api-socket.ts';
-import { activeOptions, optionValues } from '../../common/docker/service-option-labels.ts';
-import { containersIn } from '../../common/task-containers.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
+import { parseApiSocket } from '../../common/workloads/options/api-socket.ts';
+import { activeOptions, optionValues } from '../../common/workloads/options/labels.ts';
+import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 

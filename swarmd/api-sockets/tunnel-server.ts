@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import type { Caller } from '../../common/access.ts';
-import { SwarmError } from '../../common/errors.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { API_SOCKET_LIMITS } from '../../common/limits/api-socket.ts';
 import type { AcceptApiTunnel, ApiTunnel, Commit, ManagerApi } from '../../manager/index.ts';
 import { setCaller } from '../api/access/caller.ts';

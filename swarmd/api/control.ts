@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
-import type { Caller } from '../../common/access.ts';
-import { SwarmError } from '../../common/errors.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { type ControlApi, controlVia, encodeCaller, type ManagerApi } from '../../manager/index.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import { callerOf, clientRequestOf } from './access/caller.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { type ManagerApi, unlockKeyNeeded } from '../../manager/index.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { JsonReader } from '../../common/docker/json-reader.ts';
+import { JsonReader } from '../../common/formats/json/reader.ts';
 import { Query } from './http/query.ts';
 
 /** Request fields that Docker accepts and that have no effect here. */

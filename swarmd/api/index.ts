@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { Startable } from '../../common/async/startable.ts';
-import { type Logger, silentLogger } from '../../common/logger.ts';
-import { type Random, systemRandom } from '../../common/random.ts';
+import { type Random, systemRandom } from '../../common/base/random.ts';
+import { type Logger, silentLogger } from '../../common/log/logger.ts';
 import { createApp } from './app.ts';
 import type { ApiComponents } from './components.ts';
 import { EventHub } from './events/event-hub.ts';

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { ObjectTypes, ReadTx } from '../../manager/index.ts';
 
 export { resolveObject as lookUp } from '../../manager/index.ts';

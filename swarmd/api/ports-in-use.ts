@@ -1,6 +1,6 @@
-import { append } from '../../common/group-by.ts';
-import { isIngressPort, portInUseWarning, portText } from '../../common/net/published-ports.ts';
-import { truncatedList } from '../../common/text.ts';
+import { append } from '../../common/base/group-by.ts';
+import { truncatedList } from '../../common/base/text.ts';
+import { isIngressPort, portInUseWarning, portText } from '../../common/edge/published-ports.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';

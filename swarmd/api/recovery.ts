@@ -1,4 +1,4 @@
-import type { RecoveryPlan, RecoveryProgress } from '../../common/docker/api-recovery.ts';
+import type { RecoveryPlan, RecoveryProgress } from '../../common/api/data/recovery.ts';
 import type { BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
 import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
 import type { JoinRequest } from './node-api.ts';

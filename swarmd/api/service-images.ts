@@ -1,4 +1,4 @@
-import { containersIn } from '../../common/task-containers.ts';
+import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 
 /** The images that a service needs, now or after a rollback, as its specs name them. */

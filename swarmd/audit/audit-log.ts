@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import type { AuditEvent, AuditRecord, AuditRecorder } from '../../common/api/access/audit.ts';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import type { AuditEvent, AuditRecord, AuditRecorder } from '../../common/audit.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../common/base/errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { ChangeStamp } from './change-record.ts';
 import { boundedField } from './field.ts';
 import { type AuditQuery, type AuditResult, matcherOf, newest } from './query.ts';

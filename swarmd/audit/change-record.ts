@@ -1,5 +1,5 @@
 // Converts audit records to and from their form in the Raft store.
-import type { AuditEvent, AuditRecord } from '../../common/audit.ts';
+import type { AuditEvent, AuditRecord } from '../../common/api/access/audit.ts';
 import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';
 import { boundedField } from './field.ts';
 

@@ -1,4 +1,4 @@
-import type { AuditPage } from '../../common/audit.ts';
+import type { AuditPage } from '../../common/api/access/audit.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { AuditTrail } from '../../manager/index.ts';
 import { type AuditQuery, type AuditResult, newest } from './query.ts';

@@ -1,4 +1,4 @@
-import { abbreviate } from '../../common/abbreviate.ts';
+import { abbreviate } from '../../common/base/abbreviate.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 
 const PRINTABLE_ASCII = /^[ -~]*$/;

@@ -1,4 +1,4 @@
-import type { AUDIT_FILTERS, AuditRecord } from '../../common/audit.ts';
+import type { AUDIT_FILTERS, AuditRecord } from '../../common/api/access/audit.ts';
 
 type FilterKey = (typeof AUDIT_FILTERS)[number];
 

@@ -1,5 +1,5 @@
+import type { AuditEvent } from '../../common/api/access/audit.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
-import type { AuditEvent } from '../../common/audit.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 
 const WINDOW_MS = 10_000;

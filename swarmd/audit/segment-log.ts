@@ -1,13 +1,13 @@
 import { mkdir, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { AuditRecord } from '../../common/api/access/audit.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { Throttle } from '../../common/async/throttle.ts';
 import { nextTurn } from '../../common/async/yield-turn.ts';
-import type { AuditRecord } from '../../common/audit.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { errorCode, ignoreMissing } from '../../common/base/system-errors.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
-import type { Logger } from '../../common/logger.ts';
-import { errorCode, ignoreMissing } from '../../common/system-errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { AppendFile } from './append-file.ts';
 import { decodeLine, encodeLine } from './stored-record.ts';
 

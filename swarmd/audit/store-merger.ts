@@ -1,4 +1,4 @@
-import type { AuditOutcome, AuditRecord } from '../../common/audit.ts';
+import type { AuditOutcome, AuditRecord } from '../../common/api/access/audit.ts';
 import { AUDIT_LIMITS } from '../../common/limits/audit.ts';
 import type { AuditTrail } from '../../manager/index.ts';
 import type { ChangeRecord } from '../../proto/gen/swarm/audit.ts';

@@ -1,9 +1,16 @@
-import { ROLES } from '../../common/access.ts';
-import { AUDIT_OUTCOMES, type AuditRecord } from '../../common/audit.ts';
-import { SwarmError } from '../../common/errors.ts';
-import { checksumOf } from '../../common/storage/checksum.ts';
-import { number, object, oneOf, optional, type Shape, string } from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
+import { AUDIT_OUTCOMES, type AuditRecord } from '../../common/api/access/audit.ts';
+import { ROLES } from '../../common/api/access/roles.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { checksumOf } from '../../common/system/storage/checksum.ts';
+import {
+  number,
+  object,
+  oneOf,
+  optional,
+  type Shape,
+  string,
+} from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 
 const AUDIT_FORMAT = new StoredFormat({
   shape: object<AuditRecord>({

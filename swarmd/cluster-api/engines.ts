@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { ExecInspect } from '../../worker/index.ts';
 import type { Engines } from '../api/access/engines.ts';
 import { type ClusterRouteComponents, contentOf } from '../node-rpc/call-route.ts';

@@ -22,7 +22,7 @@ import { remoteProxies } from '../node-rpc/entry-proxies.ts';
 import { requestCopy } from '../node-rpc/image-copy.ts';
 import { Locator } from '../node-rpc/locator.ts';
 import { LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
-import { NodeApiServer, type NodeApiServerComponents } from '../node-rpc/server.ts';
+import { NodeApiServer, type NodeApiServerComponents } from '../node-rpc/server/server.ts';
 import { clusterEngines } from './engines.ts';
 import { readRemoteAudit } from './merge/audit.ts';
 import { containerRoutes } from './routes/containers.ts';

@@ -1,5 +1,5 @@
-import type { Caller } from '../../common/access.ts';
-import { isSwarmError } from '../../common/errors.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
 import type { UserAuthenticator } from '../api/users/authenticator.ts';
 import { isNarrowed, type Login } from '../api/users/login.ts';
 

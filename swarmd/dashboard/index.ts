@@ -1,11 +1,11 @@
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { FastifyInstance } from 'fastify';
+import type { AuditRecorder } from '../../common/api/access/audit.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import type { AuditRecorder } from '../../common/audit.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { requireManager } from '../api/guards.ts';
 import type { RequestListener, SwarmNodeApi } from '../api/index.ts';
 import { UserAuthenticator } from '../api/users/authenticator.ts';

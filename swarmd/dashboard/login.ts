@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
+import type { AuditRecorder } from '../../common/api/access/audit.ts';
+import type { NewSession, SessionInfo } from '../../common/api/dashboard.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import type { AuditRecorder } from '../../common/audit.ts';
-import type { NewSession, SessionInfo } from '../../common/dashboard.ts';
-import { invalid, SwarmError } from '../../common/errors.ts';
+import { invalid, SwarmError } from '../../common/base/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import type { UserAuthenticator } from '../api/users/authenticator.ts';
 import type { AnonymousConnections } from '../user-api/anonymous-connections.ts';

@@ -1,15 +1,16 @@
 import { readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type Caller, GRANTS, ROLES } from '../../common/access.ts';
+import { type Caller, GRANTS, ROLES } from '../../common/api/access/roles.ts';
 import { Mutex } from '../../common/async/semaphore.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { ignoreMissing } from '../../common/base/system-errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import {
   removeTemporaries,
   syncDirectory,
   writeFileAtomic,
-} from '../../common/storage/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
+} from '../../common/system/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../common/system/storage/checksum.ts';
 import {
   listOf,
   number,
@@ -18,9 +19,8 @@ import {
   optional,
   type Shape,
   string,
-} from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
-import { ignoreMissing } from '../../common/system-errors.ts';
+} from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 import type { Credential, Grant } from './grants.ts';
 
 /** A session, or the code of an unused link. */

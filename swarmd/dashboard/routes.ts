@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { type Caller, ROLES } from '../../common/access.ts';
-import type { DashboardLogin } from '../../common/dashboard.ts';
-import { forbidden, invalid, SwarmError } from '../../common/errors.ts';
+import { type Caller, ROLES } from '../../common/api/access/roles.ts';
+import type { DashboardLogin } from '../../common/api/dashboard.ts';
+import { forbidden, invalid, SwarmError } from '../../common/base/errors.ts';
 import { callerOf } from '../api/access/caller.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { DASHBOARD_PATHS as PATHS } from '../../common/api/dashboard.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import type { Timer } from '../../common/async/clock.ts';
-import { DASHBOARD_PATHS as PATHS } from '../../common/dashboard.ts';
-import { forbidden, SwarmError } from '../../common/errors.ts';
+import { forbidden, SwarmError } from '../../common/base/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { setCaller } from '../api/access/caller.ts';
 import { drainAfterResponse, refuseConnection } from '../api/http/early-response.ts';

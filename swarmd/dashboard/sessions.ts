@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import type { Caller } from '../../common/access.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import type { UserAuthenticator } from '../api/users/authenticator.ts';
 import { digestOf, type Login } from '../api/users/login.ts';

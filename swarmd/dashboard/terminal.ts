@@ -1,10 +1,10 @@
 import { request as httpRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
-import type { Caller } from '../../common/access.ts';
+import type { Caller } from '../../common/api/access/roles.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { Trigger } from '../../common/async/trigger.ts';
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { setCaller } from '../api/access/caller.ts';
 import { connectionPair } from '../api/http/connection-pair.ts';
 import type { ErrorBody } from '../api/http/errors.ts';

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { SOCKET_PROTOCOL } from '../../common/api/dashboard.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { SOCKET_PROTOCOL } from '../../common/dashboard.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { Session } from './sessions.ts';

@@ -1,7 +1,7 @@
 import { within } from '../../common/async/deadline.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { append } from '../../common/group-by.ts';
-import { bindTargetsOf, portText } from '../../common/net/published-ports.ts';
+import { append } from '../../common/base/group-by.ts';
+import { bindTargetsOf, portText } from '../../common/edge/published-ports.ts';
 import type { Listener } from '../../netdriver/index.ts';
 import type { PortConfig } from '../../proto/gen/swarm/types.ts';
 import type { PortsInUse } from '../api/index.ts';

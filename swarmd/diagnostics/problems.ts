@@ -1,5 +1,5 @@
-import type { Problem } from '../../common/docker/api-diagnostics.ts';
-import { append } from '../../common/group-by.ts';
+import type { Problem } from '../../common/api/health/diagnostics.ts';
+import { append } from '../../common/base/group-by.ts';
 import type {
   NetworkPaths,
   PathCheck,

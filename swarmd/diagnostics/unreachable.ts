@@ -1,5 +1,5 @@
+import type { Problem } from '../../common/api/health/diagnostics.ts';
 import type { Clock } from '../../common/async/clock.ts';
-import type { Problem } from '../../common/docker/api-diagnostics.ts';
 import type { Misroute, Outcome } from '../../netdriver/index.ts';
 import type { ClusterCall } from '../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../node-rpc/nodes.ts';

@@ -1,4 +1,4 @@
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
 import {
   type Commit,
   explainPlacement,

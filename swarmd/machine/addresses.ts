@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { canonicalIpv6 } from '../../common/net/dual-stack.ts';
 import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { isPort } from '../../common/net/port.ts';

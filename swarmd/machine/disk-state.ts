@@ -5,14 +5,14 @@ import { access, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
 import {
   type FsStats,
   hasDiskSpace,
   hasFreeBlocks,
   hasFreeInodes,
-} from '../../common/storage/free-space.ts';
-import { errorCode } from '../../common/system-errors.ts';
+} from '../../common/system/storage/free-space.ts';
 import { DiskFault } from '../../proto/gen/swarm/types.ts';
 
 /** Below these, writes fail: a removal releases about as much of the engine's reserve. */

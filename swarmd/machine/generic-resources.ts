@@ -1,5 +1,5 @@
-import { deviceSource, namesDevice } from '../../common/docker/devices.ts';
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
+import { deviceSource, namesDevice } from '../../common/docker/containers/devices.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { GenericResource } from '../../proto/gen/swarm/types.ts';

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
+import { ToolVersion } from '../../common/formats/tool-version.ts';
 import {
   isTooOld,
   type ProgramName,
   packagedPrograms,
   requirementOf,
-} from '../../common/required-programs.ts';
-import { ToolVersion } from '../../common/tool-version.ts';
+} from '../../common/system/required-programs.ts';
 import { Binary } from '../../worker/index.ts';
 
 const VERSION_TIMEOUT_MS = 5_000;

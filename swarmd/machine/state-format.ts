@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { decodeCheckedText, encodeCheckedText } from '../../common/storage/checksum.ts';
-import { refuseNewer } from '../../common/storage/stored-format.ts';
+import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
+import { decodeCheckedText, encodeCheckedText } from '../../common/system/storage/checksum.ts';
+import { refuseNewer } from '../../common/system/storage/stored-format.ts';
 
 /**
  * Counts the changes of what is below the state directory that an earlier release would misread. What it can

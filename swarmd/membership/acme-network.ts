@@ -3,11 +3,11 @@ import { connect, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { Dispatcher } from 'undici';
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { VERSION } from '../../common/base/version.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import { type ProxySettings, proxyFor } from '../../common/net/proxy.ts';
-import { errorCode } from '../../common/system-errors.ts';
-import { VERSION } from '../../common/version.ts';
 import type {
   AcmeNetwork,
   AcmeRequest,

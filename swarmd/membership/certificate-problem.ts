@@ -1,4 +1,4 @@
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../common/base/errors.ts';
 import { invalidityAt, type SecurityConfig } from '../../manager/index.ts';
 
 export const REJOIN_HINT = 'leave with "swarmctl leave --force", then join the swarm again';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 const TIMEOUT_TEXT =
   'Timeout was reached before node joined. The attempt to join the swarm will continue in the background. Use the "docker info" command to see the current swarm status of your node.';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { decodeRecord, encodeRecord } from '../../common/storage/checksum.ts';
+import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
+import { decodeRecord, encodeRecord } from '../../common/system/storage/checksum.ts';
 import { SessionMessage } from '../../proto/gen/swarm/dispatcher.ts';
 import type { SessionState } from '../../worker/index.ts';
 import { swarmDir } from './node-files.ts';

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import { errorMessage, isSwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import {
   type DataPorts,
   type KeyFile,

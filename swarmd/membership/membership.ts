@@ -1,13 +1,12 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { checkWallClock } from '../../common/async/wall-clock-check.ts';
-import { originalIn } from '../../common/cloned-node.ts';
-import { privateKeyOf } from '../../common/crypto/ed25519.ts';
-import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Random } from '../../common/base/random.ts';
+import { originalIn } from '../../common/cluster/cloned-node.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import { privateKeyOf } from '../../common/system/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../common/system/crypto/gossip-identity.ts';
 import type {
   AcceptApiTunnel,
   AcmeNetwork,
@@ -44,6 +43,7 @@ import {
 } from '../machine/addresses.ts';
 import { diskSampler } from '../machine/disk-state.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
+import { checkWallClock } from '../machine/wall-clock-check.ts';
 import { AddressWatch } from './addresses/address-watch.ts';
 import { refuseClone, type TakeoverTimer } from './addresses/clone-state.ts';
 import { connectionProblem } from './addresses/connection-problem.ts';

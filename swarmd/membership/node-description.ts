@@ -1,8 +1,8 @@
+import { splitPair } from '../../common/base/text.ts';
+import { FEATURE_LEVEL } from '../../common/base/version.ts';
 import { LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
-import { canonicalBindTarget, isAddress } from '../../common/net/published-ports.ts';
+import { canonicalBindTarget, isAddress } from '../../common/edge/published-ports.ts';
 import { isUnspecifiedAddress } from '../../common/net/unspecified-address.ts';
-import { splitPair } from '../../common/text.ts';
-import { FEATURE_LEVEL } from '../../common/version.ts';
 import type { SecurityConfig } from '../../manager/index.ts';
 import {
   type InterfaceAddress,

@@ -1,12 +1,12 @@
 import { access, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SwarmError } from '../../common/errors.ts';
-import { removeTemporaries, writeFileAtomic } from '../../common/storage/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../common/storage/checksum.ts';
-import { damagedFile } from '../../common/storage/damage.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
-import { ignoreMissing } from '../../common/system-errors.ts';
+import type { SwarmError } from '../../common/base/errors.ts';
+import { ignoreMissing } from '../../common/base/system-errors.ts';
+import { removeTemporaries, writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../common/system/storage/checksum.ts';
+import { damagedFile } from '../../common/system/storage/damage.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 
 /** What a node must remember of its membership besides its certificate. */
 export interface NodeRecord {

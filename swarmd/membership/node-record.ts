@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import {
   type AddressRequest,
   DEFAULT_DATA_PATH_PORT,

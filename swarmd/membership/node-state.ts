@@ -1,8 +1,8 @@
 import { Listeners } from '../../common/async/listeners.ts';
-import type { SwarmError } from '../../common/errors.ts';
+import type { SwarmError } from '../../common/base/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
-import { sessionVersionWarnings } from '../api/convert/version-warnings.ts';
+import { sessionVersionWarnings } from '../api/convert/cluster/version-warnings.ts';
 import type { LocalNodeState, SwarmNodeState } from '../api/node-api.ts';
 import { splitHostPort } from '../machine/addresses.ts';
 import type { Membership } from './membership.ts';

@@ -1,8 +1,8 @@
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { parseUnlockKey, restoreBackup } from '../../manager/index.ts';
 import type { RecoverRequest } from '../api/node-api.ts';
 import {

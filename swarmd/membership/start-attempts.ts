@@ -1,6 +1,6 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { errorMessage, isSwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage, isSwarmError } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Membership } from './membership.ts';
 import type { NodeState } from './node-state.ts';
 

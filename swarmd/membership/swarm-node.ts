@@ -1,5 +1,5 @@
 import { unlessAborted } from '../../common/async/abort.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
 import {
   type ManagerApi,
   type ManagerMode,

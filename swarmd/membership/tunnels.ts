@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
-import { byteStream, halfOpenStream } from '../../common/grpc/byte-stream.ts';
-import { fromServiceError } from '../../common/grpc/errors.ts';
-import { GRPC_OPTIONS } from '../../common/grpc/options.ts';
+import { byteStream, halfOpenStream } from '../../common/system/grpc/byte-stream.ts';
+import { fromServiceError } from '../../common/system/grpc/errors.ts';
+import { GRPC_OPTIONS } from '../../common/system/grpc/options.ts';
 import { TASK_ID_HEADER } from '../../manager/index.ts';
 import { ApiTunnelClient } from '../../proto/gen/swarm/api_tunnel.ts';
 import { GossipTunnelClient } from '../../proto/gen/swarm/gossip.ts';

@@ -1,5 +1,5 @@
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 
 export interface WorkQueueComponents {
   readonly logger: Logger;

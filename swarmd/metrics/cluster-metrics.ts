@@ -12,9 +12,9 @@ import {
 import { JobRun_State as RunState, type Service } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
-import { updateStateOf } from '../api/convert/service.ts';
+import { updateStateOf } from '../api/convert/services/service.ts';
 import { listCertificates } from '../api/entry/route-list.ts';
-import { countTasks } from '../api/service-counts.ts';
+import { countTasks } from '../api/routes/services/counts.ts';
 import { BACKUP_HELP, collectBackups } from './backup-metrics.ts';
 import { collectPolicies, POLICY_HELP } from './policy-metrics.ts';
 import { RestartCounter } from './restart-counter.ts';

@@ -1,6 +1,6 @@
 import { type Clock, type Timer, untilNextTick } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { LoopProbe, LoopReading } from './loop-probe.ts';
 
 /** How often the probe is read, milliseconds: while there is work, and after so many periods without. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { type ListenAddress, Listener } from '../api/listener.ts';
 import type { EventLoopWatch } from './event-loop-watch.ts';
 import type { Metrics } from './metrics.ts';

@@ -4,7 +4,7 @@ import {
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks';
-import { PolledFile } from '../../common/storage/polled-file.ts';
+import { PolledFile } from '../../common/system/storage/polled-file.ts';
 
 /** What happened to the event loop between two readings. Times are milliseconds. */
 export interface LoopReading {

@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
+import type { NodeUsage } from '../../common/api/health/usage.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import type { NodeUsage } from '../../common/docker/usage.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import type { EntryProxy } from '../../netdriver/index.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';

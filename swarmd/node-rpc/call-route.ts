@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify';
-import { abbreviate } from '../../common/abbreviate.ts';
+import { abbreviate } from '../../common/base/abbreviate.ts';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { ClusterComponents, NodeResponse, UnreachableNode } from './cluster-call.ts';
 import type { Locator } from './locator.ts';
 

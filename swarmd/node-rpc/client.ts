@@ -2,7 +2,7 @@ import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'no
 import type { Duplex } from 'node:stream';
 import type { MemberLinks } from '../../netdriver/index.ts';
 import { KEEP_ALIVE_MS, LINK_PROTOCOL } from './protocol.ts';
-import type { NodeApiServer } from './server.ts';
+import type { NodeApiServer } from './server/server.ts';
 
 /** How long an idle connection is reused; an older one may have died unnoticed. */
 const IDLE_MS = 30_000;

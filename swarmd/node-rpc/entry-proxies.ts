@@ -1,6 +1,6 @@
+import { REFUSAL_REASONS } from '../../common/api/routes.ts';
 import { readJsonLines } from '../../common/async/json-lines.ts';
-import { REFUSAL_REASONS } from '../../common/docker/api-routes.ts';
-import { JsonReader } from '../../common/docker/json-reader.ts';
+import { JsonReader } from '../../common/formats/json/reader.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../common/limits/routes.ts';
 import type { AccessLogEntry, RouteStats } from '../../netdriver/index.ts';

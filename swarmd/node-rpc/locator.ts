@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { ReadTx } from '../../manager/index.ts';
 import { notFound } from '../api/http/errors.ts';
 import type { ClusterCall, NodeResponses } from './cluster-call.ts';

@@ -1,4 +1,4 @@
-import { conflict } from '../../common/errors.ts';
+import { conflict } from '../../common/base/errors.ts';
 import { notFound } from '../api/http/errors.ts';
 import type { ClusterNode } from './nodes.ts';
 

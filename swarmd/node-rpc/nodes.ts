@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { parseIpPort } from '../../common/net/ip-port.ts';
 import { isConntrackFull, type ReadTx } from '../../manager/index.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';

@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:h
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { stringifyJson } from '../../common/docker/exact-json.ts';
+import { stringifyJson } from '../../common/formats/json/exact.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import { bufferedBody } from '../api/http/json-body.ts';
 import { responseFilter } from '../api/http/response-filter.ts';

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { abbreviate } from '../../common/abbreviate.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import { readJsonLines } from '../../common/async/json-lines.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import { parseJson } from '../../common/docker/exact-json.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { abbreviate } from '../../common/base/abbreviate.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { parseJson } from '../../common/formats/json/exact.ts';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 
 /** Waits for a node's response. `signal` destroys the request, also while its body is read. */

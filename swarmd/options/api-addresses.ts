@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { errorMessage, invalid } from '../../common/errors.ts';
+import { errorMessage, invalid } from '../../common/base/errors.ts';
 import { isLoopback } from '../../common/net/loopback.ts';
 import {
   readTlsFiles,

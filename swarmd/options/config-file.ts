@@ -8,7 +8,7 @@ import {
   Parser,
   parseDocument,
 } from 'yaml';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DaemonOption } from './daemon-option.ts';

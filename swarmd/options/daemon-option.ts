@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { InvalidArgumentError, Option } from 'commander';
-import { booleanOf } from '../../common/boolean.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { booleanOf } from '../../common/base/boolean.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 

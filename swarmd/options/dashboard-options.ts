@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { invalid } from '../../common/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { isDnsName } from '../../common/net/certificate-names.ts';
 import { type HostPort, splitHostPort } from '../machine/addresses.ts';
 import { DaemonOption } from './daemon-option.ts';

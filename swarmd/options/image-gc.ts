@@ -1,4 +1,4 @@
-import { parseDurationNs } from '../../common/docker/duration.ts';
+import { parseDurationNs } from '../../common/formats/duration.ts';
 import type { ImageGcPolicy } from '../../worker/index.ts';
 
 /** The daemon options of image garbage collection. */

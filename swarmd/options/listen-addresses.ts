@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { Logger } from '../../common/logger.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { ListenAddress } from '../api/index.ts';
 import type { PassedSocket } from '../supervision/supervision.ts';
 import { apiAddresses, clusterAddresses, isPlainTcp, metricsAddress } from './api-addresses.ts';

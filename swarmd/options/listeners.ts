@@ -1,4 +1,4 @@
-import { USER_LISTENER } from '../../common/docker/api-users.ts';
+import { USER_LISTENER } from '../../common/api/access/users.ts';
 import type { ListenAddress } from '../api/index.ts';
 import type { HostPort, TcpListener } from '../machine/addresses.ts';
 import { type DashboardOptions, dashboardEndpoint } from './dashboard-options.ts';

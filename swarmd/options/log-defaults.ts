@@ -1,5 +1,5 @@
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
 import { checkLogConfig, type LogConfig } from '../../common/docker/logs/log-config.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
 import type { DaemonOptions } from './options.ts';
 
 /** The node's default log driver. Throws SWM_INVALID_ARGUMENT if the options do not fit it. */

@@ -1,9 +1,9 @@
 import { Argument, type Command } from 'commander';
 import ipaddr from 'ipaddr.js';
-import { PflagCommand } from '../../common/cli/pflag-command.ts';
+import { VERSION } from '../../common/base/version.ts';
 import { DEFAULT_LOG_DRIVER, LOG_DRIVERS } from '../../common/docker/logs/log-config.ts';
+import { PflagCommand } from '../../common/formats/flags/pflag-command.ts';
 import { isPort } from '../../common/net/port.ts';
-import { VERSION } from '../../common/version.ts';
 import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
 import { checkHost, metricsAddress } from './api-addresses.ts';

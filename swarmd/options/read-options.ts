@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import { readTextFile, YAML } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
-import { errorCode } from '../../common/system-errors.ts';
-import { readTextFile, YAML } from '../../common/text-file.ts';
 import { ConfigFile } from './config-file.ts';
 import { dashboardEndpoint } from './dashboard-options.ts';
 import { logDefaults } from './log-defaults.ts';

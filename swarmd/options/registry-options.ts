@@ -1,4 +1,4 @@
-import { isDomain } from '../../common/docker/image-reference.ts';
+import { isDomain } from '../../common/docker/images/reference.ts';
 import { parseProxy, proxySettings } from '../../common/net/proxy.ts';
 import { type Mirror, type RegistryHostInit, registryDomain } from '../../worker/index.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';

@@ -1,5 +1,5 @@
-import { parseDurationNs } from '../../common/docker/duration.ts';
-import { parseSize } from '../../common/docker/units.ts';
+import { parseDurationNs } from '../../common/formats/duration.ts';
+import { parseSize } from '../../common/formats/units.ts';
 import { TASK_LOG_LIMITS } from '../../common/limits/task-logs.ts';
 import type { LogRetention } from '../../worker/index.ts';
 import { DaemonOption } from './daemon-option.ts';

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { DEFAULT_USER_PORT } from '../../common/docker/api-users.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { DEFAULT_USER_PORT } from '../../common/api/access/users.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
 import { isDnsName } from '../../common/net/certificate-names.ts';

@@ -2,11 +2,11 @@ import { setMaxListeners } from 'node:events';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import type { JobOptions, JobProgress } from '../../common/backups/snapshot.ts';
-import { decodeRegistryAuth } from '../../common/docker/registry-auth.ts';
-import { uploadOwner } from '../../common/docker/uploaded-images.ts';
-import { failedPrecondition } from '../../common/errors.ts';
-import { truncatedList } from '../../common/text.ts';
+import { failedPrecondition } from '../../common/base/errors.ts';
+import { truncatedList } from '../../common/base/text.ts';
+import type { JobOptions, JobProgress } from '../../common/data/backups/snapshot.ts';
+import { decodeRegistryAuth } from '../../common/docker/images/registry-auth.ts';
+import { uploadOwner } from '../../common/docker/images/uploaded-images.ts';
 import {
   type ClusterArchiver,
   formatUnlockKey,

@@ -1,13 +1,13 @@
 // A cluster backup is one tar stream: a header, the files of `swarm backup`, and an OCI image layout.
 
 import { readAtMost } from '../../common/async/read-at-most.ts';
-import { invalid, type SwarmError } from '../../common/errors.ts';
+import { invalid, type SwarmError } from '../../common/base/errors.ts';
+import { type TarMember, TarReader } from '../../common/formats/tar/reader.ts';
+import { endMarker, packBytes, packEntry } from '../../common/formats/tar/writer.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { RECOVERY_LIMITS } from '../../common/limits/recovery.ts';
-import * as is from '../../common/storage/shape.ts';
-import { StoredFormat } from '../../common/storage/stored-format.ts';
-import { type TarMember, TarReader } from '../../common/tar/reader.ts';
-import { endMarker, packBytes, packEntry } from '../../common/tar/writer.ts';
+import * as is from '../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../common/system/storage/stored-format.ts';
 
 export const BUNDLE_FILE = 'cluster.tar';
 const HEADER = 'cluster.json';

@@ -1,6 +1,6 @@
-import type { StoredBackup } from '../../common/backups/stored-backup.ts';
-import { invalid, SwarmError } from '../../common/errors.ts';
-import { groupBy } from '../../common/group-by.ts';
+import { invalid, SwarmError } from '../../common/base/errors.ts';
+import { groupBy } from '../../common/base/group-by.ts';
+import type { StoredBackup } from '../../common/data/backups/stored-backup.ts';
 import { RECOVERY_LIMITS } from '../../common/limits/recovery.ts';
 import type { BundleHeader } from './bundle.ts';
 

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { errorMessage, failedPrecondition } from '../../common/errors.ts';
-import { groupBy } from '../../common/group-by.ts';
+import { errorMessage, failedPrecondition } from '../../common/base/errors.ts';
+import { groupBy } from '../../common/base/group-by.ts';
+import { type TarMember, TarReader } from '../../common/formats/tar/reader.ts';
+import { endMarker, fileEntry, packBytes, packEntry } from '../../common/formats/tar/writer.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { RECOVERY_LIMITS } from '../../common/limits/recovery.ts';
-import { type TarMember, TarReader } from '../../common/tar/reader.ts';
-import { endMarker, fileEntry, packBytes, packEntry } from '../../common/tar/writer.ts';
 import { manifestOf, parseManifest, readDocument } from '../../worker/index.ts';
 import type { LocatedImage } from './locate-images.ts';
 

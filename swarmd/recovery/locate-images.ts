@@ -1,9 +1,9 @@
 // Which images a cluster backup holds, and which nodes supply them.
 
-import { imageKey } from '../../common/docker/image-keys.ts';
-import { append } from '../../common/group-by.ts';
+import { append } from '../../common/base/group-by.ts';
+import { imageKey } from '../../common/docker/images/keys.ts';
 import type { UsedImage } from '../../manager/index.ts';
-import type { ImageFacts } from '../node-rpc/facts.ts';
+import type { ImageFacts } from '../node-rpc/server/facts.ts';
 
 export interface NodeImages {
   readonly nodeId: string;

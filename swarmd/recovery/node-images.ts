@@ -4,10 +4,10 @@ import { within } from '../../common/async/deadline.ts';
 import { RESPONSE_LIMITS } from '../../common/limits/http.ts';
 import { RECOVERY_LIMITS } from '../../common/limits/recovery.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
-import { type ImageFacts, type NodeFacts, nodeFacts } from '../node-rpc/facts.ts';
-import type { NodeAccess } from '../node-rpc/node-session.ts';
+import type { NodeAccess } from '../node-rpc/data/node-session.ts';
 import { FACTS_PATH } from '../node-rpc/protocol.ts';
 import { responseText, responseTo } from '../node-rpc/response.ts';
+import { type ImageFacts, type NodeFacts, nodeFacts } from '../node-rpc/server/facts.ts';
 import type { ImageSaver } from './image-layout.ts';
 
 export interface ImageAccess extends ImageSaver {

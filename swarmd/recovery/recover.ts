@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { RecoveryPlan, RecoveryProgress } from '../../common/api/data/recovery.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import type { StoredBackup } from '../../common/backups/stored-backup.ts';
-import type { RecoveryPlan, RecoveryProgress } from '../../common/docker/api-recovery.ts';
-import type { Random } from '../../common/random.ts';
-import { splitPair } from '../../common/text.ts';
+import type { Random } from '../../common/base/random.ts';
+import { splitPair } from '../../common/base/text.ts';
+import type { StoredBackup } from '../../common/data/backups/stored-backup.ts';
 import {
   forkBackup,
   type LostClusterComponents,

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { truncatedList } from '../../common/text.ts';
+import { truncatedList } from '../../common/base/text.ts';
 import type { Container, EngineApi } from '../../worker/index.ts';
 
 /** The kernel appends this to the root of a bind mount whose source was unlinked. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { keepFromChildren, unixSocketPath } from '../../netdriver/index.ts';
 
 /** A listening Unix socket that systemd passed. */

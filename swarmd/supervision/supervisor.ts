@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Supervision } from './supervision.ts';
 
 /** Renewed after a third of it. */

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
 import { refuseConnection } from '../api/http/early-response.ts';
 import type { ListenAddress } from '../api/index.ts';
 import type { PassedSocket } from './supervision.ts';

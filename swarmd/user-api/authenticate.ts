@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
-import type { AuditRecorder } from '../../common/audit.ts';
+import type { AuditRecorder } from '../../common/api/access/audit.ts';
 import { httpErrorOf } from '../api/http/errors.ts';
 import type { RequestListener } from '../api/index.ts';
 import { setLogin, type UserAuthenticator } from '../api/users/authenticator.ts';

@@ -3,13 +3,13 @@ import { hostname, networkInterfaces } from 'node:os';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { checkWallClock } from '../../common/async/wall-clock-check.ts';
-import { errorMessage } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { isDnsName } from '../../common/net/certificate-names.ts';
 import { createCertificateRequest, type ManagerApi, trustBundleOf } from '../../manager/index.ts';
 import type { SwarmNodeApi } from '../api/index.ts';
 import { clusterOf } from '../api/lookup.ts';
+import { checkWallClock } from '../machine/wall-clock-check.ts';
 
 const RETRY_MS = 5_000;
 /** Keeps the certificate small on a host with many bridges. */

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
+import type { AuditRecorder } from '../../common/api/access/audit.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import type { AuditRecorder } from '../../common/audit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
 import { checkManagerPrecondition } from '../api/access/manager-precondition.ts';
 import { rejectBrowserRequests } from '../api/http/browser-guard.ts';

@@ -1,6 +1,6 @@
 import type { Startable } from '../../common/async/startable.ts';
 import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
 import type { ManagerApi } from '../../manager/index.ts';
 import type { UserPort as Setting } from '../../proto/gen/swarm/users.ts';
 import type { HostPort } from '../machine/addresses.ts';

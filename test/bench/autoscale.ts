@@ -1,19 +1,19 @@
 /** The leader's CPU time for the samples of 1,000 autoscaled services under load, against 100. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SAMPLE_PERIOD_MS } from '../../common/samples/period.ts';
-import { Autoscaler } from '../../manager/autoscale/controller.ts';
-import { CanaryController } from '../../manager/canary/controller.ts';
-import { validReport } from '../../manager/dispatcher/samples/validate.ts';
-import { HistoryRecorder } from '../../manager/samples/history/recorder.ts';
-import { SampleFeed } from '../../manager/samples/sample-feed.ts';
+import { SAMPLE_PERIOD_MS } from '../../common/workloads/samples/period.ts';
+import { validReport } from '../../manager/nodes/dispatcher/samples/validate.ts';
+import { Autoscaler } from '../../manager/workloads/autoscale/controller.ts';
+import { CanaryController } from '../../manager/workloads/canary/controller.ts';
+import { HistoryRecorder } from '../../manager/workloads/samples/history/recorder.ts';
+import { SampleFeed } from '../../manager/workloads/samples/sample-feed.ts';
 import { Task } from '../../proto/gen/swarm/objects.ts';
 import { SampleReport } from '../../proto/gen/swarm/samples.ts';
 import { NodeRole, TaskState } from '../../proto/gen/swarm/types.ts';
-import { labelsOf } from '../manager/autoscale/fixture.ts';
-import { addNode, controlBench, serviceSpec } from '../manager/control-fixture.ts';
 import { runnerOf } from '../support/run-controller.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
+import { addNode, controlBench, serviceSpec } from '../unit/manager/control-fixture.ts';
+import { labelsOf } from '../unit/manager/workloads/autoscale/fixture.ts';
 import { Lab } from './support/lab.ts';
 import { daemonPid } from './support/lab-swarm.ts';
 import { cpuMs } from './support/processes.ts';

@@ -2,8 +2,8 @@
  * CPU time and memory of short commands of `swarmctl`, `docker` and an empty Node.js process, against
  * an API that answers at once. Arguments: [rounds]
  */
-import { FakeEngine } from '../swarmctl/fake-engine.ts';
-import { routes } from '../swarmctl/swarm-fixture.ts';
+import { FakeEngine } from '../unit/swarmctl/fake-engine.ts';
+import { routes } from '../unit/swarmctl/swarm-fixture.ts';
 import { alternate, type Side } from './support/alternate.ts';
 import { fetchDocker } from './support/docker-engine.ts';
 import { BASELINE, nodeOf, OURS, swarmctlOf, WITH_PEERS } from './support/programs.ts';

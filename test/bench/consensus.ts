@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ConsensusInit } from '../../manager/consensus/index.ts';
-import { TestManager, until } from '../manager/consensus/harness.ts';
+import { TestManager, until } from '../unit/manager/consensus/harness.ts';
 import { busyNote, verdict } from './support/verdict.ts';
 
 const PAYLOAD_BYTES = 256;

@@ -4,15 +4,15 @@
  */
 import { createHash } from 'node:crypto';
 import { systemClock } from '../../common/async/clock.ts';
-import { privateKeyOf } from '../../common/crypto/ed25519.ts';
-import { peerIdOf, proveGossipIdentity } from '../../common/crypto/gossip-identity.ts';
-import { isSwarmError } from '../../common/errors.ts';
-import { silentLogger } from '../../common/logger.ts';
-import { systemRandom } from '../../common/random.ts';
-import { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import { systemRandom } from '../../common/base/random.ts';
+import { silentLogger } from '../../common/log/logger.ts';
+import { privateKeyOf } from '../../common/system/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../common/system/crypto/gossip-identity.ts';
+import { Dispatcher } from '../../manager/nodes/dispatcher/dispatcher.ts';
 import { NodeDescription, TaskState, TaskStatus } from '../../proto/gen/swarm/types.ts';
-import { cluster, node, task } from '../manager/dispatcher/objects.ts';
 import { localStore } from '../support/local-store.ts';
+import { cluster, node, task } from '../unit/manager/nodes/dispatcher/objects.ts';
 
 const nodeCount = Number(process.argv[2] ?? 1_000);
 const taskCount = Number(process.argv[3] ?? 20_000);

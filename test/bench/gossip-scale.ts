@@ -5,7 +5,11 @@
  * syscalls and handshakes, and work takes no virtual time. The first entries are handed out unverified.
  * Run: node --import tsx test/bench/gossip-scale.ts [members…]
  */
-import { INGRESS, LargeCluster, type SimNode } from '../netdriver/gossip/large/large-cluster.ts';
+import {
+  INGRESS,
+  LargeCluster,
+  type SimNode,
+} from '../unit/netdriver/gossip/large/large-cluster.ts';
 import { type Figure, type Measured, median, print } from './support/report.ts';
 
 const SIZES = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [1_000, 100];

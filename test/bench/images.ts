@@ -16,7 +16,7 @@ const NAME = 'large';
 
 const lab = await Lab.up({ workers: nodes - 1 });
 try {
-  const push = new URL('../lab/push-large-image.ts', import.meta.url).pathname;
+  const push = new URL('../support/lab/push-large-image.ts', import.meta.url).pathname;
   const registry = `http://${image('')}`.slice(0, -1);
   await client('node', '--import', 'tsx', push, registry, NAME, `${megabytes}`);
   if (mbit > 0) {

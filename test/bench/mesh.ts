@@ -23,10 +23,10 @@ import {
   ingressNetwork,
   overlayNetwork,
   sandboxConfig,
-} from '../netdriver/support/builders.ts';
-import { testGrant, testNodeId } from '../netdriver/support/granted-driver.ts';
-import { Laboratory, type TestHost } from '../netdriver/support/hosts.ts';
-import { ask, IMPATIENCE_MS } from '../netdriver/support/sockets.ts';
+} from '../unit/netdriver/support/builders.ts';
+import { testGrant, testNodeId } from '../unit/netdriver/support/granted-driver.ts';
+import { Laboratory, type TestHost } from '../unit/netdriver/support/hosts.ts';
+import { ask, IMPATIENCE_MS } from '../unit/netdriver/support/sockets.ts';
 import { type Figure, print } from './support/report.ts';
 import { run } from './support/shell.ts';
 import { timeUntil } from './support/swarm.ts';

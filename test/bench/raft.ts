@@ -4,8 +4,8 @@
  *
  *     npm run bench -- raft [-- ENTRIES]
  */
-import { Cluster } from '../raft/support/cluster.ts';
-import type { MemberConfig } from '../raft/support/member.ts';
+import { Cluster } from '../unit/raft/support/cluster.ts';
+import type { MemberConfig } from '../unit/raft/support/member.ts';
 import { busyNote, verdict } from './support/verdict.ts';
 
 const COUNT = Number(process.argv[2] ?? 200_000);

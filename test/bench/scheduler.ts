@@ -3,7 +3,7 @@
  * at once. Run: node --import tsx test/bench/scheduler.ts [nodes] [tasks]
  */
 import { systemClock } from '../../common/async/clock.ts';
-import { Scheduler } from '../../manager/scheduler/scheduler.ts';
+import { Scheduler } from '../../manager/workloads/scheduler/scheduler.ts';
 import { Node, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
 import { localStore } from '../support/local-store.ts';

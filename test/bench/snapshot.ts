@@ -7,16 +7,16 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RACY_MS } from '../../worker/engine/data/transfer/file-stamp.ts';
+import { RACY_MS } from '../../worker/engine/data/transfer/send/file-stamp.ts';
 import {
   cannotMount,
   onFilesystem,
   removeAll,
   runTask,
   take,
-} from '../worker/engine/data/snapshot/snapshot-lab.ts';
-import { PYTHON, PYTHON_BINDS } from '../worker/engine/data/snapshot/writers.ts';
-import { Lab } from '../worker/engine/harness.ts';
+} from '../unit/worker/engine/data/snapshot/snapshot-lab.ts';
+import { PYTHON, PYTHON_BINDS } from '../unit/worker/engine/data/snapshot/writers.ts';
+import { Lab } from '../unit/worker/engine/harness.ts';
 import { type Figure, type Measured, print } from './support/report.ts';
 
 const MIB = Number(process.argv[2] ?? 1_024);

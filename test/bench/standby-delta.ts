@@ -8,8 +8,8 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { runOperation } from '../../worker/engine/data/transfer/transfer-process.ts';
-import { pathOn, standbyPair } from '../worker/engine/data/standby/pair.ts';
-import { type Cleanup, MIB, scratch, writeAt } from '../worker/engine/data/transfer/trees.ts';
+import { pathOn, standbyPair } from '../unit/worker/engine/data/standby/pair.ts';
+import { type Cleanup, MIB, scratch, writeAt } from '../unit/worker/engine/data/transfer/trees.ts';
 import { type Figure, print } from './support/report.ts';
 
 const run = promisify(execFile);

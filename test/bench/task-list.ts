@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { apiWithTasks } from '../swarmd/api/many-tasks.ts';
+import { apiWithTasks } from '../unit/swarmd/api/many-tasks.ts';
 import { Api } from './support/api.ts';
 import { type Figure, print } from './support/report.ts';
 

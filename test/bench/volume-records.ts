@@ -1,13 +1,16 @@
 /** The leader's CPU time for the reports and the reconciliation of 10,000 volumes, against 1,000. */
 import assert from 'node:assert/strict';
+import { inventoryDigest } from '../../common/data/volume-stamp.ts';
 import { VOLUME_RECORD_LIMITS } from '../../common/limits/volume-records.ts';
-import { inventoryDigest } from '../../common/volume-stamp.ts';
-import { Session } from '../../manager/dispatcher/session.ts';
-import { needsFullReport, recordReport } from '../../manager/dispatcher/volume-reports.ts';
 import { reconcileData } from '../../manager/model/volumes/reconcile-copy.ts';
+import {
+  needsFullReport,
+  recordReport,
+} from '../../manager/nodes/dispatcher/reports/volume-reports.ts';
+import { Session } from '../../manager/nodes/dispatcher/session.ts';
 import { ReportVolumesRequest } from '../../proto/gen/swarm/dispatcher.ts';
 import { StampedVolume } from '../../proto/gen/swarm/volumes.ts';
-import { controlBench } from '../manager/control-fixture.ts';
+import { controlBench } from '../unit/manager/control-fixture.ts';
 import { type Figure, print } from './support/report.ts';
 
 const ROUNDS = 9;

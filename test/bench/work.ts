@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkoutOf } from '../compat/checkout.ts';
 import { LAST_RELEASE } from '../compat/releases.ts';
-import { unpackedRelease } from '../package/revision.ts';
+import { unpackedRelease } from '../e2e/package/revision.ts';
 import { upOurs } from './support/ours.ts';
 import { memoryOf } from './support/processes.ts';
 import { BASELINE, type Build, OURS } from './support/programs.ts';

@@ -9,7 +9,9 @@ const BUILD = `
   [ ! -f "$2/.built" ] || exit 0
   rm -rf "$2" && mkdir "$2" && git archive "$1" | tar -x -C "$2" && cd "$2"
   npm install --no-save --no-audit --no-fund && npm run --silent build
-  [ ! -f test/lab/write-programs.ts ] || node dist/test/lab/write-programs.js dist/programs
+  for lab in dist/test/lab dist/test/support/lab; do
+    [ ! -f $lab/write-programs.js ] || node $lab/write-programs.js dist/programs
+  done
   touch .built`;
 
 /** Why tests cannot get `commit`, as in a shallow clone or a source tarball; undefined if they can. */

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { createRootCa, type RootCa } from '../../manager/ca/root-ca.ts';
+import { createRootCa, type RootCa } from '../../manager/access/ca/pki/root-ca.ts';
 import {
   type CommandResult,
   converges,

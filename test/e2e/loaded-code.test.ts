@@ -10,10 +10,10 @@ import { image, Lab, noLab } from './lab.ts';
 
 /** The bundled daemon loads a module on first use. These are the files and directories that it must not need. */
 const UNUSED_FEATURES = [
-  'common/dockerfile',
-  'manager/backup',
-  'manager/certificates/acme',
-  'manager/findings/diagnose.ts',
+  'common/docker/dockerfile',
+  'manager/cluster/backup',
+  'manager/edge/certificates/acme',
+  'manager/health/findings/diagnose.ts',
   'netdriver/proxy/config',
   'netdriver/proxy/supervisor.ts',
   'node_modules/croner',
@@ -21,7 +21,7 @@ const UNUSED_FEATURES = [
   'swarmd/dashboard/server.ts',
   'swarmd/dashboard/state',
   'swarmd/recovery/archiver.ts',
-  'worker/engine/build/buildah-arguments.ts',
+  'worker/engine/build/buildah/arguments.ts',
   'worker/engine/build/checkpoints.ts',
   'worker/engine/buildkit/messages.ts',
   'worker/engine/data/restic/runner.ts',
@@ -29,13 +29,13 @@ const UNUSED_FEATURES = [
   'worker/engine/logs/collectors/connection.ts',
 ];
 const LEADER = [
-  'manager/allocator/allocator.ts',
-  'manager/autoscale',
-  'manager/canary/controller.ts',
-  'manager/dispatcher/dispatcher.ts',
+  'manager/workloads/allocator/allocator.ts',
+  'manager/workloads/autoscale',
+  'manager/workloads/canary/controller.ts',
+  'manager/nodes/dispatcher/dispatcher.ts',
   'manager/leader/leader-role.ts',
-  'manager/orchestrator',
-  'manager/scheduler',
+  'manager/workloads/orchestrator',
+  'manager/workloads/scheduler',
 ];
 const MANAGER = [
   'manager/consensus',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { systemRandom } from '../../common/random.ts';
-import { KeyFile } from '../../manager/ca/key-file.ts';
-import { parseUnlockKey } from '../../manager/ca/unlock-key.ts';
+import { systemRandom } from '../../common/base/random.ts';
+import { KeyFile } from '../../manager/access/ca/keys/key-file.ts';
+import { parseUnlockKey } from '../../manager/access/ca/keys/unlock-key.ts';
 import { type CommandResult, converges, image, Lab, noLab } from './lab.ts';
 
 const LOCKED =

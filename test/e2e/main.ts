@@ -5,14 +5,14 @@ import { parseArgs } from 'node:util';
 import { fetchDocker } from '../bench/support/docker-engine.ts';
 import { checkoutOf } from '../compat/checkout.ts';
 import { LAST_RELEASE, RELEASE_0_2_0, RELEASES } from '../compat/releases.ts';
-import { fetchDebianImage } from '../lab/debian-images.ts';
-import { quickRelease } from '../package/quick-release.ts';
-import { releasePackage } from '../package/revision.ts';
-import { systemImage } from '../package/system-image.ts';
 import { commitSeed } from '../sim/batch/commit-seed.ts';
+import { fetchDebianImage } from '../support/lab/debian-images.ts';
 import { runFiles } from '../support/run-files.ts';
 import { matching, rotated } from '../support/schedule.ts';
 import { IS_IPV6, noLab } from './lab.ts';
+import { quickRelease } from './package/quick-release.ts';
+import { releasePackage } from './package/revision.ts';
+import { systemImage } from './package/system-image.ts';
 
 /** Runs the e2e tests; with `--long`, those in `long/`. HACKING.md describes the arguments. */
 const { positionals: filters, values } = parseArgs({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Callers } from '../chaos/callers.ts';
-import { settled } from '../chaos/managers.ts';
+import { Callers } from '../faults/chaos/callers.ts';
+import { settled } from '../faults/chaos/managers.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 

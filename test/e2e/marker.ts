@@ -1,6 +1,6 @@
 // A harmless datagram in VXLAN, which shows whether a sender can reach into an overlay.
 import { macOf } from '../../netdriver/base/ipv4.ts';
-import { vxlanPacket } from '../netdriver/overlay/vxlan-packet.ts';
+import { vxlanPacket } from '../unit/netdriver/overlay/vxlan-packet.ts';
 import { type Lab, lines, mustSucceed } from './lab.ts';
 
 const PORT = 9_999;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type BareHosts, bareHosts } from '../package/bare-hosts.ts';
-import type { Laptop } from '../package/laptop.ts';
-import type { Machine } from '../package/machine.ts';
-import { quickRelease } from '../package/quick-release.ts';
 import { LAB_NAME, mustSucceed, run } from './lab.ts';
+import { type BareHosts, bareHosts } from './package/bare-hosts.ts';
+import type { Laptop } from './package/laptop.ts';
+import type { Machine } from './package/machine.ts';
+import { quickRelease } from './package/quick-release.ts';
 
 export const PASSWORD = 'correct horse $1';
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { isOffline, missingFrom, readEntries } from '../compat/api/entries.ts';
 import { observeOnline } from '../compat/api/online.ts';
 import { RELEASES } from '../compat/releases.ts';
-import { undecidedFields } from '../swarmd/api/access/undecided-fields.ts';
+import { undecidedFields } from '../unit/swarmd/api/access/undecided-fields.ts';
 import { noLab } from './lab.ts';
 
 test('no released route, field, metric or peer call has disappeared', { skip: noLab }, async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { VERSION } from '../../common/version.ts';
+import { VERSION } from '../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../compat/checkout.ts';
 import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';

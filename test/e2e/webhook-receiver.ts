@@ -1,4 +1,4 @@
-import type { Notification } from '../../common/alerts.ts';
+import type { Notification } from '../../common/api/health/alerts.ts';
 import { inUrl, type Lab, lines } from './lab.ts';
 
 const PORT = 9099;

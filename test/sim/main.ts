@@ -5,12 +5,12 @@ import type { Suite } from './batch/messages.ts';
 import { commandFor, describeFailure, describeOutcome, describeSummary } from './batch/report.ts';
 import { RunnerProcess } from './batch/runner-process.ts';
 
-const USAGE = `usage: npm run sim -- --seed S [--quiet]     one run, a line per event
-       npm run sim -- --runs N [--start S]    many runs, a summary
+const USAGE = `usage: npm run check -- sim --seed S [--quiet]     one run, a line per event
+       npm run check -- sim --runs N [--start S]    many runs, a summary
                       [--jobs J]              processes; by default one per CPU
                       [--minutes M]           starts no run after this time
   --faults drawn|all   each run draws which kinds of faults it has, or has all of them
-  --faults data        the model test of volumes, also as "npm run sim:data"
+  --faults data        the model test of volumes
   --faults load        canaries and autoscaling under modelled load`;
 
 const { values } = parseArgs({

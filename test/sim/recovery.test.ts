@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { randomInt } from '../../common/random.ts';
+import { randomInt } from '../../common/base/random.ts';
 import { Config } from '../../proto/gen/swarm/objects.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';
 import type { SimManager } from './cluster/sim-manager.ts';

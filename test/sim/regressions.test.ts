@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSwarmError } from '../../common/errors.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
 import { KeyRotation } from '../../proto/gen/swarm/control.ts';
 import { Config } from '../../proto/gen/swarm/objects.ts';
 import { SimCluster } from './cluster/sim-cluster.ts';

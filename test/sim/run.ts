@@ -1,4 +1,4 @@
-import { randomInt } from '../../common/random.ts';
+import { randomInt } from '../../common/base/random.ts';
 import { missingFrom } from './checks/convergence.ts';
 import { CronClients } from './cluster/cron-clients.ts';
 import { type FaultChoice, Faults } from './cluster/faults.ts';

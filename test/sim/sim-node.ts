@@ -1,16 +1,16 @@
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { silentLogger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
-import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
-import type { Dispatcher } from '../../manager/dispatcher/dispatcher.ts';
-import type { LogBroker } from '../../manager/logbroker/log-broker.ts';
+import type { Random } from '../../common/base/random.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/base/version.ts';
+import { silentLogger } from '../../common/log/logger.ts';
+import type { Dispatcher } from '../../manager/nodes/dispatcher/dispatcher.ts';
+import type { LogBroker } from '../../manager/workloads/logbroker/log-broker.ts';
 import { NodeDescription } from '../../proto/gen/swarm/types.ts';
 import { Agent } from '../../worker/agent/agent.ts';
 import type { EngineApi } from '../../worker/engine/types.ts';
 import { idleNetdriver } from '../support/idle-netdriver.ts';
-import { directConnection } from '../worker/agent/direct-connection.ts';
-import { FakeEngine } from '../worker/agent/fake-engine.ts';
-import { MemoryTaskDb } from '../worker/agent/memory-task-db.ts';
+import { directConnection } from '../unit/worker/agent/direct-connection.ts';
+import { FakeEngine } from '../unit/worker/agent/fake-engine.ts';
+import { MemoryTaskDb } from '../unit/worker/agent/memory-task-db.ts';
 import { SimVolumes } from './cluster/sim-volumes.ts';
 
 export interface SimNodeComponents {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { siblingsOf } from '../../manager/model/slots.ts';
+import { siblingsOf } from '../../manager/model/services/slots.ts';
 import type { ReadTx, StoreChange } from '../../manager/store/types.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';

@@ -3,15 +3,19 @@ import { afterEach, test } from 'node:test';
 import { serviceWarnings } from '../../manager/admission/stored-problems.ts';
 import type { ControlContext } from '../../manager/admission/write.ts';
 import { releaseVolume } from '../../manager/data/records/operations.ts';
-import { requiredLevel } from '../../manager/model/cluster-level.ts';
+import { requiredLevel } from '../../manager/model/nodes/cluster-level.ts';
 import { ownerName } from '../../manager/model/volumes/claims.ts';
 import { resolveClaim } from '../../manager/model/volumes/resolve-claim.ts';
-import { createService, removeService, updateService } from '../../manager/services/operations.ts';
+import {
+  createService,
+  removeService,
+  updateService,
+} from '../../manager/workloads/services/operations.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../proto/gen/swarm/control.ts';
 import { Node, type Service, type Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../proto/gen/swarm/types.ts';
-import { type VolumeServiceInit, volumeService } from '../manager/store/volume-service.ts';
+import { type VolumeServiceInit, volumeService } from '../unit/manager/store/volume-service.ts';
 import { ControlPlane } from './control-plane.ts';
 import type { SimNode } from './sim-node.ts';
 

@@ -1,5 +1,5 @@
 import { text } from 'node:stream/consumers';
-import { RootCa } from '../../manager/ca/root-ca.ts';
+import { RootCa } from '../../manager/access/ca/pki/root-ca.ts';
 import { CfsslSigner } from './cfssl-signer.ts';
 
 /**

@@ -4,9 +4,13 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { splitPemBundle } from '../../common/crypto/pem.ts';
-import { parseRequest, type RootCa } from '../../manager/ca/root-ca.ts';
-import { createCertificateRequest, importSigningKey, x509 } from '../../manager/ca/x509.ts';
+import { splitPemBundle } from '../../common/formats/pem.ts';
+import { parseRequest, type RootCa } from '../../manager/access/ca/pki/root-ca.ts';
+import {
+  createCertificateRequest,
+  importSigningKey,
+  x509,
+} from '../../manager/access/ca/pki/x509.ts';
 import { onEnd } from './cleanup.ts';
 import { LOOPBACK } from './loopback.ts';
 

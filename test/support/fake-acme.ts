@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { type Clock, sleep } from '../../common/async/clock.ts';
-import { AcmeIssuer } from '../../manager/certificates/acme/issuer.ts';
-import type { CertificatePorts } from '../../manager/certificates/controller.ts';
+import { AcmeIssuer } from '../../manager/edge/certificates/acme/issuer.ts';
+import type { CertificatePorts } from '../../manager/edge/certificates/controller.ts';
 import type { AcmeRequest, AcmeResponse } from '../../manager/index.ts';
 import { type FakeLeaf, fakePki, LIFETIME_MS } from './fake-pki.ts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Pki } from '../../manager/certificates/ports.ts';
+import type { Pki } from '../../manager/edge/certificates/ports.ts';
 
 export const LIFETIME_MS = 90 * 86_400_000;
 

@@ -1,5 +1,5 @@
-import { endMarker, packBytes } from '../../common/tar/writer.ts';
-import { sha256 } from '../../worker/runtime/image/documents.ts';
+import { endMarker, packBytes } from '../../common/formats/tar/writer.ts';
+import { sha256 } from '../../worker/runtime/image/store/documents.ts';
 
 export const layerWith = (text: string): Buffer =>
   Buffer.concat([packBytes('file', text), endMarker()]);

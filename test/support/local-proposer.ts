@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Proposal, Proposer, StateMachine } from '../../manager/consensus/types.ts';
 
 interface Entry {

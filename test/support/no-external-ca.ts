@@ -1,4 +1,4 @@
-import type { ExternalCaComponents } from '../../manager/ca/external-ca.ts';
+import type { ExternalCaComponents } from '../../manager/access/ca/pki/external-ca.ts';
 
 /** For clusters that sign with a key of their own. */
 export const noExternalCa: ExternalCaComponents = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
+import { errorMessage } from '../../common/base/errors.ts';
 import { checkLogConfig } from '../../common/docker/logs/log-config.ts';
-import { expandTemplate, sampleScope } from '../../common/docker/task-template.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { expandTemplate, sampleScope } from '../../common/workloads/tasks/template.ts';
 import { Secret } from '../../proto/gen/swarm/objects.ts';
 import { ContainerSpec } from '../../proto/gen/swarm/specs.ts';
 import { injectedFiles } from '../../worker/agent/container/files.ts';

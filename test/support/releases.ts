@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, VERSION } from '../../common/version.ts';
+import { FEATURE_LEVEL, VERSION } from '../../common/base/version.ts';
 import { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
 

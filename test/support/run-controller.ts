@@ -1,4 +1,4 @@
-import { silentLogger } from '../../common/logger.ts';
+import { silentLogger } from '../../common/log/logger.ts';
 import type { Controller, ControllerComponents } from '../../manager/controller/controller.ts';
 import { ControllerRunner } from '../../manager/controller/runner.ts';
 

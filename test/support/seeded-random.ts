@@ -1,4 +1,4 @@
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
 
 /** mulberry32: the same numbers for the same seed. */
 export function seededRandom(seed: number): Random {

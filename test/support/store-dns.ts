@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import type { Answer, Question } from 'dns-packet';
-import { serviceGrant } from '../../manager/dispatcher/grants.ts';
-import { hostnameOf } from '../../manager/model/dns-names.ts';
-import { nameOf, networksOf } from '../../manager/model/specs.ts';
+import { hostnameOf } from '../../manager/model/networks/dns-names.ts';
+import { nameOf, networksOf } from '../../manager/model/specs/specs.ts';
+import { serviceGrant } from '../../manager/nodes/dispatcher/assignments/grants.ts';
 import { declaredNames } from '../../manager/stacks/declared-names.ts';
 import { stackOf } from '../../manager/store/index-keys.ts';
 import type { ReadTx } from '../../manager/store/types.ts';

@@ -14,7 +14,7 @@ const FILE_TIMEOUT_MS = 600_000;
 /** For what does not even come to notice that its time is over. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
 /** They take over or measure the process that they run in, or leave the kernel something to do. */
-const ALONE = /\.kernel\.|hostile|^sim\/|^data-model\/|^worker\/engine\//;
+const ALONE = /\.kernel\.|hostile|^sim\/|^unit\/worker\/engine\//;
 /** Many wait, for time or for other programs. */
 const PROCESSES = 3;
 
@@ -43,7 +43,7 @@ function writeGroup(folder: string, name: string, files: readonly string[]): str
   const lines = [
     "import { before, suite } from 'node:test';",
     "import { expectExit } from '../support/expect-exit.js';",
-    "import { loadSuite } from '../unit/load-suite.js';",
+    "import { loadSuite } from './load-suite.js';",
     ...suites,
     `suite('the end of ${name}', () => before(expectExit));`,
   ];

@@ -1,28 +1,28 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Listeners } from '../../common/async/listeners.ts';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
 import { HostShutdown } from '../../proto/gen/swarm/dispatcher.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import { Attacher } from './attacher.ts';
-import { claimedVolumes } from './claimed-volumes.ts';
 import type { AgentComponents, AgentInit } from './components.ts';
-import { createWorker } from './create-worker.ts';
 import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant, renewGrants } from './grants.ts';
-import { HostCondition } from './host-condition.ts';
-import { Leaderless } from './leaderless.ts';
-import { announceLeave } from './leave.ts';
 import { LogPublisher } from './logs/log-publisher.ts';
-import { neededImages } from './needed-images.ts';
-import { Reporter } from './reporter.ts';
+import { claimedVolumes } from './reports/claimed-volumes.ts';
+import { HostCondition } from './reports/host-condition.ts';
+import { neededImages } from './reports/needed-images.ts';
+import { Reporter } from './reports/reporter.ts';
+import { VolumeReporter } from './reports/volume-reporter.ts';
 import { AssignedRoutes } from './routes.ts';
 import { Sampler } from './samples/sampler.ts';
 import { NO_SOURCES } from './samples/sources.ts';
-import { Redescribed, SessionLoop, type SessionPlan } from './session-loop.ts';
+import { announceLeave } from './session/leave.ts';
+import { Redescribed, SessionLoop, type SessionPlan } from './session/session-loop.ts';
 import { AssignedStackNames } from './stack-names.ts';
+import { createWorker } from './tasks/create-worker.ts';
+import { Leaderless } from './tasks/leaderless.ts';
+import type { Worker } from './tasks/worker.ts';
 import type { AgentApi, SessionState } from './types.ts';
-import { VolumeReporter } from './volume-reporter.ts';
-import type { Worker } from './worker.ts';
 
 /** See `AgentApi`. The session comes and goes; the tasks of the worker live on. */
 export class Agent implements AgentApi {

@@ -1,12 +1,17 @@
 import { waitFor } from '../../common/async/abort.ts';
 import { type Clock, sleep, type Timer } from '../../common/async/clock.ts';
 import { deadline, within } from '../../common/async/deadline.ts';
-import { type ErrorCode, errorMessage, isSwarmError, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import {
+  type ErrorCode,
+  errorMessage,
+  isSwarmError,
+  SwarmError,
+} from '../../common/base/errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { EngineApi, SwarmAttacher } from '../engine/types.ts';
-import type { ManagerConnection } from './connection.ts';
 import { attachmentEndpoint } from './container/endpoints.ts';
+import type { ManagerConnection } from './session/connection.ts';
 
 export interface AttacherComponents {
   readonly clock: Clock;

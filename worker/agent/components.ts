@@ -1,14 +1,14 @@
 import type { Clock } from '../../common/async/clock.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { EntryProxy, NetDriverApi } from '../../netdriver/index.ts';
 import type { HeartbeatRequest } from '../../proto/gen/swarm/dispatcher.ts';
 import type { NodeDescription, Peer } from '../../proto/gen/swarm/types.ts';
 import type { EngineApi } from '../engine/types.ts';
-import type { Dial } from './connection.ts';
-import type { LeaderlessNetwork } from './leaderless.ts';
 import type { SampleSources } from './samples/sources.ts';
-import type { TaskDb } from './task-db.ts';
+import type { Dial } from './session/connection.ts';
+import type { LeaderlessNetwork } from './tasks/leaderless.ts';
+import type { TaskDb } from './tasks/task-db.ts';
 
 export interface AgentComponents {
   readonly engine: EngineApi;

@@ -1,5 +1,5 @@
-import { sidecarText } from '../../common/docker/task-errors.ts';
-import { errorMessage } from '../../common/errors.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import { sidecarText } from '../../common/workloads/tasks/errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import type { ContainerStatus, PortStatus, TaskStatus } from '../../proto/gen/swarm/types.ts';
 

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
-import type { Random } from '../../common/random.ts';
+import type { Random } from '../../common/base/random.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { hasOtherGrant } from './grants.ts';
 

@@ -1,4 +1,4 @@
-import { grantKeyOf } from '../../common/crypto/grants.ts';
+import { grantKeyOf } from '../../common/system/crypto/grants.ts';
 import type { NetDriverApi } from '../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../proto/gen/swarm/objects.ts';
 

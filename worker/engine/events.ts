@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/async/clock.ts';
 import { Listeners } from '../../common/async/listeners.ts';
-import type { Logger } from '../../common/logger.ts';
-import type { ContainerRecord } from './container/record.ts';
+import type { Logger } from '../../common/log/logger.ts';
+import type { ContainerRecord } from './record/record.ts';
 import type { EngineEvent } from './types.ts';
 
 const BACKLOG_MAX = 256;

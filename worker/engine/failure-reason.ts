@@ -2,7 +2,7 @@
 
 import { TaskReason } from '../../proto/gen/swarm/types.ts';
 import { isInterrupted } from '../runtime/containerd/errors.ts';
-import { isDiskFull } from '../runtime/image/disk-full.ts';
+import { isDiskFull } from '../runtime/image/store/disk-full.ts';
 
 const reasons = new WeakMap<Error, TaskReason>();
 

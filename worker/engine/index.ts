@@ -1,20 +1,19 @@
-export { CDI_SPEC_DIRS } from '../runtime/cdi/registry.ts';
-export type { Members } from '../runtime/exchange/members.ts';
-export { trackersOf as nodeOrder } from '../runtime/exchange/proof.ts';
-export { manifestOf, parseManifest, readDocument } from '../runtime/image/documents.ts';
-export { isBuiltFor, platformText } from '../runtime/image/platform.ts';
-export { familiarNames, idIn } from '../runtime/image/reference.ts';
+export type { Members } from '../runtime/image/exchange/members.ts';
+export { trackersOf as nodeOrder } from '../runtime/image/exchange/proof.ts';
 export {
   LOOPBACK_NETWORKS,
   type Mirror,
   type RegistryHostInit,
   registryDomain,
-} from '../runtime/image/registry-host.ts';
+} from '../runtime/image/registry/host.ts';
+export { manifestOf, parseManifest, readDocument } from '../runtime/image/store/documents.ts';
+export { isBuiltFor, platformText } from '../runtime/image/store/platform.ts';
+export { familiarNames, idIn } from '../runtime/image/store/reference.ts';
+export { CDI_SPEC_DIRS } from '../runtime/oci/cdi/registry.ts';
 export { OciRuntimes } from '../runtime/oci/runtimes.ts';
 export type { EngineComponents, EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
 export { endContainers } from './container/end-containers.ts';
-export { linkNames } from './container/links.ts';
 export { nodeAccess, type RepositoryAccess } from './data/restic/access.ts';
 export type { BackupJobs } from './data/restic/jobs.ts';
 export type { Repository } from './data/restic/repository.ts';
@@ -27,4 +26,5 @@ export type { ProbeAnswer } from './data/transfer/frames.ts';
 export type { VolumeOffer, VolumeTransfers } from './data/transfer/transfers.ts';
 export { Engine } from './engine.ts';
 export type { ImageGcPolicy } from './image/gc-policy.ts';
+export { linkNames } from './record/links.ts';
 export type * from './types.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeUsage } from '../../common/docker/usage.ts';
+import type { NodeUsage } from '../../common/api/health/usage.ts';
 import { deviceCounters } from './container/stats.ts';
 
 const TICKS_PER_SECOND = 100;

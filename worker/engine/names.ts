@@ -1,8 +1,8 @@
-import { isVolumeName } from '../../common/docker/volume-name.ts';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { type Random, randomInt } from '../../common/base/random.ts';
+import { isVolumeName } from '../../common/docker/containers/volume-name.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
-import { type Random, randomInt } from '../../common/random.ts';
 
 const VALID = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
 

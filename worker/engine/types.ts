@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
-import type { HookPhase, LifecycleHook } from '../../common/docker/hooks.ts';
+import type { NodeUsage } from '../../common/api/health/usage.ts';
 import type { TaskIdentity } from '../../common/docker/logs/log-selector.ts';
-import type { NodeUsage } from '../../common/docker/usage.ts';
-import type { AllowLists } from '../../common/net/allow-lists.ts';
+import type { AllowLists } from '../../common/edge/allow-lists.ts';
+import type { HookPhase, LifecycleHook } from '../../common/workloads/options/hooks.ts';
 import type { EndpointConfig, PortBinding } from '../../netdriver/index.ts';
 import type { CanaryTask } from '../../proto/gen/swarm/canary.ts';
 import type { VolumePermit } from '../../proto/gen/swarm/volumes.ts';
@@ -12,7 +12,7 @@ import type {
   EndpointSettings,
   HostConfig,
 } from '../runtime/config-types.ts';
-import type { Descriptor } from '../runtime/image/types.ts';
+import type { Descriptor } from '../runtime/image/store/types.ts';
 import type { LogLine } from '../runtime/io/log-format.ts';
 import type { LogOptions } from '../runtime/io/log-reader.ts';
 import type { BuilderApi, BuildKitApi } from './build/types.ts';
@@ -21,7 +21,7 @@ import type { ImagesApi } from './image/types.ts';
 import type { TaskLogsApi } from './logs/kept/types.ts';
 import type { SlotVolumes, VolumesApi } from './volume/types.ts';
 
-export type { ProgressMessage } from '../../common/docker/pull-progress.ts';
+export type { ProgressMessage } from '../../common/docker/images/pull-progress.ts';
 export type * from '../runtime/config-types.ts';
 export type {
   Descriptor,
@@ -29,7 +29,7 @@ export type {
   Progress,
   PullState,
   RegistryAuth,
-} from '../runtime/image/types.ts';
+} from '../runtime/image/store/types.ts';
 export type { LogLine } from '../runtime/io/log-format.ts';
 export type { LogOptions } from '../runtime/io/log-reader.ts';
 export type * from './build/types.ts';

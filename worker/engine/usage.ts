@@ -1,11 +1,11 @@
+import type { ContainerUsage, NodeUsage } from '../../common/api/health/usage.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import type { ContainerUsage, NodeUsage } from '../../common/docker/usage.ts';
-import { cgroupUsage } from '../runtime/cgroup-stats.ts';
-import { readOrEmptySync } from '../runtime/optional-files.ts';
-import { type ContainerRecord, isActive } from './container/record.ts';
+import { cgroupUsage } from '../runtime/system/cgroup-stats.ts';
+import { readOrEmptySync } from '../runtime/system/optional-files.ts';
 import { deviceCounters } from './container/stats.ts';
 import { machineUsage, secondsNow } from './machine-usage.ts';
-import { sandboxMode } from './network/plan.ts';
+import { sandboxMode } from './record/network-plan.ts';
+import { type ContainerRecord, isActive } from './record/record.ts';
 
 export interface UsageInit {
   readonly cgroupVersion: 1 | 2;

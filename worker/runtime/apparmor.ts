@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { access, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { errorMessage, SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
-import { errorCode } from '../../common/system-errors.ts';
+import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorCode } from '../../common/base/system-errors.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import type { AppArmorState } from './oci/apparmor.ts';
 import { DEFAULT_APPARMOR_PROFILE, defaultAppArmorText } from './oci/apparmor-default.ts';
-import { readOrEmpty } from './optional-files.ts';
+import { readOrEmpty } from './system/optional-files.ts';
 
 const ENABLED = '/sys/module/apparmor/parameters/enabled';
 const KERNEL = '/sys/kernel/security/apparmor';

@@ -1,4 +1,4 @@
-import type { DeviceMapping, DeviceRequest } from '../../common/docker/devices.ts';
+import type { DeviceMapping, DeviceRequest } from '../../common/docker/containers/devices.ts';
 
 /**
  * What a container is made of, as POST /containers/create of the Docker Engine API has it: the field

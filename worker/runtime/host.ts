@@ -4,11 +4,11 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import koffi from 'koffi';
-import { CGROUP_ROOT } from './cgroup.ts';
 import { capabilitiesIn } from './oci/capabilities.ts';
 import { isKernelAtLeast } from './oci/seccomp-filter.ts';
 import type { BlockIoFeatures, HostFeatures } from './oci/spec.ts';
-import { exists, readOrEmpty } from './optional-files.ts';
+import { CGROUP_ROOT } from './system/cgroup.ts';
+import { exists, readOrEmpty } from './system/optional-files.ts';
 
 /** The test of sd_booted(3). */
 const SYSTEMD_DIR = '/run/systemd/system';

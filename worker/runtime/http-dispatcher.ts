@@ -1,8 +1,8 @@
 import { unescape as unescapeUrl } from 'node:querystring';
 import type { SecureContext } from 'node:tls';
 import type { Dispatcher } from 'undici';
-import { secureContextOf } from './image/registry-certificates.ts';
-import { splitPem, trustedRoots } from './image/system-ca.ts';
+import { secureContextOf } from './image/registry/certificates.ts';
+import { splitPem, trustedRoots } from './image/registry/system-ca.ts';
 
 /** OpenSSL's codes for a chain that ends in an untrusted CA. */
 export const UNKNOWN_AUTHORITY = [

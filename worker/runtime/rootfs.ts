@@ -1,13 +1,13 @@
 import { mkdirSync, realpathSync, rmdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
-import { HeldFile } from './held-file.ts';
-import { MountFlag, makeTreeReadOnly, mount, unmount } from './libc.ts';
-import { mountedPaths } from './mount-table.ts';
 import type { AccountFiles } from './oci/user.ts';
-import { RootedFs } from './rooted-fs.ts';
+import { HeldFile } from './system/held-file.ts';
+import { MountFlag, makeTreeReadOnly, mount, unmount } from './system/libc.ts';
+import { mountedPaths } from './system/mount-table.ts';
+import { RootedFs } from './system/rooted-fs.ts';
 
 export async function accountFiles(root: RootedFs): Promise<AccountFiles> {
   const [passwd, group] = await Promise.all([

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
 import type { ContainerdClient } from './containerd/client.ts';
 import { callMessage, ignoreNotFound, isNotFound } from './containerd/errors.ts';

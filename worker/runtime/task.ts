@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { Clock } from '../../common/async/clock.ts';
 import { within } from '../../common/async/deadline.ts';
 import { retry } from '../../common/async/retry.ts';
-import { stringifyJson } from '../../common/docker/exact-json.ts';
-import { SwarmError } from '../../common/errors.ts';
-import type { Logger } from '../../common/logger.ts';
+import { SwarmError } from '../../common/base/errors.ts';
+import { stringifyJson } from '../../common/formats/json/exact.ts';
+import type { Logger } from '../../common/log/logger.ts';
 import { type Process, Status } from '../../proto/gen/containerd/process.ts';
 import { Options } from '../../proto/gen/containerd/runc_options.ts';
 import {
@@ -15,7 +15,6 @@ import {
   KillRequest,
 } from '../../proto/gen/containerd/tasks.ts';
 import type { Mount } from '../../proto/gen/containerd/types.ts';
-import { killCgroup } from './cgroup.ts';
 import { endAbandonedShim } from './containerd/abandoned-shim.ts';
 import type { ContainerdClient, Method } from './containerd/client.ts';
 import { BUNDLES_DIR } from './containerd/config.ts';
@@ -37,6 +36,7 @@ import { type OciRuntime, RUNC_SHIM } from './oci/runtimes.ts';
 import { specJson } from './oci/spec-json.ts';
 import type { OciProcess, OciResources, OciSpec } from './oci/types.ts';
 import { unmountBelow } from './rootfs.ts';
+import { killCgroup } from './system/cgroup.ts';
 
 const SPEC_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/Spec';
 const PROCESS_TYPE = 'types.containerd.io/opencontainers/runtime-spec/1/Process';

@@ -1,5 +1,5 @@
-import { errorMessage, isSwarmError, SwarmError } from '../../errors.ts';
-import { Template } from '../../go-template/index.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../base/errors.ts';
+import { Template } from '../../formats/go-template/index.ts';
 import { ENGINE_LIMITS } from '../../limits/engine.ts';
 import { checkLimit } from '../../limits/limit.ts';
 import { matchingTexts } from '../user-pattern.ts';

@@ -1,6 +1,6 @@
-import { SwarmError } from '../../errors.ts';
+import { SwarmError } from '../../base/errors.ts';
+import { parseDurationNs } from '../../formats/duration.ts';
 import { isPort } from '../../net/port.ts';
-import { parseDurationNs } from '../duration.ts';
 import type { OptionReader } from './option-reader.ts';
 
 export interface TlsSettings {

@@ -1,4 +1,4 @@
-import { errorMessage, invalid } from '../../errors.ts';
+import { errorMessage, invalid } from '../../base/errors.ts';
 import { REQUEST_LIMITS } from '../../limits/http.ts';
 import { checkLimit } from '../../limits/limit.ts';
 

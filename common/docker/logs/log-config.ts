@@ -1,4 +1,4 @@
-import { isSwarmError, SwarmError } from '../../errors.ts';
+import { isSwarmError, SwarmError } from '../../base/errors.ts';
 import { ENGINE_LIMITS } from '../../limits/engine.ts';
 import { checkLimit } from '../../limits/limit.ts';
 import { ATTRIBUTE_OPTIONS, type LogSource, logAttributes, SAMPLE_SOURCE } from './attributes.ts';

@@ -1,7 +1,7 @@
 import type { LogSelector } from '../../../proto/gen/swarm/logs.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
-import { PRE_START_LABEL, STACK_LABEL } from '../api-stack.ts';
-import { ONE_OFF_LABEL } from '../api-stack-commands.ts';
+import { ONE_OFF_LABEL } from '../../api/stacks/commands.ts';
+import { PRE_START_LABEL, STACK_LABEL } from '../../api/stacks/stack.ts';
 
 /** What selects and labels a task's log, also after the task and its service are gone. */
 export interface TaskIdentity {

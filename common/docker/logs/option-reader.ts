@@ -1,6 +1,6 @@
-import { booleanOf } from '../../boolean.ts';
-import { SwarmError } from '../../errors.ts';
-import { parseSize } from '../units.ts';
+import { booleanOf } from '../../base/boolean.ts';
+import { SwarmError } from '../../base/errors.ts';
+import { parseSize } from '../../formats/units.ts';
 
 export type LogOptionValues = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
-import { runTitle } from '../../../common/backups/text.ts';
-import { type BackupRunObject, hasRunEnded } from '../../../common/docker/api-backups.ts';
+import { type BackupRunObject, hasRunEnded } from '../../../common/api/data/backups.ts';
+import { runTitle } from '../../../common/data/backups/text.ts';
 import { percent, shortDuration } from '../../state/format.ts';
 import { stateStatus } from '../../state/status.ts';
 import { Badge, Empty, Note, Time, Wrapped } from '../../ui/basics.tsx';

@@ -1,8 +1,8 @@
 // The backups in one target, or those of one volume. Each listing runs restic, so it refreshes only on request.
 import { useState } from 'preact/hooks';
-import { noteOf, shortBackupId } from '../../../common/backups/text.ts';
-import type { BackupObject } from '../../../common/docker/api-backups.ts';
-import { spacedBinarySize } from '../../../common/docker/units.ts';
+import type { BackupObject } from '../../../common/api/data/backups.ts';
+import { noteOf, shortBackupId } from '../../../common/data/backups/text.ts';
+import { spacedBinarySize } from '../../../common/formats/units.ts';
 import type { Route } from '../../state/route.ts';
 import { Empty, NotAllowed, Note, PageHeader, Pending, Time, Wrapped } from '../../ui/basics.tsx';
 import { useMayCreate } from '../../ui/context.ts';

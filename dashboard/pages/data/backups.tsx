@@ -1,5 +1,5 @@
 // Backups: the targets, what is backed up and when, and the recent runs.
-import type { BackupRunObject, BackupTargetObject } from '../../../common/docker/api-backups.ts';
+import type { BackupRunObject, BackupTargetObject } from '../../../common/api/data/backups.ts';
 import { backupSeries, type Series } from '../../state/backups.ts';
 import { href } from '../../state/route.ts';
 import { Badge, Card, Empty, Note, PageHeader, Pending, Time, Wrapped } from '../../ui/basics.tsx';

@@ -1,6 +1,6 @@
 // The images of all nodes. Each listing asks every node, so it refreshes only on request.
 import { useEffect } from 'preact/hooks';
-import { spacedBinarySize } from '../../../common/docker/units.ts';
+import { spacedBinarySize } from '../../../common/formats/units.ts';
 import { apiFetch } from '../../connection/index.ts';
 import { compareNames, withoutDigest } from '../../state/format.ts';
 import type { Route } from '../../state/route.ts';

@@ -1,5 +1,5 @@
-import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
-import { formatDuration } from '../../../common/docker/duration.ts';
+import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';
+import { formatDuration } from '../../../common/formats/duration.ts';
 import { Badge, Time, Wrapped } from '../../ui/basics.tsx';
 import { List } from '../../ui/list.tsx';
 

@@ -3,9 +3,9 @@ import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
   type VolumeCopyObject,
-} from '../../../common/docker/api-cluster-volumes.ts';
-import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
-import { spacedBinarySize } from '../../../common/docker/units.ts';
+} from '../../../common/api/data/cluster-volumes.ts';
+import { hasMoveEnded, type VolumeMoveObject } from '../../../common/api/data/volume-move.ts';
+import { spacedBinarySize } from '../../../common/formats/units.ts';
 import { percent } from '../../state/format.ts';
 import type { Route } from '../../state/route.ts';
 import { stateStatus } from '../../state/status.ts';

@@ -1,6 +1,6 @@
 // A revision as a Compose file.
 import { useEffect, useState } from 'preact/hooks';
-import type { RevisionSpec } from '../../../common/docker/api-stack.ts';
+import type { RevisionSpec } from '../../../common/api/stacks/stack.ts';
 import { get } from '../../api.ts';
 import { Pending } from '../../ui/basics.tsx';
 import { useAllowed } from '../../ui/context.ts';

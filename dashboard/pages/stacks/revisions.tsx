@@ -1,7 +1,7 @@
 // A stack's revisions: what each changed, and the differences between any two.
 import type { FunctionComponent } from 'preact';
 import { useState } from 'preact/hooks';
-import type { StackChange, StackObject, StackRevision } from '../../../common/docker/api-stack.ts';
+import type { StackChange, StackObject, StackRevision } from '../../../common/api/stacks/stack.ts';
 import { RollBackStack } from '../../actions/stacks.tsx';
 import { plural } from '../../state/format.ts';
 import { stateStatus } from '../../state/status.ts';

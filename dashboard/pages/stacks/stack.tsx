@@ -1,5 +1,5 @@
 // One stack: its services, its deployed file and its revisions.
-import type { StackObject, StackServiceStatus } from '../../../common/docker/api-stack.ts';
+import type { StackObject, StackServiceStatus } from '../../../common/api/stacks/stack.ts';
 import { RollBackStack } from '../../actions/stacks.tsx';
 import type { Route } from '../../state/route.ts';
 import { problemStatus, serviceStatus, stackStatus, stateStatus } from '../../state/status.ts';

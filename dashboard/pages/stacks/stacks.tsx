@@ -1,4 +1,4 @@
-import type { StackObject } from '../../../common/docker/api-stack.ts';
+import type { StackObject } from '../../../common/api/stacks/stack.ts';
 import { href } from '../../state/route.ts';
 import { stackStatus } from '../../state/status.ts';
 import { Badge, Empty, PageHeader, Time, Wrapped } from '../../ui/basics.tsx';

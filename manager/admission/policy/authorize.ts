@@ -1,16 +1,16 @@
 // Authorizes a non-admin's write of one object. Each function throws SWM_PERMISSION_DENIED, and leaves
 // a missing target for the operation to report.
 
-import { type Caller, isAllowed, type Right, roleHas } from '../../../common/access.ts';
+import { type Caller, isAllowed, type Right, roleHas } from '../../../common/api/access/roles.ts';
 import {
   UpdateServiceRequest_Rollback as Rollback,
   type UpdateServiceRequest,
 } from '../../../proto/gen/swarm/control.ts';
 import { type ConfigSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { isIngress, isOverlay } from '../../model/networks.ts';
+import { isIngress, isOverlay } from '../../model/networks/networks.ts';
 import { type OwnedKind, owningStack } from '../../model/owners.ts';
 import { isSameMessage } from '../../model/same-message.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { outOfSequence } from '../../store/errors.ts';
 import type { FileKind, ObjectTypes, ReadTx } from '../../store/types.ts';
 import { required } from '../required.ts';

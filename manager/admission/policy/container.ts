@@ -1,9 +1,9 @@
 // The allow-list of a container spec.
 
-import { HOOK_PHASES } from '../../../common/docker/hooks.ts';
-import type { LabelledKind } from '../../../common/docker/labels.ts';
-import { hostOptions, optionValues } from '../../../common/docker/service-option-labels.ts';
-import { uploadOwner } from '../../../common/docker/uploaded-images.ts';
+import { uploadOwner } from '../../../common/docker/images/uploaded-images.ts';
+import type { LabelledKind } from '../../../common/workloads/labels/table.ts';
+import { HOOK_PHASES } from '../../../common/workloads/options/hooks.ts';
+import { hostOptions, optionValues } from '../../../common/workloads/options/labels.ts';
 import {
   type ContainerSpec,
   type Mount,

@@ -1,10 +1,14 @@
-// Which DNS names a deployer may add to a network. manager/services/deployer-names.ts confines those that pass.
+// Which DNS names a deployer may add to a network. manager/workloads/services/deployer-names.ts confines those that pass.
 
-import { isShortName, mayCollide } from '../../../common/docker/service-names.ts';
-import { describeNodes } from '../../../common/feature-level.ts';
+import { describeNodes } from '../../../common/cluster/feature-level.ts';
+import { isShortName, mayCollide } from '../../../common/workloads/service-names.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
-import { type ForeignName, foreignNames, nodesMixingStacks } from '../../model/dns-names.ts';
-import { isOverlay, networkName } from '../../model/networks.ts';
+import {
+  type ForeignName,
+  foreignNames,
+  nodesMixingStacks,
+} from '../../model/networks/dns-names.ts';
+import { isOverlay, networkName } from '../../model/networks/networks.ts';
 import { owningStack } from '../../model/owners.ts';
 import { privilege, type Violation } from './rules.ts';
 import { type Context, isReservedBy, owns } from './scope.ts';

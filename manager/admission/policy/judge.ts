@@ -1,8 +1,8 @@
 // The policy for deployers: a workload reaches neither a host nor another stack. Pure.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import type { Route } from '../../../common/routes/route.ts';
-import { sidecarsIn, sidecarTaskSpec } from '../../../common/task-containers.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import type { Route } from '../../../common/edge/routes/route.ts';
+import { sidecarsIn, sidecarTaskSpec } from '../../../common/workloads/tasks/containers.ts';
 import type {
   ConfigSpec,
   ContainerSpec,
@@ -15,8 +15,8 @@ import type {
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver, PortConfig, ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { qualifiedName } from '../../model/sidecars.ts';
-import { containerOf, withContainer } from '../../model/specs.ts';
+import { qualifiedName } from '../../model/specs/sidecars.ts';
+import { containerOf, withContainer } from '../../model/specs/specs.ts';
 import { containerViolations, labelPrivileges } from './container.ts';
 import { attachmentFields, attachmentViolations, networkViolations } from './networks.ts';
 import { judgeOwnership } from './ownership.ts';

@@ -1,12 +1,12 @@
 // Applies the label table to what a deployer writes.
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import {
   DOCKER_SWARM_PREFIX,
   isReservedLabel,
   LABEL_TABLE,
   type LabelledKind,
-} from '../../../common/docker/labels.ts';
-import { containersIn } from '../../../common/task-containers.ts';
+} from '../../../common/workloads/labels/table.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Context, Labels } from './scope.ts';
 
 /** Compose's `labels` and `deploy.labels` are easily confused. That is harmless, so it is not refused. */

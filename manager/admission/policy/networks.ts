@@ -1,16 +1,16 @@
 // Which networks a caller may create, and which a service may join under which DNS names.
 
-import { VIP_OPTION } from '../../../common/docker/network-options.ts';
+import { VIP_OPTION } from '../../../common/docker/networks/network-options.ts';
 import type {
   NetworkAttachmentConfig,
   NetworkSpec,
   ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Driver, IPAMOptions } from '../../../proto/gen/swarm/types.ts';
-import { hostnameOf } from '../../model/dns-names.ts';
-import { findNetwork, isOverlay } from '../../model/networks.ts';
+import { hostnameOf } from '../../model/networks/dns-names.ts';
+import { findNetwork, isOverlay } from '../../model/networks/networks.ts';
 import { isSharedWith, ownershipOf } from '../../model/owners.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { dnsNameViolations } from './dns-names.ts';
 import {

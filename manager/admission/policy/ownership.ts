@@ -1,7 +1,7 @@
 // Whose object a write changes, and which secrets and configs a workload may use.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { isVersionName, versionOf } from '../../../common/docker/file-versions.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { isVersionName, versionOf } from '../../../common/workloads/file-versions.ts';
 import type { Annotations } from '../../../proto/gen/swarm/types.ts';
 import { storedVersions } from '../../model/file-versions.ts';
 import { describeOwner, type OwnedKind, ownershipOf, owningStack } from '../../model/owners.ts';

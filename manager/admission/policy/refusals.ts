@@ -8,8 +8,8 @@ import {
   type Right,
   ROLES,
   roleHas,
-} from '../../../common/access.ts';
-import { SwarmError } from '../../../common/errors.ts';
+} from '../../../common/api/access/roles.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 const VIOLATIONS_SHOWN = 5;
 

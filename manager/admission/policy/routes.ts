@@ -1,6 +1,6 @@
 // Which hosts a deployer may route. The paths of a host share its cookies, certificate and HSTS policy.
-import { groupBy } from '../../../common/group-by.ts';
-import { type Route, wildcardOf } from '../../../common/routes/route.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { type Route, wildcardOf } from '../../../common/edge/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteList, RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import { describeOwner, owningStack } from '../../model/owners.ts';

@@ -1,6 +1,6 @@
 // Who owns what: stacks, the names that they reserve, and what an admin has shared.
 
-import { type Caller, SHARED_LABEL } from '../../../common/access.ts';
+import { type Caller, SHARED_LABEL } from '../../../common/api/access/roles.ts';
 import { describeOwner, existingStacks, isSharedWith, type Ownership } from '../../model/owners.ts';
 import type { ReadTx } from '../../store/types.ts';
 

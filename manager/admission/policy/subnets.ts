@@ -3,7 +3,7 @@
 import { CLUSTER_LIMITS as LIMITS } from '../../../common/limits/cluster.ts';
 import { formatSubnet, overlaps, parseSubnet, type Subnet } from '../../../common/net/cidr.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
-import { poolsOf } from '../../model/address-pools.ts';
+import { poolsOf } from '../../model/networks/address-pools.ts';
 import type { Context } from './scope.ts';
 
 /** Address ranges, counted in blocks with the prefix length `size`. */

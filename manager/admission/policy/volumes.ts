@@ -5,8 +5,8 @@ import {
   includesStack,
   originFrom,
   shareRemedy,
-} from '../../../common/volume-origin.ts';
-import { isSlotVolumeName } from '../../../common/volume-stamp.ts';
+} from '../../../common/data/volume-origin.ts';
+import { isSlotVolumeName } from '../../../common/data/volume-stamp.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import {

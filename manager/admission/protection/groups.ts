@@ -1,14 +1,15 @@
 // The rules for all declarations of a snapshot group.
-import { hasHooks } from '../../../common/backups/policy.ts';
-import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
-import { forbidden, invalid } from '../../../common/errors.ts';
+
+import { forbidden, invalid } from '../../../common/base/errors.ts';
+import { hasHooks } from '../../../common/data/backups/policy.ts';
+import { belongsTo } from '../../../common/data/volume-origin.ts';
+import { VOLUME_POLICY_LABEL } from '../../../common/data/volume-policy.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
-import { belongsTo } from '../../../common/volume-origin.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { owningStack } from '../../model/owners.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { indexMounts, templatesOver } from '../../model/volumes/access.ts';
-import type { Declaration } from '../../model/volumes/declared-policies.ts';
+import type { Declaration } from '../../model/volumes/copies/declared-policies.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { amountOver, type Violations, violation } from '../violations.ts';

@@ -1,19 +1,19 @@
 // The snapshot groups that specs will form once their tasks have claimed the volumes.
 
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nameOf } from '../../model/specs.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { ownerName } from '../../model/volumes/claims.ts';
 import {
   type Declaration,
   declaresPolicies,
   slotDeclarations,
   slotNumbers,
-} from '../../model/volumes/declared-policies.ts';
+} from '../../model/volumes/copies/declared-policies.ts';
+import { perNodeVolumes } from '../../model/volumes/copies/per-node.ts';
 import { firstTask, localVolumesOf, serviceVolumes } from '../../model/volumes/local-volumes.ts';
-import { perNodeVolumes } from '../../model/volumes/per-node.ts';
 import { slotGroup } from '../../model/volumes/slot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 

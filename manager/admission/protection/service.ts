@@ -1,32 +1,33 @@
 // Validates the standby and backup policies in a service's mounts.
-import { hasSnapshotOptions, parsePolicyLabels } from '../../../common/backups/policy.ts';
+
+import { invalid } from '../../../common/base/errors.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
+import { hasSnapshotOptions, parsePolicyLabels } from '../../../common/data/backups/policy.ts';
 import {
   hasPolicyLabels,
   type Labels,
   onlyPolicyLabels,
   POLICY_KINDS,
   POLICY_LABELS,
-} from '../../../common/backups/policy-labels.ts';
-import { isReservedLabel } from '../../../common/docker/labels.ts';
-import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
-import { invalid } from '../../../common/errors.ts';
+} from '../../../common/data/backups/policy-labels.ts';
+import { WRITERS_LABEL } from '../../../common/data/volume-policy.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
-import { closestWord } from '../../../common/spelling.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { isReservedLabel } from '../../../common/workloads/labels/table.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { containerOf, nameOf } from '../../model/specs.ts';
+import { containerOf, nameOf } from '../../model/specs/specs.ts';
 import {
   declaresPolicies,
   policyMounts,
   slotDeclarations,
   slotNumbers,
   volumeOfMount,
-} from '../../model/volumes/declared-policies.ts';
+} from '../../model/volumes/copies/declared-policies.ts';
+import { perNodeName } from '../../model/volumes/copies/per-node.ts';
+import { snapshotGroup } from '../../model/volumes/copies/snapshot-group.ts';
 import { dataMounts, firstTask, volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
-import { perNodeName } from '../../model/volumes/per-node.ts';
-import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { about } from '../about.ts';

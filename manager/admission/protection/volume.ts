@@ -1,13 +1,14 @@
 // What a volume needs for a standby or backup policy.
-import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
-import { failedPrecondition, type SwarmError } from '../../../common/errors.ts';
+
+import { failedPrecondition, type SwarmError } from '../../../common/base/errors.ts';
+import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../common/data/volume-policy.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nameOf } from '../../model/specs.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { declaredOrigin } from '../../model/volumes/access.ts';
+import { homeCopies, isPlain } from '../../model/volumes/copies/snapshot-group.ts';
 import { isOnNodeDisk, type LocalVolume } from '../../model/volumes/local-volumes.ts';
-import { homeCopies, isPlain } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export function requireTarget(tx: ReadTx, name: string): void {

@@ -1,13 +1,13 @@
 // Conflicts between a service's routes and other services. Only new ones refuse a write.
-import { type Caller, isAllowed } from '../../../common/access.ts';
-import { forbidden, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
+import { type Caller, isAllowed } from '../../../common/api/access/roles.ts';
+import { forbidden, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { describeOwner, owningStack } from '../../model/owners.ts';
 import { afterHandovers } from '../../model/routes/handovers.ts';
 import { claimOf, claimsOfHost, routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { refuseNew } from '../violations.ts';

@@ -1,14 +1,14 @@
 // Derives `routing` and `endpoint.routed` from the label. Their values in a request are discarded.
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { formatRoutes } from '../../../common/routes/format.ts';
-import { parseRoutes } from '../../../common/routes/parse.ts';
-import { ROUTES_LABEL, type Route, routeName } from '../../../common/routes/route.ts';
-import { mapRouteSecrets, routeSecrets } from '../../../common/routes/secrets.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { formatRoutes } from '../../../common/edge/routes/format.ts';
+import { parseRoutes } from '../../../common/edge/routes/parse.ts';
+import { ROUTES_LABEL, type Route, routeName } from '../../../common/edge/routes/route.ts';
+import { mapRouteSecrets, routeSecrets } from '../../../common/edge/routes/secrets.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { resolveOwned } from '../../model/resolve-owned.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export function routesLabelOf(spec: ServiceSpec | undefined): string {

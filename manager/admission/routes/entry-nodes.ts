@@ -1,7 +1,7 @@
-import { failedPrecondition } from '../../../common/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { isDown } from '../../model/nodes.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import { entryNodes, isEntryNode } from '../../model/routes/config.ts';
 import type { ReadTx } from '../../store/types.ts';
 

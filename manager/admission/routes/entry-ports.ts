@@ -1,5 +1,5 @@
-import { SwarmError } from '../../../common/errors.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { PortConfig_Protocol as Protocol } from '../../../proto/gen/swarm/types.ts';
@@ -11,7 +11,7 @@ import {
   publishedEntryPorts,
 } from '../../model/routes/entry-ports.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 const MOVE = 'move the entry ports with "swarmctl route config --http-port PORT --https-port PORT"';

@@ -1,9 +1,9 @@
-import { failedPrecondition } from '../../../common/errors.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
-import { targetKey, targetOf } from '../../../common/routes/target.ts';
-import { shellWord } from '../../../common/text.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
+import { shellWord } from '../../../common/base/text.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/edge/routes/route.ts';
+import { targetKey, targetOf } from '../../../common/edge/routes/target.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
-import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
+import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
 import {
   claimsOf,
   claimsOfRoute,
@@ -15,7 +15,7 @@ import {
 } from '../../model/routes/handovers.ts';
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requireLevel } from '../feature-gate.ts';
 

@@ -1,13 +1,13 @@
 // The rules for all routes of one host, whichever services have them.
 
-import { invalid, SwarmError } from '../../../common/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
 import { versionIn } from '../../model/file-versions.ts';
-import { INTERNAL_SOURCE } from '../../model/routes/certificate-schedule.ts';
-import { hostSourceOf } from '../../model/routes/host-certificate.ts';
+import { hostSourceOf } from '../../model/routes/certificates/host-certificate.ts';
+import { INTERNAL_SOURCE } from '../../model/routes/certificates/schedule.ts';
 import type { ServiceRoute } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { amountOver, type Violations, violation } from '../violations.ts';
 

@@ -1,15 +1,13 @@
 // What a change of routes means for the tasks that already run.
 
 import { isDeepStrictEqual } from 'node:util';
-import { failedPrecondition, invalid } from '../../../common/errors.ts';
-import { routedPortsOf } from '../../../common/net/routed-ports.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
-import { matchingRoute } from '../../../common/routes/target.ts';
+import { failedPrecondition, invalid } from '../../../common/base/errors.ts';
+import { routedPortsOf } from '../../../common/edge/routed-ports.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
+import { matchingRoute } from '../../../common/edge/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as UpdateOrder } from '../../../proto/gen/swarm/types.ts';
-import { activeCanary, splitsRequests, stableVersionOf } from '../../model/canary.ts';
-import { changesTasks } from '../../model/dirty.ts';
 import { backendsOf } from '../../model/routes/backends.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import {
@@ -18,9 +16,11 @@ import {
   oldVersionsOf,
   targetOfTask,
 } from '../../model/routes/task-targets.ts';
+import { activeCanary, splitsRequests, stableVersionOf } from '../../model/services/canary.ts';
+import { changesTasks } from '../../model/services/dirty.ts';
+import { configOf } from '../../model/services/update-config.ts';
 import { servingOf } from '../../model/serving.ts';
-import { nameOf } from '../../model/specs.ts';
-import { configOf } from '../../model/update-config.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stopFirstVolume } from '../../model/volumes/local-volumes.ts';
 import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
 import type { ReadTx } from '../../store/types.ts';

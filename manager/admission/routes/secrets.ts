@@ -1,6 +1,16 @@
 // Validates the content of the secrets that routes use. Each function throws SWM_INVALID_ARGUMENT.
 import type { X509Certificate } from 'node:crypto';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { parseHtpasswd } from '../../../common/edge/routes/htpasswd.ts';
+import {
+  ROUTE_LIFETIMES_FEATURE_LEVEL,
+  type Route,
+  routeName,
+} from '../../../common/edge/routes/route.ts';
+import { decodeLossy } from '../../../common/formats/text-file.ts';
+import type { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { storedVersions, versionIn } from '../../model/file-versions.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
 import {
   type Chain,
   certificatesOf,
@@ -9,21 +19,15 @@ import {
   flawOf,
   intermediatesOf,
   parseChain,
-} from '../../../common/routes/chain.ts';
-import { parseHtpasswd } from '../../../common/routes/htpasswd.ts';
-import { checkCertificate, checkValidity, readKeyPair } from '../../../common/routes/pem.ts';
+} from '../../model/routes/certificates/chain.ts';
+import { servedCertificate } from '../../model/routes/certificates/host-certificate.ts';
 import {
-  ROUTE_LIFETIMES_FEATURE_LEVEL,
-  type Route,
-  routeName,
-} from '../../../common/routes/route.ts';
-import { decodeLossy } from '../../../common/text-file.ts';
-import type { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { supportsLevel } from '../../model/cluster-level.ts';
-import { storedVersions, versionIn } from '../../model/file-versions.ts';
-import { servedCertificate } from '../../model/routes/host-certificate.ts';
+  checkCertificate,
+  checkValidity,
+  readKeyPair,
+} from '../../model/routes/certificates/pem.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { about } from '../about.ts';
 

@@ -1,14 +1,14 @@
-import { FLAWS, type Flaw } from '../../../common/routes/chain.ts';
-import { ROUTES_LABEL, routeName, wildcardOf } from '../../../common/routes/route.ts';
-import { longestMatch } from '../../../common/routes/target.ts';
-import { closestWord } from '../../../common/spelling.ts';
-import { truncatedList } from '../../../common/text.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { ROUTES_LABEL, routeName, wildcardOf } from '../../../common/edge/routes/route.ts';
+import { longestMatch } from '../../../common/edge/routes/target.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
+import { FLAWS, type Flaw } from '../../model/routes/certificates/chain.ts';
+import { hostSourceOf } from '../../model/routes/certificates/host-certificate.ts';
+import { certificateIn } from '../../model/routes/certificates/secret-certificate.ts';
 import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';
-import { hostSourceOf } from '../../model/routes/host-certificate.ts';
 import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
-import { certificateIn } from '../../model/routes/secret-certificate.ts';
-import { containerOf, nameOf } from '../../model/specs.ts';
+import { containerOf, nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { routesLabelOf } from './derive.ts';
 

@@ -1,19 +1,20 @@
 // Which allow lists a write gives a service's published ports. A write that is silent on a list never lifts it.
+
+import { invalid, isSwarmError } from '../../../common/base/errors.ts';
+import { allowListOf, hasAllowList, withAllowList } from '../../../common/edge/allow-lists.ts';
+import { protocolName } from '../../../common/edge/published-ports.ts';
+import { quoted } from '../../../common/edge/routes/address.ts';
+import { inRanges } from '../../../common/net/port-ranges.ts';
 import {
   ALLOW_LABEL,
   type AllowEntry,
   parseAllowLabel,
-} from '../../../common/docker/allow-label.ts';
-import { invalid, isSwarmError } from '../../../common/errors.ts';
-import { allowListOf, hasAllowList, withAllowList } from '../../../common/net/allow-lists.ts';
-import { inRanges } from '../../../common/net/port-ranges.ts';
-import { protocolName } from '../../../common/net/published-ports.ts';
-import { quoted } from '../../../common/routes/address.ts';
+} from '../../../common/workloads/labels/allow-label.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
-import { counterpartsIn, currentAllowLists } from '../../model/allow-lists.ts';
-import { portsText } from '../../model/open-ports.ts';
-import { containerOf, nameOf } from '../../model/specs.ts';
+import { counterpartsIn, currentAllowLists } from '../../model/networks/allow-lists.ts';
+import { portsText } from '../../model/networks/open-ports.ts';
+import { containerOf, nameOf } from '../../model/specs/specs.ts';
 import type { RollbackKind } from '../rollback-kind.ts';
 
 /**

@@ -1,20 +1,20 @@
-import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import {
   checkDns,
   checkExtraHost,
   checkHostname,
   checkSysctls,
-} from '../../../common/docker/container-names.ts';
-import { durationMs } from '../../../common/docker/duration.ts';
-import { isReference } from '../../../common/docker/image-reference.ts';
-import { LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
-import { REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
-import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
-import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
-import { INCLUDE_UNREADY_LABEL } from '../../../common/docker/unready-tasks.ts';
-import { invalid } from '../../../common/errors.ts';
+} from '../../../common/docker/containers/names.ts';
+import { parseSeccompProfile } from '../../../common/docker/containers/seccomp-parser.ts';
+import { isTmpfsOption } from '../../../common/docker/containers/tmpfs-options.ts';
+import { isReference } from '../../../common/docker/images/reference.ts';
+import { RESPONSE_TIMEOUT_LABEL } from '../../../common/edge/routes/response-timeout.ts';
+import { CRON_LABELS } from '../../../common/formats/cron/labels.ts';
+import { durationMs } from '../../../common/formats/duration.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { RESPONSE_TIMEOUT_LABEL } from '../../../common/routes/response-timeout.ts';
+import { LISTEN_TIMEOUT_LABEL } from '../../../common/workloads/labels/listen-timeout.ts';
+import { REBALANCE_LABEL } from '../../../common/workloads/labels/rebalance-label.ts';
+import { INCLUDE_UNREADY_LABEL } from '../../../common/workloads/labels/unready-tasks.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import {
   type ConfigReference,

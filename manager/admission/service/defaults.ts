@@ -1,8 +1,8 @@
-import { optionLabel } from '../../../common/docker/service-option-labels.ts';
-import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/net/published-ports.ts';
+import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/edge/published-ports.ts';
+import { optionLabel } from '../../../common/workloads/options/labels.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { portIdentity } from '../../model/allow-lists.ts';
-import { containerOf, withContainer } from '../../model/specs.ts';
+import { portIdentity } from '../../model/networks/allow-lists.ts';
+import { containerOf, withContainer } from '../../model/specs/specs.ts';
 import { withSettledAllowLists } from './allow-lists.ts';
 import { disabledOptions } from './options.ts';
 

@@ -1,30 +1,30 @@
 import { posix } from 'node:path';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
+import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import {
   API_SOCKET_DIR,
   DOCKER_SOCKET,
   DOCKER_SOCKET_PARENTS,
-} from '../../../common/docker/api-socket.ts';
+} from '../../../common/workloads/options/api-socket.ts';
 import {
   activeOptions,
   checkOptionValue,
   optionLabel,
   optionsIn,
   optionValues,
-} from '../../../common/docker/service-option-labels.ts';
+} from '../../../common/workloads/options/labels.ts';
 import {
   OPTION_LABEL_PREFIX,
   SERVICE_OPTION_NAMES,
   type ServiceOptionName,
-} from '../../../common/docker/service-options.ts';
-import { invalid, SwarmError } from '../../../common/errors.ts';
-import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
-import { closestWord } from '../../../common/spelling.ts';
+} from '../../../common/workloads/options/table.ts';
 import {
   type ContainerSpec,
   Mount_MountType as MountType,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { containerOf } from '../../model/specs.ts';
+import { containerOf } from '../../model/specs/specs.ts';
 import { amountOver, attempt, type Violations, violation } from '../violations.ts';
 
 const LABELS = SERVICE_OPTION_NAMES.map(optionLabel);

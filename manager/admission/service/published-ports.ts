@@ -1,13 +1,13 @@
 // Which ports a service may start to publish. The allocator refuses those that cannot work.
-import { forbidden, type SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import { forbidden, type SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { bindTargetsOf, isIngressPort, portText } from '../../../common/edge/published-ports.ts';
 import { inRanges, type PortRange } from '../../../common/net/port-ranges.ts';
-import { bindTargetsOf, isIngressPort, portText } from '../../../common/net/published-ports.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { reservedPorts } from '../../model/networks/reserved-ports.ts';
 import { owningStack } from '../../model/owners.ts';
-import { reservedPorts } from '../../model/reserved-ports.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import {
   assignedPorts,
   describeRanges,
@@ -16,7 +16,7 @@ import {
   stackWithPort,
 } from '../../model/stack-limits/port-ranges.ts';
 import { ownedServices } from '../../model/stack-limits/use.ts';
-import { mayBeRunning } from '../../model/tasks.ts';
+import { mayBeRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 const OTHER_PORT = 'Publish another port.';

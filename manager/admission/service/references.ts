@@ -1,8 +1,11 @@
-import { checkEndpointOptions, deviceSettings } from '../../../common/docker/endpoint-options.ts';
-import { VIP_OPTION } from '../../../common/docker/network-options.ts';
-import { invalid, SwarmError } from '../../../common/errors.ts';
-import { hasAllowList } from '../../../common/net/allow-lists.ts';
-import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import {
+  checkEndpointOptions,
+  deviceSettings,
+} from '../../../common/docker/networks/endpoint-options.ts';
+import { VIP_OPTION } from '../../../common/docker/networks/network-options.ts';
+import { hasAllowList } from '../../../common/edge/allow-lists.ts';
+import { bindTargetsOf, isIngressPort } from '../../../common/edge/published-ports.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import {
   EndpointSpec_ResolutionMode as ResolutionMode,
@@ -15,9 +18,9 @@ import {
   networkName,
   requireNetwork,
   type WantedAttachment,
-} from '../../model/networks.ts';
+} from '../../model/networks/networks.ts';
 import { removedReferences } from '../../model/references.ts';
-import { filesIn, nameOf, networksOf } from '../../model/specs.ts';
+import { filesIn, nameOf, networksOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { PREDEFINED_LABEL } from '../network.ts';
 import { attempt, type Violations, violation } from '../violations.ts';

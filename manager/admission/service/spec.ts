@@ -1,11 +1,21 @@
-import { checkAlias } from '../../../common/docker/container-names.ts';
-import { checkListenTimeout, LISTEN_TIMEOUT_LABEL } from '../../../common/docker/listen-timeout.ts';
-import { checkRebalanceLabel, REBALANCE_LABEL } from '../../../common/docker/rebalance-label.ts';
-import { checkTimeout } from '../../../common/docker/timeout-label.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { checkAlias } from '../../../common/docker/containers/names.ts';
+import {
+  bindTargetsOf,
+  isBindTarget,
+  isIngressPort,
+} from '../../../common/edge/published-ports.ts';
+import { RESPONSE_TIMEOUT } from '../../../common/edge/routes/response-timeout.ts';
+import { checkTimeout } from '../../../common/formats/timeout-label.ts';
 import { isPort, PORT_MAX } from '../../../common/net/port.ts';
-import { bindTargetsOf, isBindTarget, isIngressPort } from '../../../common/net/published-ports.ts';
-import { RESPONSE_TIMEOUT } from '../../../common/routes/response-timeout.ts';
+import {
+  checkListenTimeout,
+  LISTEN_TIMEOUT_LABEL,
+} from '../../../common/workloads/labels/listen-timeout.ts';
+import {
+  checkRebalanceLabel,
+  REBALANCE_LABEL,
+} from '../../../common/workloads/labels/rebalance-label.ts';
 import {
   type EndpointSpec,
   EndpointSpec_ResolutionMode,
@@ -16,20 +26,20 @@ import {
   PortConfig_Protocol,
   type UpdateConfig,
 } from '../../../proto/gen/swarm/types.ts';
-import { isJob } from '../../model/modes.ts';
-import { containerOf, networksOf } from '../../model/specs.ts';
+import { isJob } from '../../model/specs/modes.ts';
+import { containerOf, networksOf } from '../../model/specs/specs.ts';
 import { negative } from '../field-limits.ts';
 import { validateDnsName } from '../names.ts';
 import { policyLabelViolations } from '../protection/service.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
-import { validateCron } from './cron.ts';
 import { specOverLimits } from './limits.ts';
 import { networkModeViolations } from './options.ts';
+import { validateCron } from './policies/cron.ts';
 import { sidecarViolations } from './sidecars.ts';
 import { taskViolations } from './task.ts';
 import { templateViolations } from './templates.ts';
-import { volumePolicyViolations } from './volume-policy.ts';
-import { writersLabelViolations } from './volume-writers.ts';
+import { volumePolicyViolations } from './volumes/policy.ts';
+import { writersLabelViolations } from './volumes/writers.ts';
 
 /** Limits come first: they bound the work of the other checks, and what their messages quote. */
 export function* serviceViolations(spec: ServiceSpec): Violations {

@@ -1,16 +1,16 @@
-import { forbidden, type SwarmError } from '../../../common/errors.ts';
+import { forbidden, type SwarmError } from '../../../common/base/errors.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { canaryUseRefusal, useRefusal } from '../../model/stack-limits/headroom.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { takenHosts } from '../policy/routes.ts';
 import { routeConflict } from '../routes/conflicts.ts';
-import { automaticRollbackSpec } from '../routes/rollback.ts';
 import { portRefusal } from './published-ports.ts';
+import { automaticRollbackSpec } from './route-rollback.ts';
 
 /** The error if storing `service` would exceed its stack's limits, or publish a port that it may not. */
 export function limitRefusal(

@@ -1,13 +1,13 @@
-import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../../common/docker/units.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../../common/formats/units.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type {
   GenericResource,
   ResourceRequirements,
   Resources,
 } from '../../../proto/gen/swarm/types.ts';
-import { isAttribute, parseConstraints } from '../../model/constraint.ts';
-import { containerIn } from '../../model/specs.ts';
+import { isAttribute, parseConstraints } from '../../model/nodes/constraint.ts';
+import { containerIn } from '../../model/specs/specs.ts';
 import { negative } from '../field-limits.ts';
 import { logDriverViolations } from '../log-driver.ts';
 import { attempt, type Violations, violation } from '../violations.ts';

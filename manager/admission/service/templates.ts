@@ -1,6 +1,6 @@
-import { withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
-import { expandTemplate, sampleScope } from '../../../common/docker/task-template.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { withoutPolicyLabels } from '../../../common/data/backups/policy-labels.ts';
+import { expandTemplate, sampleScope } from '../../../common/workloads/tasks/template.ts';
 import type { ContainerSpec, Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../../proto/gen/swarm/types.ts';
 import { type Violations, violation } from '../violations.ts';

@@ -1,5 +1,5 @@
 import { Listeners } from '../../../common/async/listeners.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 
 export interface LeadershipInit {
   /** Called after the listeners when leadership is lost, to reject pending proposals. */

@@ -1,6 +1,6 @@
 import type { Status } from 'raft-ts';
 import { unlessAborted } from '../../../common/async/abort.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 export interface TransferInit {
   readonly selfId: number;

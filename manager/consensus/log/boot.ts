@@ -7,8 +7,8 @@ import {
   EntryType,
   encodeConfChange,
 } from 'raft-ts';
-import { SwarmError } from '../../../common/errors.ts';
-import type { Random } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
 import { RaftMember, type RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 import { memberChange } from '../membership/member-changes.ts';
 import { Membership } from '../membership/membership.ts';

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { Level } from 'level';
-import { checkLevelFiles } from '../../../common/storage/level-files.ts';
-import { WriteMark } from '../../../common/storage/write-mark.ts';
+import { checkLevelFiles } from '../../../common/system/storage/level-files.ts';
+import { WriteMark } from '../../../common/system/storage/write-mark.ts';
 
 export type LogOp =
   | { readonly type: 'put'; readonly key: string; readonly value: Buffer }

@@ -1,6 +1,6 @@
 import type { Entry, HardState } from 'raft-ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { isDiskError } from '../../../common/storage/damage.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { isDiskError } from '../../../common/system/storage/damage.ts';
 import { type LogDb, type LogOp, levelLogDb, type OpenLogDb } from './db.ts';
 import { encodePack } from './entry-pack.ts';
 import { loadLog, type PackSpan, unseal } from './load.ts';

@@ -1,5 +1,5 @@
 import type { Entry, HardState } from 'raft-ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import type { LogDb } from './db.ts';
 import { decodePack } from './entry-pack.ts';
 import {

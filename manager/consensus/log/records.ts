@@ -1,7 +1,7 @@
 import type { ConfState, Entry, HardState } from 'raft-ts';
-import { SwarmError } from '../../../common/errors.ts';
-import * as is from '../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../common/storage/stored-format.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import * as is from '../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../common/system/storage/stored-format.ts';
 import type { RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 
 /** The owner of the log. Written once, with the first entries. */

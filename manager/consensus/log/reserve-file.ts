@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { decodeRecord, encodeRecord } from '../../../common/storage/checksum.ts';
+import { decodeRecord, encodeRecord } from '../../../common/system/storage/checksum.ts';
 import type { LogOp } from './db.ts';
 
 const LENGTH_BYTES = 4;

@@ -2,11 +2,11 @@ import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { isOutOfSpace } from '../../../common/storage/damage.ts';
-import { hasDiskSpace } from '../../../common/storage/free-space.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import { isOutOfSpace } from '../../../common/system/storage/damage.ts';
+import { hasDiskSpace } from '../../../common/system/storage/free-space.ts';
 import { type KeyRange, type LogDb, type LogOp, levelLogDb, type OpenLogDb } from './db.ts';
 import { ReserveFile } from './reserve-file.ts';
 

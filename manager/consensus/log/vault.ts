@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { SwarmError } from '../../../common/errors.ts';
-import type { Random } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
 
 /** The data encryption keys of this manager. A live view: both may change while the log is open. */
 export interface KeyRing {

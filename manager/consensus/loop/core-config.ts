@@ -1,6 +1,6 @@
 import type { Config } from 'raft-ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import * as defaults from '../constants.ts';
 import type { ConsensusInit } from '../init.ts';
 

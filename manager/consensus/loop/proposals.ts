@@ -1,5 +1,5 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { PROPOSAL_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from '../constants.ts';
 
 export interface ProposalsComponents {

@@ -21,7 +21,7 @@ import {
   type Status,
 } from 'raft-ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { LogDisk } from '../log/disk.ts';
 import type { LogTail } from '../log/tail.ts';
 import type { EntryId } from '../types.ts';

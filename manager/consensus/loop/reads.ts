@@ -1,7 +1,7 @@
 import { waitFor } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { SwarmError } from '../../../common/errors.ts';
-import type { Random } from '../../../common/random.ts';
+import type { SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
 
 export interface ReadsComponents {
   readonly clock: Clock;

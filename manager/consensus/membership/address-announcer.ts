@@ -1,4 +1,4 @@
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { RaftMember } from '../../../proto/gen/swarm/raft.ts';
 import type { MemberStatus } from '../types.ts';
 

@@ -1,9 +1,9 @@
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Clock } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { fromServiceError } from '../../../common/grpc/errors.ts';
-import { FEATURE_LEVEL } from '../../../common/version.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { FEATURE_LEVEL } from '../../../common/base/version.ts';
+import { fromServiceError } from '../../../common/system/grpc/errors.ts';
 import { type RaftMembershipServiceClient, RaftService } from '../../../proto/gen/swarm/raft.ts';
 import { callUnary } from '../../rpc/unary.ts';
 import { HEALTH_TIMEOUT_MS } from '../constants.ts';

@@ -7,9 +7,9 @@ import {
 } from 'raft-ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { Random } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { RaftMember } from '../../../proto/gen/swarm/raft.ts';
 import type { Membership } from './membership.ts';
 import { newRaftId } from './raft-id.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** Shorter than a peer's timeout for establishing its stream. */
 const READ_MS = 1_000;

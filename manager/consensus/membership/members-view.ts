@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { Listeners } from '../../../common/async/listeners.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { RaftMember } from '../../../proto/gen/swarm/raft.ts';
 import type { MemberStatus } from '../types.ts';
 import type { Membership } from './membership.ts';

@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
-import { SwarmError } from '../../../common/errors.ts';
-import { toServiceError } from '../../../common/grpc/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { hostOf } from '../../../common/net/ip-port.ts';
 import { isUnspecifiedAddress } from '../../../common/net/unspecified-address.ts';
+import { toServiceError } from '../../../common/system/grpc/errors.ts';
 import type {
   RaftJoinRequest,
   RaftMembershipServiceServer,

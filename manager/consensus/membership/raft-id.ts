@@ -1,4 +1,4 @@
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 
 /** Ids stay clear of the top of the range, where the core addresses its storage threads. */
 const BITS = 52;

@@ -1,6 +1,6 @@
 import type { Message } from 'raft-ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { RaftSnapshotChunk } from '../../../proto/gen/swarm/raft.ts';
 import type { SnapshotManifest } from '../log/records.ts';
 import type { LogTail } from '../log/tail.ts';

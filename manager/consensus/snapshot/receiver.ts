@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { Message } from 'raft-ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { RaftMembership, type RaftSnapshotChunk } from '../../../proto/gen/swarm/raft.ts';
 import type { SnapshotManifest } from '../log/records.ts';
 import { fromWire } from '../transport/wire.ts';

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { type ClientWritableStream, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { Message } from 'raft-ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import { fromServiceError } from '../../../common/grpc/errors.ts';
+import { fromServiceError } from '../../../common/system/grpc/errors.ts';
 import type { RaftSnapshotChunk } from '../../../proto/gen/swarm/raft.ts';
 import { type Dialer, type ManagerAddress, raftClient } from '../transport/dial.ts';
 import { FROM_KEY, SENDER_ADDR_KEY, TO_KEY } from '../transport/raft-metadata.ts';

@@ -1,6 +1,6 @@
 import type { ConfState } from 'raft-ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 import type { LogDisk } from '../log/disk.ts';
 import type { SnapshotManifest } from '../log/records.ts';

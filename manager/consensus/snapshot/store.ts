@@ -1,5 +1,5 @@
 import type { Pacing } from '../../../common/async/time-slices.ts';
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { LogDisk } from '../log/disk.ts';
 import type { SnapshotManifest } from '../log/records.ts';
 import { frame, unframe } from './framing.ts';

@@ -1,5 +1,5 @@
 import type { ChannelCredentials, ClientOptions } from '@grpc/grpc-js';
-import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
+import { GRPC_OPTIONS } from '../../../common/system/grpc/options.ts';
 import { RaftClient, RaftMembershipServiceClient } from '../../../proto/gen/swarm/raft.ts';
 
 /** How to connect to a manager. */

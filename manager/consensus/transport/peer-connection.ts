@@ -1,6 +1,6 @@
 import { type ClientDuplexStream, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import { isRemovedFromSwarm } from '../../../common/removed-node.ts';
+import { isRemovedFromSwarm } from '../../../common/cluster/removed-node.ts';
 import type {
   RaftClient,
   RaftMessage,

@@ -1,8 +1,8 @@
 import { type Message, MessageType } from 'raft-ts';
 import { type BackoffPolicy, backoffMs } from '../../../common/async/backoff.ts';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { RaftMessage } from '../../../proto/gen/swarm/raft.ts';
 import type { Dialer, ManagerAddress } from './dial.ts';
 import { type ConnectionEnd, PeerConnection } from './peer-connection.ts';

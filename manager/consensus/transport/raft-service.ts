@@ -1,7 +1,7 @@
 import type { Metadata, ServerDuplexStream, ServerReadableStream } from '@grpc/grpc-js';
-import { SwarmError } from '../../../common/errors.ts';
-import { toServiceError } from '../../../common/grpc/errors.ts';
-import { unaryHandler } from '../../../common/grpc/stream.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { toServiceError } from '../../../common/system/grpc/errors.ts';
+import { unaryHandler } from '../../../common/system/grpc/stream.ts';
 import type {
   RaftMessageBatch,
   RaftServer,

@@ -1,8 +1,8 @@
 // What callers other than admins may do with backups.
 
-import { type Caller, roleHas } from '../../../common/access.ts';
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
-import { isSlotVolumeName } from '../../../common/volume-stamp.ts';
+import { type Caller, roleHas } from '../../../common/api/access/roles.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import { isSlotVolumeName } from '../../../common/data/volume-stamp.ts';
 import {
   type BackupRun,
   type BackupRunRef,
@@ -17,9 +17,9 @@ import { nameViolations, scopeOf } from '../../admission/policy/scope.ts';
 import { volumeViolations } from '../../admission/policy/volumes.ts';
 import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { accessOf } from '../../model/volumes/access.ts';
+import { isPerNodeVolume, nodeCopies, perNodeGroup } from '../../model/volumes/copies/per-node.ts';
+import { snapshotGroup } from '../../model/volumes/copies/snapshot-group.ts';
 import { copyOwnership, volumeOwnership } from '../../model/volumes/ownership.ts';
-import { isPerNodeVolume, nodeCopies, perNodeGroup } from '../../model/volumes/per-node.ts';
-import { snapshotGroup } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 /** Clusters may share a target, and equal names in two of them are unrelated. */

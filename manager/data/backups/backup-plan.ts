@@ -1,27 +1,27 @@
-import { conflict, failedPrecondition, SwarmError } from '../../../common/errors.ts';
-import { levelOf } from '../../../common/feature-level.ts';
+import { conflict, failedPrecondition, SwarmError } from '../../../common/base/errors.ts';
+import { levelOf } from '../../../common/cluster/feature-level.ts';
 import {
   BackupRun,
   type RunVolume,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
-import { supportsLevel } from '../../model/cluster-level.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { isDown } from '../../model/nodes.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import {
   isPerNodeVolume,
   nodeCopies,
   PER_NODE_FEATURE_LEVEL,
   perNodeGroup,
-} from '../../model/volumes/per-node.ts';
-import { beingRestored, restoreOf } from '../../model/volumes/restores.ts';
+} from '../../model/volumes/copies/per-node.ts';
 import {
   groupSnapshot,
   membersOf,
   type SnapshotObstacle,
   type SnapshotPlan,
   snapshotPlan,
-} from '../../model/volumes/snapshot-group.ts';
+} from '../../model/volumes/copies/snapshot-group.ts';
+import { beingRestored, restoreOf } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { stackOfCopy } from './access.ts';
 import { commonStack } from './records.ts';

@@ -1,17 +1,17 @@
-import { EXTRA_SERIES, type StoredBackup } from '../../../common/backups/stored-backup.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { newId } from '../../../common/ids.ts';
-import { safeCount } from '../../../common/safe-count.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { newId } from '../../../common/base/ids.ts';
+import { safeCount } from '../../../common/base/safe-count.ts';
+import { EXTRA_SERIES, type StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,
   type RunVolume,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
-import { nodeName } from '../../model/node-name.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
 import type { WriteTx } from '../../store/types.ts';
-import { requirePort } from '../operations/node-calls.ts';
+import { requirePort } from '../node-calls.ts';
 import { currentSnapshot } from './backup-plan.ts';
 import { damageError, damageIn, recordDamage } from './damage.ts';
 import type { Expiry } from './executor.ts';

@@ -1,8 +1,8 @@
 // A backup reuses the data that a repository's index lists. Once some of that is lost, new backups may lack it too.
 
-import { isSwarmError } from '../../../common/errors.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
 import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
-import { storesLineage } from '../../model/volumes/lineage.ts';
+import { storesLineage } from '../../model/volumes/copies/lineage.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { targetNamed } from './targets/calls.ts';
 

@@ -3,13 +3,13 @@ import type {
   Expiry,
   RepositoryKind,
   RestoreJob,
-} from '../../../common/backups/jobs.ts';
-import type { JobOptions } from '../../../common/backups/snapshot.ts';
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+} from '../../../common/data/backups/jobs.ts';
+import type { JobOptions } from '../../../common/data/backups/snapshot.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import type { BackupTargetSpec as Target } from '../../../proto/gen/swarm/backups.ts';
 import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 
-export type * from '../../../common/backups/jobs.ts';
+export type * from '../../../common/data/backups/jobs.ts';
 
 /**
  * Runs restic for a manager: on the node that a job names, and otherwise on the manager itself. Every

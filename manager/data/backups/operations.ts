@@ -1,5 +1,5 @@
-import { conflict, failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';
-import { newId } from '../../../common/ids.ts';
+import { conflict, failedPrecondition, invalid, SwarmError } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
 import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {
@@ -16,11 +16,11 @@ import { admitFeatures } from '../../admission/feature-gate.ts';
 import { restrictedCaller } from '../../admission/origin.ts';
 import { required } from '../../admission/required.ts';
 import { requireObject, writeOnce } from '../../admission/write.ts';
-import { nameOf } from '../../model/specs.ts';
-import { policiesOf } from '../../model/volumes/protection.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { policiesOf } from '../../model/volumes/copies/protection.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { requirePort } from '../operations/node-calls.ts';
+import { requirePort } from '../node-calls.ts';
 import { planBackup } from './backup-plan.ts';
 import type { RepositoryKind } from './executor.ts';
 import { endRun, jobKey, pendingRuns } from './records.ts';

@@ -1,21 +1,21 @@
 // Backups, restores and verifications that failed or are late. Findings and alerts both report these.
 
-import type { AlertKind } from '../../../common/alerts.ts';
-import type { Finding, FindingKind } from '../../../common/findings.ts';
+import type { AlertKind } from '../../../common/api/health/alerts.ts';
+import type { Finding, FindingKind } from '../../../common/api/health/findings.ts';
 import {
   type BackupRun,
   type BackupTarget,
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { membersOf } from '../../model/volumes/copies/snapshot-group.ts';
 import {
   cancelCommand,
   isUnfinished,
   mayBeHalfInstalled,
   restoreOf,
 } from '../../model/volumes/restores.ts';
-import { membersOf } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { byVersion, isBackup, namesOf } from './records.ts';
 import { nextInstant, QUEUE_FULL } from './schedules/schedule.ts';

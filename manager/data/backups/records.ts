@@ -8,7 +8,7 @@ import {
 } from '../../../proto/gen/swarm/backups.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { type Copy, releaseHold } from '../operations/holds/holds.ts';
+import { type Copy, releaseHold } from '../holds/holds.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 import { targetNamed } from './targets/calls.ts';
 

@@ -1,10 +1,10 @@
 // Turns a user's request to remove backups into a run.
 
-import type { Caller } from '../../../common/access.ts';
-import { completeGroupOf } from '../../../common/backups/groups.ts';
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
-import { conflict, invalid, SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
+import { conflict, invalid, SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { completeGroupOf } from '../../../common/data/backups/groups.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {

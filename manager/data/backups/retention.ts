@@ -1,15 +1,15 @@
 // Which backups await expiry. Pruning locks the repository, so the last backup to finish prunes for all.
 
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import { wasEmptiedSince } from '../../../common/data/lineage.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
-import { wasEmptiedSince } from '../../../common/lineage.ts';
 import {
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { Retention } from '../../../proto/gen/swarm/protection.ts';
 import { type KeptCopy, KeptCopy_Reason as Reason } from '../../../proto/gen/swarm/volumes.ts';
-import { mayShrink, storesLineage } from '../../model/volumes/lineage.ts';
+import { mayShrink, storesLineage } from '../../model/volumes/copies/lineage.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import type { Expiry } from './executor.ts';
 import { unfinishedRuns } from './records.ts';

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import type { JobOptions, JobProgress } from '../../../common/backups/snapshot.ts';
-import { failedPrecondition, isSwarmError, type SwarmError } from '../../../common/errors.ts';
-import type { Random } from '../../../common/random.ts';
-import { safeCount } from '../../../common/safe-count.ts';
+import { failedPrecondition, isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { safeCount } from '../../../common/base/safe-count.ts';
+import type { JobOptions, JobProgress } from '../../../common/data/backups/snapshot.ts';
 import {
   type BackupRun,
   type BackupTarget,
@@ -11,12 +11,12 @@ import {
 } from '../../../proto/gen/swarm/backups.ts';
 import { required } from '../../admission/required.ts';
 import type { ControllerComponents } from '../../controller/controller.ts';
-import { nodeName } from '../../model/node-name.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { WriteTx } from '../../store/types.ts';
-import { requirePort } from '../operations/node-calls.ts';
-import type { Ledger } from '../operations/session.ts';
-import { Session } from '../operations/session.ts';
+import { requirePort } from '../node-calls.ts';
+import type { Ledger } from '../session.ts';
+import { Session } from '../session.ts';
 import type { BackupExecutor, ClusterArchiver } from './executor.ts';
 import { endRun, isBackup } from './records.ts';
 import {

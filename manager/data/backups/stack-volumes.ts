@@ -1,8 +1,8 @@
-import type { StackVolumes } from '../../../common/docker/api-backups.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import type { StackVolumes } from '../../../common/api/data/backups.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { owningStack } from '../../model/owners.ts';
+import { isPlain } from '../../model/volumes/copies/snapshot-group.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
-import { isPlain } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { stackOfCopy } from './access.ts';
 

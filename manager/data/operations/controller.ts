@@ -1,18 +1,18 @@
 import type { BackoffPolicy } from '../../../common/async/backoff.ts';
 import { backoffMs } from '../../../common/async/backoff.ts';
-import { errorMessage, isSwarmError, type SwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
 import type {
   Attempt,
   Controller,
   ControllerComponents,
   Key,
 } from '../../controller/controller.ts';
-import { isDown } from '../../model/nodes.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../../store/types.ts';
-import { callNodes, isRetryable } from './node-calls.ts';
+import { callNodes, isRetryable } from '../node-calls.ts';
+import type { JobRecord, Ledger, SessionInit } from '../session.ts';
 import type { Source } from './runner.ts';
 import { runOperation } from './runner.ts';
-import type { JobRecord, Ledger, SessionInit } from './session.ts';
 
 /** An active operation runs, waits for a change in the store, or fails with this error. */
 export type Verdict = 'run' | 'wait' | SwarmError;

@@ -1,9 +1,14 @@
 // The one sequence that replaces a volume. See docs/internals/data-operations.md.
 
 import type { ReadTx } from '../../store/types.ts';
-import type { Copy } from './holds/holds.ts';
-import type { WaitComponents } from './waits.ts';
-import { JOB_TIMEOUT_MS, waitForJobs, waitUntilReported, waitUntilStopped } from './waits.ts';
+import type { Copy } from '../holds/holds.ts';
+import type { WaitComponents } from '../holds/waits.ts';
+import {
+  JOB_TIMEOUT_MS,
+  waitForJobs,
+  waitUntilReported,
+  waitUntilStopped,
+} from '../holds/waits.ts';
 
 export type Step = 'check' | 'stage' | 'stop' | 'install';
 

@@ -1,15 +1,18 @@
 // Decides the `declared` policies of a volume's record.
 
-import { hasHooks } from '../../../common/backups/policy.ts';
+import { hasHooks } from '../../../common/data/backups/policy.ts';
 import { type ProtectionSpec, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
 import { Stack_State as StackState } from '../../../proto/gen/swarm/stacks.ts';
 import { type SlotUse, usesOf } from '../../model/volumes/claims.ts';
-import { type Declaration, slotDeclarations } from '../../model/volumes/declared-policies.ts';
-import { globalUsers } from '../../model/volumes/per-node.ts';
-import { nonEmptyPolicies } from '../../model/volumes/protection.ts';
+import {
+  type Declaration,
+  slotDeclarations,
+} from '../../model/volumes/copies/declared-policies.ts';
+import { globalUsers } from '../../model/volumes/copies/per-node.ts';
+import { nonEmptyPolicies } from '../../model/volumes/copies/protection.ts';
+import { homeCopies, membersOf } from '../../model/volumes/copies/snapshot-group.ts';
+import { runningPromotion } from '../../model/volumes/copies/standby.ts';
 import { restoreOf } from '../../model/volumes/restores.ts';
-import { homeCopies, membersOf } from '../../model/volumes/snapshot-group.ts';
-import { runningPromotion } from '../../model/volumes/standby.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 

@@ -8,20 +8,20 @@ import {
   type ControllerComponents,
   type Key,
 } from '../../controller/controller.ts';
-import { supportsLevel } from '../../model/cluster-level.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import {
   type Declaration,
   declaresPolicies,
   slotDeclarations,
   slotNumbers,
-} from '../../model/volumes/declared-policies.ts';
+} from '../../model/volumes/copies/declared-policies.ts';
+import { perNodeVolumes } from '../../model/volumes/copies/per-node.ts';
+import { PROTECTION_FEATURE_LEVEL, putProtection } from '../../model/volumes/copies/protection.ts';
+import { membersOf } from '../../model/volumes/copies/snapshot-group.ts';
+import { runningPromotion } from '../../model/volumes/copies/standby.ts';
 import { serviceVolumes } from '../../model/volumes/local-volumes.ts';
-import { perNodeVolumes } from '../../model/volumes/per-node.ts';
-import { PROTECTION_FEATURE_LEVEL, putProtection } from '../../model/volumes/protection.ts';
 import { isUnfinished, isUnfinishedRestore } from '../../model/volumes/restores.ts';
-import { membersOf } from '../../model/volumes/snapshot-group.ts';
-import { runningPromotion } from '../../model/volumes/standby.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../../store/types.ts';
 import { type DeclarationIndex, wantedRecord } from './declared.ts';
 

@@ -1,16 +1,16 @@
 // `may-shrink` is assigned by itself, so that the snapshot options of a stack keep applying.
 
-import { hasSnapshotOptions } from '../../../common/backups/policy.ts';
-import { POLICY_LABELS } from '../../../common/backups/policy-labels.ts';
-import { failedPrecondition } from '../../../common/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
+import { hasSnapshotOptions } from '../../../common/data/backups/policy.ts';
+import { POLICY_LABELS } from '../../../common/data/backups/policy-labels.ts';
 import {
   type ProtectionSpec,
   SnapshotPolicy,
   VolumeProtection,
 } from '../../../proto/gen/swarm/protection.ts';
 import { admitFeatures } from '../../admission/feature-gate.ts';
-import { nameOf } from '../../model/specs.ts';
-import { nonEmptyPolicies, putProtection } from '../../model/volumes/protection.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { nonEmptyPolicies, putProtection } from '../../model/volumes/copies/protection.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { declarationsFor } from './declared.ts';
 

@@ -1,18 +1,18 @@
+import type { PolicyKind } from '../../../common/api/data/volume-policies.ts';
+import { failedPrecondition, invalid, SwarmError } from '../../../common/base/errors.ts';
 import {
   formatPolicyLabels,
   hasHooks,
   parsePolicyLabels,
   requireKnownLabel,
-} from '../../../common/backups/policy.ts';
+} from '../../../common/data/backups/policy.ts';
 import {
   POLICY_KINDS,
   POLICY_LABELS,
   policyKindOf,
-} from '../../../common/backups/policy-labels.ts';
-import type { PolicyKind } from '../../../common/docker/api-volume-policies.ts';
-import { isVolumeName } from '../../../common/docker/volume-name.ts';
-import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
-import { failedPrecondition, invalid, SwarmError } from '../../../common/errors.ts';
+} from '../../../common/data/backups/policy-labels.ts';
+import { WRITERS_LABEL } from '../../../common/data/volume-policy.ts';
+import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Empty } from '../../../proto/gen/swarm/control.ts';
@@ -25,10 +25,23 @@ import { requireLevel } from '../../admission/feature-gate.ts';
 import { PER_NODE_BACKUPS } from '../../admission/features.ts';
 import { requirePinned, requirePlain, requireTarget } from '../../admission/protection/volume.ts';
 import { type ControlContext, writeOnce } from '../../admission/write.ts';
-import { raiseRequiredLevel } from '../../model/cluster-level.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { nameOf } from '../../model/specs.ts';
+import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { isPerNodeVolume } from '../../model/volumes/copies/per-node.ts';
+import {
+  nonEmptyPolicies,
+  PROTECTION_FEATURE_LEVEL,
+  policiesOf,
+  putProtection,
+} from '../../model/volumes/copies/protection.ts';
+import {
+  homeCopies,
+  membersOf,
+  usersOf,
+  writersOf,
+} from '../../model/volumes/copies/snapshot-group.ts';
 import { hasStamps } from '../../model/volumes/copy-state.ts';
 import {
   firstTask,
@@ -37,14 +50,6 @@ import {
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
 import { severalCopies } from '../../model/volumes/obstacles.ts';
-import { isPerNodeVolume } from '../../model/volumes/per-node.ts';
-import {
-  nonEmptyPolicies,
-  PROTECTION_FEATURE_LEVEL,
-  policiesOf,
-  putProtection,
-} from '../../model/volumes/protection.ts';
-import { homeCopies, membersOf, usersOf, writersOf } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { declarationsFor, volumeUses } from './declared.ts';
 import { reconcileRecord } from './keeper.ts';

@@ -1,4 +1,4 @@
-import { STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import {
   type Attempt,
@@ -7,9 +7,9 @@ import {
   type ControllerComponents,
   type Key,
 } from '../../controller/controller.ts';
-import { supportsLevel } from '../../model/cluster-level.ts';
-import { mountsIn } from '../../model/specs.ts';
-import { isRunnable } from '../../model/tasks.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
+import { mountsIn } from '../../model/specs/specs.ts';
+import { isRunnable } from '../../model/tasks/tasks.ts';
 import { accessOf, indexMounts, putAccess } from '../../model/volumes/access.ts';
 import {
   containerMounts,

@@ -1,9 +1,9 @@
 // A user's choice among the copies of a volume.
 
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
-import { nodeName } from '../../model/node-name.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
 import { coverAllCopies } from '../../model/volumes/access.ts';
 import {
   claimVolume,
@@ -14,6 +14,13 @@ import {
   without,
 } from '../../model/volumes/claims.ts';
 import {
+  overruleUnheardNodes,
+  storesLineage,
+  UNHEARD_GENERATIONS,
+} from '../../model/volumes/copies/lineage.ts';
+import { dataIdsOf, recordProvenance } from '../../model/volumes/copies/provenance.ts';
+import { replacingHome } from '../../model/volumes/copies/replaced-home.ts';
+import {
   copyState,
   generationsOf,
   highestGeneration,
@@ -23,20 +30,13 @@ import {
   rivalsOf,
   stampOf,
 } from '../../model/volumes/copy-state.ts';
-import {
-  overruleUnheardNodes,
-  storesLineage,
-  UNHEARD_GENERATIONS,
-} from '../../model/volumes/lineage.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
 import { hasManyWriters } from '../../model/volumes/many-writers.ts';
-import { dataIdsOf, recordProvenance } from '../../model/volumes/provenance.ts';
-import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/checks.ts';
+import { requireIdle } from '../holds/checks.ts';
 
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {

@@ -1,4 +1,4 @@
-import { isStale } from '../../../common/volume-stamp.ts';
+import { isStale } from '../../../common/data/volume-stamp.ts';
 import type { VolumeClaim, VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import {
   type Attempt,
@@ -8,9 +8,9 @@ import {
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
-import { clusterLevel } from '../../model/cluster-level.ts';
-import { isDown } from '../../model/nodes.ts';
-import { occupies } from '../../model/tasks.ts';
+import { clusterLevel } from '../../model/nodes/cluster-level.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
+import { occupies } from '../../model/tasks/tasks.ts';
 import { adoptVolumes } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../../model/volumes/claims.ts';
 import { dataMounts } from '../../model/volumes/local-volumes.ts';

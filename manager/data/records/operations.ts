@@ -1,5 +1,5 @@
-import { SwarmError } from '../../../common/errors.ts';
-import { STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type {
   AdoptVolumeRequest,
   AdoptVolumeResponse,
@@ -10,13 +10,13 @@ import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { auditChange } from '../../admission/audit.ts';
 import { requireLevel } from '../../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeOnce } from '../../admission/write.ts';
-import { taskName } from '../../model/task-name.ts';
-import { occupies } from '../../model/tasks.ts';
+import { taskName } from '../../model/tasks/task-name.ts';
+import { occupies } from '../../model/tasks/tasks.ts';
 import { releaseOldCopies } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId, disown, tasksUsing, updateClaim } from '../../model/volumes/claims.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/checks.ts';
+import { requireIdle } from '../holds/checks.ts';
 import { adoptCopy } from './adopt.ts';
 
 /** Gives up the data of a volume on a node: its slots may start elsewhere, with an empty volume. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type {
   RestoredVolumeRequest,
   RestoredVolumeResponse,
@@ -6,21 +6,21 @@ import type {
 import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { auditChange } from '../../admission/audit.ts';
 import { type ControlContext, requireObject } from '../../admission/write.ts';
-import { raiseRequiredLevel, supportsLevel } from '../../model/cluster-level.ts';
+import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { coverAllCopies } from '../../model/volumes/access.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId, restamp } from '../../model/volumes/claims.ts';
+import { overruleUnheardNodes } from '../../model/volumes/copies/lineage.ts';
+import { replacingHome } from '../../model/volumes/copies/replaced-home.ts';
 import {
   copyState,
   highestGeneration,
   isOnLostNode,
   isRewound,
 } from '../../model/volumes/copy-state.ts';
-import { overruleUnheardNodes } from '../../model/volumes/lineage.ts';
-import { replacingHome } from '../../model/volumes/replaced-home.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { WriteTx } from '../../store/types.ts';
-import { requireIdle } from '../operations/checks.ts';
+import { requireIdle } from '../holds/checks.ts';
 import { makeCurrent } from './adopt.ts';
 
 /** Lets services find a copy that was restored from a backup. Idempotent. */

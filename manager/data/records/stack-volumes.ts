@@ -1,9 +1,9 @@
 // Which volumes `stack down --volumes` may destroy, and the end of their records.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { failedPrecondition } from '../../../common/errors.ts';
-import { belongsTo } from '../../../common/volume-origin.ts';
-import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
+import { belongsTo } from '../../../common/data/volume-origin.ts';
+import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { Empty, ReleaseStackVolumeRequest } from '../../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
@@ -20,11 +20,11 @@ import {
   templatesOver,
 } from '../../model/volumes/access.ts';
 import { disown, restamp, updateClaim } from '../../model/volumes/claims.ts';
+import { endPolicies } from '../../model/volumes/copies/protection.ts';
+import { standbyOf, updateStandby, withReleased } from '../../model/volumes/copies/standby.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
-import { endPolicies } from '../../model/volumes/protection.ts';
-import { standbyOf, updateStandby, withReleased } from '../../model/volumes/standby.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { requireNoTransferOrHold } from '../operations/checks.ts';
+import { requireNoTransferOrHold } from '../holds/checks.ts';
 
 export interface OwnedVolume {
   readonly name: string;

@@ -1,19 +1,19 @@
 // Which backup restores each volume of a lost cluster.
 
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
-import { isVolumeName } from '../../../common/docker/volume-name.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
+import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { isOwnOrInherited } from '../../model/ancestors.ts';
-import { nodeName } from '../../model/node-name.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
 import { ownerName, usesOf } from '../../model/volumes/claims.ts';
+import { isPerNodeVolume } from '../../model/volumes/copies/per-node.ts';
+import { policiesOf } from '../../model/volumes/copies/protection.ts';
+import { isPlain } from '../../model/volumes/copies/snapshot-group.ts';
 import { narrow, pinnedUsers } from '../../model/volumes/copy-state.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
-import { isPerNodeVolume } from '../../model/volumes/per-node.ts';
-import { policiesOf } from '../../model/volumes/protection.ts';
 import { restoreOf } from '../../model/volumes/restores.ts';
-import { isPlain } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { copyOfBackup } from '../operations/sources/restore/per-node.ts';
 import { type FormerCopy, formerCopies } from './former-copies.ts';

@@ -1,10 +1,10 @@
 // Rewrites the state of a lost cluster into that of its successor. See docs/internals/cluster-backups.md.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { newId } from '../../../common/ids.ts';
+import { newId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { LINEAGE_FEATURE_LEVEL } from '../../../common/data/lineage.ts';
 import { RECOVERY_LIMITS } from '../../../common/limits/recovery.ts';
-import { LINEAGE_FEATURE_LEVEL } from '../../../common/lineage.ts';
-import type { Random } from '../../../common/random.ts';
 import {
   BackupRun,
   type BackupTargetSpec,
@@ -26,9 +26,9 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import type { Meta } from '../../../proto/gen/swarm/types.ts';
 import { KeptCopy_Reason } from '../../../proto/gen/swarm/volumes.ts';
-import { generateJoinToken, parseJoinToken } from '../../ca/index.ts';
-import { nameOf } from '../../model/specs.ts';
-import { policiesOf } from '../../model/volumes/protection.ts';
+import { generateJoinToken, parseJoinToken } from '../../access/ca/index.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { policiesOf } from '../../model/volumes/copies/protection.ts';
 import type { Table, Tables } from '../../store/table.ts';
 import type { Kind, ObjectTypes } from '../../store/types.ts';
 import { CommittedView } from '../../store/views.ts';

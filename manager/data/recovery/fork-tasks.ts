@@ -1,8 +1,8 @@
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
-import { isJob, modeOf } from '../../model/modes.ts';
-import { byAge, hasEnded, isRunnable, isRunning } from '../../model/tasks.ts';
+import { isJob, modeOf } from '../../model/specs/modes.ts';
+import { byAge, hasEnded, isRunnable, isRunning } from '../../model/tasks/tasks.ts';
 
 /**
  * A service's tasks in the recovered cluster. Slots keep their numbers, which name their data, and

@@ -1,16 +1,16 @@
 // The copies of a lost cluster that held data, and the services that used them.
 
-import { isDigest } from '../../../common/build/context-manifest.ts';
+import { isDigest } from '../../../common/docker/build/context-manifest.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nameOf } from '../../model/specs.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { usesOf } from '../../model/volumes/claims.ts';
+import { mountsOnNode } from '../../model/volumes/copies/per-node.ts';
+import { isPlain } from '../../model/volumes/copies/snapshot-group.ts';
 import { copyState, wasReleased } from '../../model/volumes/copy-state.ts';
 import { volumeNames } from '../../model/volumes/holds.ts';
 import { dataMounts, dataName, firstTask } from '../../model/volumes/local-volumes.ts';
 import { isAwaited } from '../../model/volumes/lost-data.ts';
-import { mountsOnNode } from '../../model/volumes/per-node.ts';
-import { isPlain } from '../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { ownedClaims } from './lost-claims.ts';
 

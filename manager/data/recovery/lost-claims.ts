@@ -1,4 +1,4 @@
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import { claimId, includesOwner, taskVolumes } from '../../model/volumes/claims.ts';

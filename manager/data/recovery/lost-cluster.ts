@@ -1,9 +1,9 @@
+import type { StatePlan } from '../../../common/api/data/recovery.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
-import type { StatePlan } from '../../../common/docker/api-recovery.ts';
-import { splitReference } from '../../../common/docker/image-reference.ts';
-import { conflict, errorMessage } from '../../../common/errors.ts';
-import { newId } from '../../../common/ids.ts';
-import { truncatedList } from '../../../common/text.ts';
+import { conflict, errorMessage } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { splitReference } from '../../../common/docker/images/reference.ts';
 import type { BackupTargetSpec } from '../../../proto/gen/swarm/backups.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
@@ -13,9 +13,9 @@ import {
   type OpenedBackup,
   type RestoreComponents,
   type Successor,
-} from '../../backup/restore-backup.ts';
-import { firstManagerNode } from '../../cluster/setup.ts';
-import { nameOf } from '../../model/specs.ts';
+} from '../../cluster/backup/restore-backup.ts';
+import { firstManagerNode } from '../../cluster/settings/setup.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { CommittedView } from '../../store/views.ts';
 import { chooseBackups, type Listing, type VolumeChoice } from './choose-backups.ts';
 import { type Fork, forkState } from './fork-state.ts';

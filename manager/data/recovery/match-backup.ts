@@ -1,6 +1,6 @@
 // Which of a name's backups holds the data that a record describes. See docs/internals/cluster-backups.md.
 
-import type { StoredBackup } from '../../../common/backups/stored-backup.ts';
+import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import {
   type CopyVersion,
   dataVersionOf,
@@ -8,11 +8,11 @@ import {
   hasLostMost,
   NO_SIZE,
   wasEmptiedSince,
-} from '../../../common/lineage.ts';
+} from '../../../common/data/lineage.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { mayShrink } from '../../model/volumes/copies/lineage.ts';
+import { provenanceOf } from '../../model/volumes/copies/provenance.ts';
 import { generationsOf, stampOf } from '../../model/volumes/copy-state.ts';
-import { mayShrink } from '../../model/volumes/lineage.ts';
-import { provenanceOf } from '../../model/volumes/provenance.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export interface ChosenBackup extends StoredBackup {

@@ -3,20 +3,20 @@ import type {
   RegistryImages,
   StatePlan,
   UnmetConstraint,
-} from '../../../common/docker/api-recovery.ts';
-import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
-import { uploadOwner } from '../../../common/docker/uploaded-images.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { containersIn } from '../../../common/task-containers.ts';
-import { shellWord } from '../../../common/text.ts';
+} from '../../../common/api/data/recovery.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { shellWord } from '../../../common/base/text.ts';
+import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
+import { uploadOwner } from '../../../common/docker/images/uploaded-images.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Node, UnrestoredVolume } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
-import { splitConstraint } from '../../model/constraint.ts';
-import { nodeName } from '../../model/node-name.ts';
+import { splitConstraint } from '../../model/nodes/constraint.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { satisfies } from '../../model/nodes/satisfies.ts';
 import { routeConfigOf } from '../../model/routes/config.ts';
-import { satisfies } from '../../model/satisfies.ts';
-import { shortImage } from '../../model/spec-changes.ts';
-import { nameOf } from '../../model/specs.ts';
+import { shortImage } from '../../model/specs/spec-changes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Restore } from './choose-backups.ts';
 import { type Fork, isRollingOut } from './fork-state.ts';

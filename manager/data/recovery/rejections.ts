@@ -1,9 +1,9 @@
-import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
-import { containersIn } from '../../../common/task-containers.ts';
+import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { nameOf } from '../../model/specs.ts';
-import { byAge, stateOf } from '../../model/tasks.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { byAge, stateOf } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 const REJECTIONS_MAX = 3;

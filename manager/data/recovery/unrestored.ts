@@ -1,15 +1,17 @@
 // The data that a recovery does not bring back: as planned, and as it stands later.
 
-import type { UnrestoredStep } from '../../../common/docker/api-recovery.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { truncatedList } from '../../../common/text.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import type { UnrestoredStep } from '../../../common/api/data/recovery.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
 import type { Ancestor, UnrestoredVolume, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { MountDefault_Rule as Rule } from '../../../proto/gen/swarm/volumes.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { usesOf } from '../../model/volumes/claims.ts';
+import { isPerNodeVolume } from '../../model/volumes/copies/per-node.ts';
+import { dataIdsOf } from '../../model/volumes/copies/provenance.ts';
 import { stampOf } from '../../model/volumes/copy-state.ts';
 import {
   dataMounts,
@@ -19,8 +21,6 @@ import {
   ruleOf,
 } from '../../model/volumes/local-volumes.ts';
 import { isAwaited, isLostData } from '../../model/volumes/lost-data.ts';
-import { isPerNodeVolume } from '../../model/volumes/per-node.ts';
-import { dataIdsOf } from '../../model/volumes/provenance.ts';
 import { restoreOf } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { BIND_SOURCE, DRIVER_OPTIONS, type LostCopy, type VolumeChoice } from './choose-backups.ts';

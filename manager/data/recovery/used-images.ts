@@ -1,8 +1,8 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { containersIn } from '../../../common/task-containers.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
-import { localOnlyImagesOf } from '../../model/sidecars.ts';
-import { hasEnded, isRunnable } from '../../model/tasks.ts';
+import { localOnlyImagesOf } from '../../model/specs/sidecars.ts';
+import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export interface UsedImage {

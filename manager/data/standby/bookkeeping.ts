@@ -2,15 +2,15 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { StandbyStatus } from '../../../proto/gen/swarm/protection.ts';
-import { isEmptiedSince } from '../../model/volumes/lineage.ts';
-import { membersOf } from '../../model/volumes/snapshot-group.ts';
+import { isEmptiedSince } from '../../model/volumes/copies/lineage.ts';
+import { membersOf } from '../../model/volumes/copies/snapshot-group.ts';
 import {
   runningPromotion,
   standbyOf,
   updateStandby,
   withReleased,
-} from '../../model/volumes/standby.ts';
-import { homeOf } from '../../model/volumes/standby-home.ts';
+} from '../../model/volumes/copies/standby.ts';
+import { homeOf } from '../../model/volumes/copies/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { intervalOf, isGroupLost } from './group.ts';
 import { NO_ERROR } from './status.ts';

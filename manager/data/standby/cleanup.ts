@@ -1,12 +1,12 @@
 // Removes the standby copies and snapshots that a volume no longer needs.
 
-import { errorMessage } from '../../../common/errors.ts';
-import { dataVersionOf } from '../../../common/lineage.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { dataVersionOf } from '../../../common/data/lineage.ts';
+import { mayShrink } from '../../model/volumes/copies/lineage.ts';
+import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
+import { hasReported, homeOf, succeeds } from '../../model/volumes/copies/standby-home.ts';
 import { stampOf } from '../../model/volumes/copy-state.ts';
-import { mayShrink } from '../../model/volumes/lineage.ts';
 import { isActive } from '../../model/volumes/moves.ts';
-import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
-import { hasReported, homeOf, succeeds } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { callCopier, type JobContext } from './components.ts';
 import type { Discarded, StoredStandby } from './copier.ts';

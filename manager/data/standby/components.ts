@@ -1,6 +1,6 @@
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { ControllerComponents } from '../../controller/controller.ts';
-import { callNodes, requirePort } from '../operations/node-calls.ts';
+import { callNodes, requirePort } from '../node-calls.ts';
 import type { StandbyCopier, StoredStandby } from './copier.ts';
 
 export interface StandbyComponents extends ControllerComponents {

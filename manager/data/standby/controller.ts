@@ -9,12 +9,12 @@ import {
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
+import { membersOf, protectionsAffectedBy } from '../../model/volumes/copies/snapshot-group.ts';
+import { runningPromotion, standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
+import { hasReported } from '../../model/volumes/copies/standby-home.ts';
 import { hasStamps } from '../../model/volumes/copy-state.ts';
-import { membersOf, protectionsAffectedBy } from '../../model/volumes/snapshot-group.ts';
-import { runningPromotion, standbyOf, updateStandby } from '../../model/volumes/standby.ts';
-import { hasReported } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
-import { isFenceObsolete, liftFence } from '../operations/fence.ts';
+import { isFenceObsolete, liftFence } from '../holds/fence.ts';
 import { isStatusCurrent, PROMOTION_KEPT_MS, refreshStatus } from './bookkeeping.ts';
 import { cleanUp, leftoversOf } from './cleanup.ts';
 import type { JobContext, StandbyComponents } from './components.ts';

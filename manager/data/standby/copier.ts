@@ -3,8 +3,8 @@ import type {
   SnapshotRequest,
   SnapshotResult,
   SnapshotSource,
-} from '../../../common/backups/snapshot.ts';
-import type { CopyVersion } from '../../../common/lineage.ts';
+} from '../../../common/data/backups/snapshot.ts';
+import type { CopyVersion } from '../../../common/data/lineage.ts';
 
 export interface StandbyRef {
   readonly nodeId: string;

@@ -1,9 +1,9 @@
 // The volumes whose standby copies belong together.
 
-import { policiesOf } from '../../model/volumes/protection.ts';
-import { membersOf } from '../../model/volumes/snapshot-group.ts';
-import { standbyOf } from '../../model/volumes/standby.ts';
-import { homeOf } from '../../model/volumes/standby-home.ts';
+import { policiesOf } from '../../model/volumes/copies/protection.ts';
+import { membersOf } from '../../model/volumes/copies/snapshot-group.ts';
+import { standbyOf } from '../../model/volumes/copies/standby.ts';
+import { homeOf } from '../../model/volumes/copies/standby-home.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 /** The members, and the owned volumes of their last snapshots: losing a volume can take it out of its group. */

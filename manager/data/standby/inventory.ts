@@ -1,16 +1,16 @@
 // Corrects the store from the nodes' disks, after a failover, a restored store or a node that joined again.
 
-import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
+import { dataVersionOf, isBehind } from '../../../common/data/lineage.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
 import { DataVersion } from '../../../proto/gen/swarm/volumes.ts';
 import { updateClaim } from '../../model/volumes/claims.ts';
+import { countsSnapshots, storesLineage } from '../../model/volumes/copies/lineage.ts';
+import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
+import { hasReported, homeOf } from '../../model/volumes/copies/standby-home.ts';
 import { stampOf } from '../../model/volumes/copy-state.ts';
-import { countsSnapshots, storesLineage } from '../../model/volumes/lineage.ts';
-import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
-import { hasReported, homeOf } from '../../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { waitUntilReported } from '../operations/waits.ts';
+import { waitUntilReported } from '../holds/waits.ts';
 import { callCopier, type JobContext, listStandbys } from './components.ts';
 import type { StoredStandby } from './copier.ts';
 import { isGroupLost } from './group.ts';

@@ -1,8 +1,8 @@
 // Standby copies that become volumes, because their home may lack their writes.
 
+import { standbyOf } from '../../model/volumes/copies/standby.ts';
+import { homeOf, succeeds } from '../../model/volumes/copies/standby-home.ts';
 import { stampOf } from '../../model/volumes/copy-state.ts';
-import { standbyOf } from '../../model/volumes/standby.ts';
-import { homeOf, succeeds } from '../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { callCopier, type JobContext, listStandbys } from './components.ts';
 import type { StoredStandby } from './copier.ts';

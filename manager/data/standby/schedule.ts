@@ -3,17 +3,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { backoffMs } from '../../../common/async/backoff.ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { SnapshotRequest } from '../../../common/backups/snapshot.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { isDown } from '../../model/nodes.ts';
-import { isActive } from '../../model/volumes/moves.ts';
+import type { SnapshotRequest } from '../../../common/data/backups/snapshot.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import {
   type SnapshotGroup,
   snapshotGroup,
   snapshotPlan,
-} from '../../model/volumes/snapshot-group.ts';
-import { runningPromotion, standbyOf } from '../../model/volumes/standby.ts';
-import { hasReported, homeOf } from '../../model/volumes/standby-home.ts';
+} from '../../model/volumes/copies/snapshot-group.ts';
+import { runningPromotion, standbyOf } from '../../model/volumes/copies/standby.ts';
+import { hasReported, homeOf } from '../../model/volumes/copies/standby-home.ts';
+import { isActive } from '../../model/volumes/moves.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { intervalOf, isGroupLost } from './group.ts';
 import type { VolumeMemory } from './memory.ts';

@@ -1,11 +1,11 @@
 // Changes to a volume's standby status that several jobs make.
 
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { elide } from '../../../common/base/text.ts';
 import { STANDBY_LIMITS } from '../../../common/limits/standby.ts';
-import { elide } from '../../../common/text.ts';
 import { StandbyCopy, type StandbyPlacement } from '../../../proto/gen/swarm/protection.ts';
-import { storesLineage } from '../../model/volumes/lineage.ts';
-import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
+import { storesLineage } from '../../model/volumes/copies/lineage.ts';
+import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import type { StoredStandby } from './copier.ts';
 

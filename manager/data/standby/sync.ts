@@ -1,13 +1,13 @@
 // One update of a group's standby copies.
 
-import type { JobProgress } from '../../../common/backups/snapshot.ts';
-import { isSwarmError } from '../../../common/errors.ts';
-import { newId } from '../../../common/ids.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import type { JobProgress } from '../../../common/data/backups/snapshot.ts';
 import { STANDBY_LIMITS } from '../../../common/limits/standby.ts';
 import { StandbyCopy } from '../../../proto/gen/swarm/protection.ts';
-import { storesLineage } from '../../model/volumes/lineage.ts';
-import { standbyOf, updateStandby } from '../../model/volumes/standby.ts';
-import { homeOf, succeeds } from '../../model/volumes/standby-home.ts';
+import { storesLineage } from '../../model/volumes/copies/lineage.ts';
+import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
+import { homeOf, succeeds } from '../../model/volumes/copies/standby-home.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { callCopier, type JobContext } from './components.ts';
 import type { StandbyCopier, StandbyRef, StoredStandby } from './copier.ts';

@@ -1,17 +1,17 @@
 // Chooses the node of a standby copy.
 
-import { isSwarmError } from '../../../common/errors.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
-import { attributeOf } from '../../model/constraint.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { isDown } from '../../model/nodes.ts';
+import { attributeOf } from '../../model/nodes/constraint.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import { claimId } from '../../model/volumes/claims.ts';
+import type { SnapshotGroup } from '../../model/volumes/copies/snapshot-group.ts';
+import { standbyOf } from '../../model/volumes/copies/standby.ts';
 import { hasStamps, isInTheWay } from '../../model/volumes/copy-state.ts';
-import type { SnapshotGroup } from '../../model/volumes/snapshot-group.ts';
-import { standbyOf } from '../../model/volumes/standby.ts';
-import { spreadLabels } from '../../scheduler/spread-tree.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { checkTarget } from '../operations/sources/move/target-fit.ts';
+import { spreadLabels } from '../../workloads/scheduler/spread-tree.ts';
+import { checkTarget } from '../target-fit.ts';
 
 /** Widest failure domain first. */
 const ZONE_LABELS = [

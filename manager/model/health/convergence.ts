@@ -1,6 +1,6 @@
 // Whether a service has reached its spec, for rollouts and the commands that follow them.
 
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { CanaryStatus_Phase as CanaryPhase } from '../../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -9,16 +9,18 @@ import {
   UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { awakeMin, isSleeping } from '../autoscale.ts';
-import { activeCanary, rejectedCanary } from '../canary.ts';
-import { isDirty } from '../dirty.ts';
-import { awaitedJobs } from '../job-exclusion.ts';
-import { jobOutcome } from '../jobs.ts';
-import { isJob, replicasOf } from '../modes.ts';
-import { acceptsTasks } from '../nodes.ts';
-import { isExhausted } from '../restart-policy.ts';
+import { acceptsTasks } from '../nodes/nodes.ts';
+import { awakeMin, isSleeping } from '../services/autoscale.ts';
+import { activeCanary, rejectedCanary } from '../services/canary.ts';
+import { isDirty } from '../services/dirty.ts';
+import { awaitedJobs } from '../services/job-exclusion.ts';
+import { jobOutcome } from '../services/jobs.ts';
+import { slotKey } from '../services/slots.ts';
+import { isUpdatePaused, isUpdating } from '../services/update-config.ts';
 import { faultText, servingOf } from '../serving.ts';
-import { slotKey } from '../slots.ts';
+import { isJob, replicasOf } from '../specs/modes.ts';
+import { reasonOf } from '../tasks/reason.ts';
+import { isExhausted } from '../tasks/restart-policy.ts';
 import {
   byAge,
   endedByItself,
@@ -28,13 +30,11 @@ import {
   iterationOf,
   stateOf,
   stateSince,
-} from '../tasks.ts';
-import { isUpdatePaused, isUpdating } from '../update-config.ts';
+} from '../tasks/tasks.ts';
 import { pinningClaims } from '../volumes/claims.ts';
 import { rivalsOf } from '../volumes/copy-state.ts';
 import { severalCopies } from '../volumes/obstacles.ts';
 import { consecutiveFailures, keepsFailing } from './failures.ts';
-import { reasonOf } from './reason.ts';
 import { hasHealthChecks, stablePeriodMs } from './stability.ts';
 
 export interface Health {

@@ -2,9 +2,9 @@
 
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { endedByItself, isRunning, stateOf, stateSince } from '../tasks.ts';
-import { culpritOf } from './reason.ts';
-import { CRASH_LOOP_FAILURES, FAILURES_SHOWN_MS, RECOVERING_MS } from './thresholds.ts';
+import { culpritOf } from '../tasks/reason.ts';
+import { endedByItself, isRunning, stateOf, stateSince } from '../tasks/tasks.ts';
+import { CRASH_LOOP_FAILURES, FAILURES_SHOWN_MS, RECOVERING_MS } from '../thresholds.ts';
 
 export interface Failures {
   /** Oldest first. */

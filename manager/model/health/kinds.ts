@@ -1,7 +1,7 @@
 // What each kind of condition means: who is to blame, and the alert that it becomes if it lasts.
 
-import type { AlertKind } from '../../../common/alerts.ts';
-import type { Culprit, FindingKind } from '../../../common/findings.ts';
+import type { AlertKind } from '../../../common/api/health/alerts.ts';
+import type { Culprit, FindingKind } from '../../../common/api/health/findings.ts';
 
 export interface KindRule {
   /** A condition about a task names that task's culprit instead. */

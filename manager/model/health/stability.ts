@@ -1,9 +1,9 @@
-import { containersIn } from '../../../common/task-containers.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import { isRunnable, stateSince } from '../tasks.ts';
-import { isUpdating } from '../update-config.ts';
-import { isOwnFailure } from './reason.ts';
-import { STABLE_MS, STABLE_WHEN_READY_MS } from './thresholds.ts';
+import { isUpdating } from '../services/update-config.ts';
+import { isOwnFailure } from '../tasks/reason.ts';
+import { isRunnable, stateSince } from '../tasks/tasks.ts';
+import { STABLE_MS, STABLE_WHEN_READY_MS } from '../thresholds.ts';
 
 /** How long `tasks` must keep running before a command reports success. They include ended ones. */
 export function stablePeriodMs(service: Service, tasks: readonly Task[]): number {

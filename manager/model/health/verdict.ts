@@ -1,6 +1,11 @@
 // The verdict on a slot, a service, a route, a stack, a node or the swarm.
 
-import { type Finding, isFailure, type ObjectRef, type Verdict } from '../../../common/findings.ts';
+import {
+  type Finding,
+  isFailure,
+  type ObjectRef,
+  type Verdict,
+} from '../../../common/api/health/findings.ts';
 import { KINDS } from './kinds.ts';
 
 /** `conditions` are those of the subject and its parts. `serving` is undefined if nothing is meant to answer. */

@@ -1,11 +1,11 @@
 // A release may merge a route into a shorter prefix. Its old tasks still need their own target for that path.
 
+import { routeName } from '../../../common/edge/routes/route.ts';
+import { matchingRoute } from '../../../common/edge/routes/target.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { routeName } from '../../../common/routes/route.ts';
-import { matchingRoute } from '../../../common/routes/target.ts';
 import type { AbsorbedRoute, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { changesTasks } from '../dirty.ts';
+import { changesTasks } from '../services/dirty.ts';
 import { isMoreOpen } from './access.ts';
 import { routesOf } from './hosts.ts';
 import { byTarget, oldVersionsOf, targetOfTask, withVersions } from './task-targets.ts';

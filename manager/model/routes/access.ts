@@ -1,5 +1,5 @@
-import { allowsMore } from '../../../common/routes/ranges.ts';
-import type { Route } from '../../../common/routes/route.ts';
+import { allowsMore } from '../../../common/edge/routes/ranges.ts';
+import type { Route } from '../../../common/edge/routes/route.ts';
 
 export function isMoreOpen(route: Route, than: Route): boolean {
   return allowsMore(route.allow, than.allow) || (!route.basicAuth && than.basicAuth !== undefined);

@@ -1,7 +1,7 @@
-import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/routes/route.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/edge/routes/route.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { supportsLevel } from '../cluster-level.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
 import { owningStack } from '../owners.ts';
 import { absorbedRoutes } from './absorbed.ts';
 import { claimOf, claimsOfHost, routesOf } from './hosts.ts';

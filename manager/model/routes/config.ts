@@ -1,7 +1,7 @@
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { AcmeSpec, EntryListeners, RouteConfig } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { satisfies } from '../satisfies.ts';
+import { satisfies } from '../nodes/satisfies.ts';
 
 export const ROUTE_CONFIG_ID = 'routes';
 

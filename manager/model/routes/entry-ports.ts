@@ -1,13 +1,13 @@
 // Clashes on the ports of entry nodes. A published port would take their traffic, because DNAT comes first,
 // unless the entry nodes override published ports.
-import { isIngressPort } from '../../../common/net/published-ports.ts';
+import { isIngressPort } from '../../../common/edge/published-ports.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { PortConfig, PortConfig_Protocol as Protocol } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { reservedPorts } from '../reserved-ports.ts';
-import { satisfies } from '../satisfies.ts';
-import { nameOf } from '../specs.ts';
+import { reservedPorts } from '../networks/reserved-ports.ts';
+import { satisfies } from '../nodes/satisfies.ts';
+import { nameOf } from '../specs/specs.ts';
 import { entryListenersOf, entryNodes } from './config.ts';
 
 export interface EntryPortClash {

@@ -1,11 +1,11 @@
-import { releaseName, runningReleaseOf } from '../../../common/feature-level.ts';
-import { ROUTES_FEATURE_LEVEL, type Route, routeName } from '../../../common/routes/route.ts';
-import { plural, shellWord } from '../../../common/text.ts';
+import { plural, shellWord } from '../../../common/base/text.ts';
+import { releaseName, runningReleaseOf } from '../../../common/cluster/feature-level.ts';
+import { ROUTES_FEATURE_LEVEL, type Route, routeName } from '../../../common/edge/routes/route.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
-import { isDown } from '../nodes.ts';
+import { nodeName } from '../nodes/node-name.ts';
+import { isDown } from '../nodes/nodes.ts';
 import { entryNodes, routeConfigOf } from './config.ts';
 import { failing, type RouteFault } from './fault.ts';
 

@@ -1,11 +1,11 @@
 // Routes that another service serves until their own service is ready.
 
-import { type Route, routeName, wildcardOf } from '../../../common/routes/route.ts';
-import { longestMatch } from '../../../common/routes/target.ts';
+import { type Route, routeName, wildcardOf } from '../../../common/edge/routes/route.ts';
+import { longestMatch } from '../../../common/edge/routes/target.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import type { TakenRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { isSleeping } from '../autoscale.ts';
+import { isSleeping } from '../services/autoscale.ts';
 import { servingOf } from '../serving.ts';
 import { backendsOf } from './backends.ts';
 import { claimOf, claimsOfHost, routesOf, routesOfHost, type ServiceRoute } from './hosts.ts';

@@ -1,6 +1,6 @@
-import type { TlsMode } from '../../../common/docker/api-routes.ts';
-import { defaultTlsMode, type Route, routeName } from '../../../common/routes/route.ts';
-import { routeSecrets } from '../../../common/routes/secrets.ts';
+import type { TlsMode } from '../../../common/api/routes.ts';
+import { defaultTlsMode, type Route, routeName } from '../../../common/edge/routes/route.ts';
+import { routeSecrets } from '../../../common/edge/routes/secrets.ts';
 import { RouteClaim, type Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';

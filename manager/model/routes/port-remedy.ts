@@ -1,10 +1,10 @@
-import { formatRoute } from '../../../common/routes/format.ts';
-import { shellWord } from '../../../common/text.ts';
+import { shellWord } from '../../../common/base/text.ts';
+import { formatRoute } from '../../../common/edge/routes/format.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ListenStatus } from '../../../proto/gen/swarm/types.ts';
 import { stackOf } from '../../store/index-keys.ts';
-import { nameOf } from '../specs.ts';
+import { nameOf } from '../specs/specs.ts';
 import { routesOf } from './hosts.ts';
 
 /** What to do about a routed port that a task has never opened; undefined if its listeners give no clue. */

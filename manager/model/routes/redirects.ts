@@ -1,7 +1,7 @@
 // A route that gains, loses or changes its redirect keeps its former destination until the new one answers.
 
-import type { Route } from '../../../common/routes/route.ts';
-import { targetOf, withTarget } from '../../../common/routes/target.ts';
+import type { Route } from '../../../common/edge/routes/route.ts';
+import { targetOf, withTarget } from '../../../common/edge/routes/target.ts';
 import type { FormerDestination } from '../../../proto/gen/swarm/objects.ts';
 import { isMoreOpen } from './access.ts';
 import { claimOf, type ServiceRoute } from './hosts.ts';

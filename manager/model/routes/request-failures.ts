@@ -1,10 +1,10 @@
-import { type Route, routeName } from '../../../common/routes/route.ts';
-import { protocolName, targetOf } from '../../../common/routes/target.ts';
-import { shellWord, truncatedList } from '../../../common/text.ts';
+import { shellWord, truncatedList } from '../../../common/base/text.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
+import { protocolName, targetOf } from '../../../common/edge/routes/target.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
-import { nameOf } from '../specs.ts';
-import { isRunnable, isRunning } from '../tasks.ts';
+import { nodeName } from '../nodes/node-name.ts';
+import { nameOf } from '../specs/specs.ts';
+import { isRunnable, isRunning } from '../tasks/tasks.ts';
 import type { EntryStatus } from './entry-status.ts';
 import { failing, type RouteFault } from './fault.ts';
 import type { ServiceRoute } from './hosts.ts';

@@ -1,8 +1,8 @@
 // Which tasks and updates have their HTTP responses compared with those of the old version.
 
-import { parseTimeout } from '../../../common/docker/timeout-label.ts';
-import { isRouted } from '../../../common/net/routed-ports.ts';
-import { RESPONSE_TIMEOUT } from '../../../common/routes/response-timeout.ts';
+import { isRouted } from '../../../common/edge/routed-ports.ts';
+import { RESPONSE_TIMEOUT } from '../../../common/edge/routes/response-timeout.ts';
+import { parseTimeout } from '../../../common/formats/timeout-label.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
   ResponseCheck_Phase as Phase,
@@ -10,9 +10,9 @@ import {
   UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { supportsLevel } from '../cluster-level.ts';
-import { RESPONSE_TIMEOUT_MS } from '../health/thresholds.ts';
-import { hasEnded, isRunning } from '../tasks.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
+import { hasEnded, isRunning } from '../tasks/tasks.ts';
+import { RESPONSE_TIMEOUT_MS } from '../thresholds.ts';
 
 export const RESPONSES_FEATURE_LEVEL = 4;
 

@@ -1,18 +1,18 @@
 // Whether a route serves, according to the store. Updates and rollouts never ask: replacing tasks
 // cures neither a certificate nor an entry node.
 
-import type { ApiCertificate, ApiRoute } from '../../../common/docker/api-routes.ts';
+import type { ApiCertificate, ApiRoute } from '../../../common/api/routes.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { isSleeping } from '../autoscale.ts';
-import { trafficSplitOf } from '../canary.ts';
+import { isSleeping } from '../services/autoscale.ts';
+import { trafficSplitOf } from '../services/canary.ts';
 import { servingOf } from '../serving.ts';
 import { backendsOf } from './backends.ts';
-import { INTERNAL_SOURCE } from './certificate-schedule.ts';
-import { certificateStatus } from './certificate-status.ts';
+import { isPlain } from './certificates/host-certificate.ts';
+import { INTERNAL_SOURCE } from './certificates/schedule.ts';
+import { certificateStatus } from './certificates/status.ts';
 import { type EntryStatus, entryStatus, refusalFault } from './entry-status.ts';
 import { failing, pending, type RouteFault } from './fault.ts';
-import { isPlain } from './host-certificate.ts';
 import { routesOfHost, type ServiceRoute } from './hosts.ts';
 import { requestFailures } from './request-failures.ts';
 

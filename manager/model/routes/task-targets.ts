@@ -1,25 +1,25 @@
 // A route's port, protocol and stripped prefix belong to a version: a task keeps them until it is replaced.
 
-import { groupBy } from '../../../common/group-by.ts';
-import { routedPortsOf } from '../../../common/net/routed-ports.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { routedPortsOf } from '../../../common/edge/routed-ports.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
   type Route,
   routeName,
-} from '../../../common/routes/route.ts';
+} from '../../../common/edge/routes/route.ts';
 import {
   matchingRoute,
   type RouteTarget,
   targetKey,
   targetOf,
-} from '../../../common/routes/target.ts';
+} from '../../../common/edge/routes/target.ts';
 import type { Endpoint, RouteClaim, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { EarlierTarget } from '../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { hasStableVersion, stableVersionOf } from '../canary.ts';
-import { supportsLevel } from '../cluster-level.ts';
-import { changesTasks, isDirty } from '../dirty.ts';
-import { isRunnable, isRunning } from '../tasks.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
+import { hasStableVersion, stableVersionOf } from '../services/canary.ts';
+import { changesTasks, isDirty } from '../services/dirty.ts';
+import { isRunnable, isRunning } from '../tasks/tasks.ts';
 import { isMoreOpen } from './access.ts';
 import { claimOf, routesOf, type ServiceRoute } from './hosts.ts';
 import { awaitsTargetCheck } from './response-check.ts';

@@ -1,4 +1,4 @@
-import { ANY_DOMAIN } from '../../../common/docker/api-stack-limits.ts';
+import { ANY_DOMAIN } from '../../../common/api/stacks/limits.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 export function grantedDomains(tx: ReadTx, stack: string | undefined): readonly string[] {

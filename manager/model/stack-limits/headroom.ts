@@ -1,15 +1,15 @@
 // Whether a stack's limits on replicas, CPU and memory allow a change.
 
-import { binarySize } from '../../../common/docker/units.ts';
-import { forbidden, type SwarmError } from '../../../common/errors.ts';
-import { plural, truncatedList } from '../../../common/text.ts';
+import { forbidden, type SwarmError } from '../../../common/base/errors.ts';
+import { plural, truncatedList } from '../../../common/base/text.ts';
+import { binarySize } from '../../../common/formats/units.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { activeCanary, stableVersionOf } from '../canary.ts';
 import { owningStack } from '../owners.ts';
-import { nameOf } from '../specs.ts';
+import { activeCanary, stableVersionOf } from '../services/canary.ts';
+import { nameOf } from '../specs/specs.ts';
 import {
   canaryUse,
   DIMENSIONS,

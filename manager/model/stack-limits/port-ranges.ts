@@ -1,4 +1,6 @@
 // The published port ranges that admins have given to stacks.
+
+import { truncatedList } from '../../../common/base/text.ts';
 import { PORT_MAX } from '../../../common/net/port.ts';
 import {
   formatPortRange,
@@ -6,7 +8,6 @@ import {
   mergeRanges,
   type PortRange,
 } from '../../../common/net/port-ranges.ts';
-import { truncatedList } from '../../../common/text.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 

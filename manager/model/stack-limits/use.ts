@@ -1,19 +1,19 @@
 // What services count for against their stack's limits.
 
-import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { CRON_LABELS } from '../../../common/formats/cron/labels.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { withReplicas } from '../autoscale.ts';
-import { hasStableVersion, peakCanaryReplicas, stableVersionOf } from '../canary.ts';
-import { changesTasks } from '../dirty.ts';
-import { replicasOf } from '../modes.ts';
+import { satisfies } from '../nodes/satisfies.ts';
 import { owningStack } from '../owners.ts';
-import { satisfies } from '../satisfies.ts';
-import { occupies } from '../tasks.ts';
+import { withReplicas } from '../services/autoscale.ts';
+import { hasStableVersion, peakCanaryReplicas, stableVersionOf } from '../services/canary.ts';
+import { changesTasks } from '../services/dirty.ts';
+import { replicasOf } from '../specs/modes.ts';
+import { occupies } from '../tasks/tasks.ts';
 
 export type Dimension = keyof StackUse;
 

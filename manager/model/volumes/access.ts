@@ -1,11 +1,11 @@
 // The access record of a volume: the stored one, or the one that its copies and mounts imply.
-import { originFrom } from '../../../common/volume-origin.ts';
-import { STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { originFrom } from '../../../common/data/volume-origin.ts';
+import { STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { type StackMount, VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import { VolumeOrigin } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { raiseRequiredLevel } from '../cluster-level.ts';
+import { raiseRequiredLevel } from '../nodes/cluster-level.ts';
 import { owningStack } from '../owners.ts';
 import { isTemplate, mayOverlap, namedMounts } from './named-mounts.ts';
 

@@ -1,10 +1,10 @@
-import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import { type Task, VolumeClaim, type VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { WriteTx } from '../../store/types.ts';
-import { raiseRequiredLevel, supportsLevel } from '../cluster-level.ts';
-import { taskTime } from '../logical-time.ts';
-import { isRunnable, isRunning, occupies, stateOf } from '../tasks.ts';
+import { raiseRequiredLevel, supportsLevel } from '../nodes/cluster-level.ts';
+import { taskTime } from '../tasks/logical-time.ts';
+import { isRunnable, isRunning, occupies, stateOf } from '../tasks/tasks.ts';
 import {
   claimId,
   claimVolume,
@@ -15,12 +15,12 @@ import {
   updateClaim,
   without,
 } from './claims.ts';
+import { fullBackupOf, isEmptiedSince } from './copies/lineage.ts';
+import { endPolicies } from './copies/protection.ts';
+import { releaseStandby, standbyOf } from './copies/standby.ts';
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
-import { fullBackupOf, isEmptiedSince } from './lineage.ts';
 import { dataMounts, dataName, isOnNodeDisk, labelledPolicy } from './local-volumes.ts';
 import { manyWriterCopies } from './many-writers.ts';
-import { endPolicies } from './protection.ts';
-import { releaseStandby, standbyOf } from './standby.ts';
 
 export const CLAIMS_FEATURE_LEVEL = 2;
 

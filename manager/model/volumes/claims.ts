@@ -1,4 +1,4 @@
-import { changedStamp, isSameSlot } from '../../../common/volume-stamp.ts';
+import { changedStamp, isSameSlot } from '../../../common/data/volume-stamp.ts';
 import {
   type Service,
   type Task,

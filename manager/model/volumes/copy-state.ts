@@ -1,8 +1,8 @@
 // What a record says about its copy of a volume.
 
-import { levelOf } from '../../../common/feature-level.ts';
-import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
-import { isStale, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { levelOf } from '../../../common/cluster/feature-level.ts';
+import { dataVersionOf, isBehind } from '../../../common/data/lineage.ts';
+import { isStale, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
   VolumeStamp_State as State,
@@ -10,8 +10,8 @@ import {
   type VolumeUser,
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { supportsLevel } from '../cluster-level.ts';
-import { isDown } from '../nodes.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
+import { isDown } from '../nodes/nodes.ts';
 import { includesOwner } from './claims.ts';
 
 export type CopyState = 'current' | 'moving' | 'stale' | 'missing';

@@ -1,6 +1,6 @@
 import type { Task, VolumeHold, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { taskName } from '../task-name.ts';
+import { taskName } from '../tasks/task-name.ts';
 import { claimId, includesOwner, pinningClaims } from './claims.ts';
 import { copyState, isRewound } from './copy-state.ts';
 import {

@@ -1,9 +1,9 @@
 // What only a node can tell about a service's mounts. The service stores it, so that policies stay pure.
 
 import { isDeepStrictEqual } from 'node:util';
+import { isBindName, slotVolumeName } from '../../../common/data/volume-stamp.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
-import { isBindName, slotVolumeName } from '../../../common/volume-stamp.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import {
   MountDefault_Rule as Rule,
@@ -11,7 +11,7 @@ import {
   VolumeDefaults,
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { qualifiedName } from '../sidecars.ts';
+import { qualifiedName } from '../specs/sidecars.ts';
 import { dataMounts, dataName, firstTask, ruleOf } from './local-volumes.ts';
 
 export function learnFromStamp(tx: WriteTx, claim: VolumeClaim): void {

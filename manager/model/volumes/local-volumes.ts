@@ -1,22 +1,27 @@
 // Which of a task's mounts keep data on a node, and under which policy.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import {
-  expandTemplate,
-  type TemplateNode,
-  type TemplateTask,
-  taskScope,
-} from '../../../common/docker/task-template.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
 import {
   declaresManyWriters,
   hasRemoteOptions,
   VOLUME_POLICIES,
   VOLUME_POLICY_LABEL,
   type VolumePolicy,
-} from '../../../common/docker/volume-policy.ts';
-import { isSwarmError } from '../../../common/errors.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
-import { bindName, cleanPath, isBindName, slotVolumeName } from '../../../common/volume-stamp.ts';
+} from '../../../common/data/volume-policy.ts';
+import {
+  bindName,
+  cleanPath,
+  isBindName,
+  slotVolumeName,
+} from '../../../common/data/volume-stamp.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
+import {
+  expandTemplate,
+  type TemplateNode,
+  type TemplateTask,
+  taskScope,
+} from '../../../common/workloads/tasks/template.ts';
 import type { Service, Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import {
   type ContainerSpec,
@@ -27,8 +32,8 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
 import { MountDefault_Rule as Rule } from '../../../proto/gen/swarm/volumes.ts';
-import { qualifiedName } from '../sidecars.ts';
-import { containerIn, mountsIn } from '../specs.ts';
+import { qualifiedName } from '../specs/sidecars.ts';
+import { containerIn, mountsIn } from '../specs/specs.ts';
 
 /** Data that stays on one node, and which the slot's next task mounts too. */
 export interface LocalVolume {

@@ -1,14 +1,15 @@
 // Finds the data that a task is to run with.
 
-import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { isBindName, isSameSlot, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { Node, Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { supportsLevel } from '../cluster-level.ts';
-import { replicasOf } from '../modes.ts';
-import { satisfies } from '../satisfies.ts';
-import { isRunnable } from '../tasks.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
+import { satisfies } from '../nodes/satisfies.ts';
+import { replicasOf } from '../specs/modes.ts';
+import { isRunnable } from '../tasks/tasks.ts';
 import { includesOwner, type SlotUse, type TaskVolume, taskVolumes, usesOf } from './claims.ts';
+import { unheardNodes } from './copies/lineage.ts';
 import {
   copyState,
   currentCopyOf,
@@ -18,7 +19,6 @@ import {
   rivalsOf,
   wasReleased,
 } from './copy-state.ts';
-import { unheardNodes } from './lineage.ts';
 import type { SlotTask } from './local-volumes.ts';
 import { isLostData, lostDataObstacle } from './lost-data.ts';
 import { manyWriterCopies } from './many-writers.ts';

@@ -1,6 +1,6 @@
 // Data that was lost with the cluster from whose backup this one was recovered.
 
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { copyState } from './copy-state.ts';

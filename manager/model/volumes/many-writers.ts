@@ -1,7 +1,7 @@
 // Volumes with `x-writers: many`: one pinned copy, which any number of tasks on its node may write.
 
-import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
-import { cleanPath, isBindName } from '../../../common/volume-stamp.ts';
+import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
+import { cleanPath, isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';

@@ -1,4 +1,4 @@
-import type { VolumeMovePhase } from '../../../common/docker/api-volume-move.ts';
+import type { VolumeMovePhase } from '../../../common/api/data/volume-move.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 

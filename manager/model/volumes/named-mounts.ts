@@ -6,7 +6,7 @@ import {
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import type { Annotations } from '../../../proto/gen/swarm/types.ts';
-import { mountsIn } from '../specs.ts';
+import { mountsIn } from '../specs/specs.ts';
 import { expandSource } from './local-volumes.ts';
 
 export interface NamedMount {

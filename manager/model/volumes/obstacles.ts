@@ -1,11 +1,12 @@
 // Why a task cannot have its data, as "problem: remedy".
 
-import { truncatedList } from '../../../common/text.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Node, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
+import { nodeName } from '../nodes/node-name.ts';
+import { policiesOf } from './copies/protection.ts';
 import {
   copyState,
   generationsOf,
@@ -13,7 +14,6 @@ import {
   isOnLostNode,
   isRewound,
 } from './copy-state.ts';
-import { policiesOf } from './protection.ts';
 import { claimName } from './resolve-claim.ts';
 
 const NODES_SHOWN = 10;

@@ -1,10 +1,10 @@
 // Volume ownership as admins see and change it.
 
-import { isVolumeName } from '../../../common/docker/volume-name.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { levelOf } from '../../../common/feature-level.ts';
-import { belongsTo, includesStack } from '../../../common/volume-origin.ts';
-import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/volume-stamp.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { levelOf } from '../../../common/cluster/feature-level.ts';
+import { belongsTo, includesStack } from '../../../common/data/volume-origin.ts';
+import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
+import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { owningStack } from '../owners.ts';

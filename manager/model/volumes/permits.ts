@@ -4,15 +4,15 @@ import {
   copyRefusal,
   includesStack,
   shareRemedy,
-} from '../../../common/volume-origin.ts';
+} from '../../../common/data/volume-origin.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { StackMount, VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import { VolumePermit } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
+import { nodeName } from '../nodes/node-name.ts';
 import { owningStackOfTask } from '../owners.ts';
-import { mountsIn } from '../specs.ts';
-import { taskName } from '../task-name.ts';
+import { mountsIn } from '../specs/specs.ts';
+import { taskName } from '../tasks/task-name.ts';
 import {
   accessOf,
   coverAllCopies,

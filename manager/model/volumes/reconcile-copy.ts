@@ -1,7 +1,7 @@
 // Brings a copy's record in line with the stamps of all copies of its data. Every step is idempotent.
 
 import { createHash } from 'node:crypto';
-import { isSameVersion, isStale } from '../../../common/volume-stamp.ts';
+import { isSameVersion, isStale } from '../../../common/data/volume-stamp.ts';
 import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -16,6 +16,7 @@ import {
   useOf,
   without,
 } from './claims.ts';
+import { expectedAfter } from './copies/lineage.ts';
 import {
   copyState,
   currentCopyOf,
@@ -25,7 +26,6 @@ import {
   stampOf,
 } from './copy-state.ts';
 import { learnFromStamp } from './learned-mounts.ts';
-import { expectedAfter } from './lineage.ts';
 import { isActive, moveOfTransfer } from './moves.ts';
 
 /** A machine that joins again is marked down under its old node ID within this time. */

@@ -1,9 +1,9 @@
-import { abbreviate } from '../../../common/abbreviate.ts';
-import { candidatesHint } from '../../../common/candidates.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { abbreviate } from '../../../common/base/abbreviate.ts';
+import { candidatesHint } from '../../../common/base/candidates.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
+import { nodeName } from '../nodes/node-name.ts';
 import { ownerName } from './claims.ts';
 import { copyState, isOnLostNode, narrow } from './copy-state.ts';
 

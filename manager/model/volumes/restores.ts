@@ -1,6 +1,6 @@
 // What an unfinished restore means for the tasks and the copies of its volumes.
 
-import { conflict } from '../../../common/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,

@@ -1,5 +1,5 @@
 // Volumes that share a slot stay together: a service cannot start with half of its data.
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import type { VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { claimId, includesOwner, ownerName } from './claims.ts';

@@ -1,10 +1,10 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { nodeName } from '../node-name.ts';
+import { nodeName } from '../nodes/node-name.ts';
+import { runningPromotion } from './copies/standby.ts';
 import { isActive } from './moves.ts';
 import { requireNoRestore } from './restores.ts';
-import { runningPromotion } from './standby.ts';
 
 /** Throws SWM_CONFLICT while a copy is part of a move, a restore or a promotion. */
 export function requireNoTransfer(tx: ReadTx, copy: Pick<VolumeClaim, 'volume' | 'nodeId'>): void {

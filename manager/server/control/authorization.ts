@@ -1,6 +1,6 @@
 // Applies the table of policies: on the leader, or for a leader that ignores a request's caller.
 
-import type { Caller } from '../../../common/access.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import { restrictedCaller } from '../../admission/origin.ts';
 import type { Actor } from '../../admission/policy/authorize.ts';

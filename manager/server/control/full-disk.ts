@@ -1,9 +1,9 @@
 // The operations that a leader with a full disk still runs.
 
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { ReserveUse } from '../../consensus/index.ts';
-import { replicasOf } from '../../model/modes.ts';
+import { replicasOf } from '../../model/specs/modes.ts';
 import type { ReadTx, Store } from '../../store/types.ts';
 import { type ControlApi, controlVia } from '../operations.ts';
 import type { OperationName, Request } from '../policies.ts';

@@ -1,9 +1,9 @@
 // The checks that a manager makes before it forwards a request to a leader of an older release, which
 // would accept the request and drop the fields that it does not know.
 
-import { ALLOW_LABEL } from '../../../common/docker/allow-label.ts';
-import { hasAllowList } from '../../../common/net/allow-lists.ts';
-import { isNoPolicy, SERVICE_POLICIES } from '../../../common/service-policies/labels.ts';
+import { hasAllowList } from '../../../common/edge/allow-lists.ts';
+import { ALLOW_LABEL } from '../../../common/workloads/labels/allow-label.ts';
+import { isNoPolicy, SERVICE_POLICIES } from '../../../common/workloads/policies/labels.ts';
 import type {
   CreateConfigRequest,
   CreateServiceRequest,
@@ -18,12 +18,12 @@ import { ALLOW_LISTS, POLICY_FEATURES, ROUTES } from '../../admission/features.t
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { requireHandovers } from '../../admission/routes/handovers.ts';
-import { policyLabelOf } from '../../admission/service/policy-labels.ts';
+import { policyLabelOf } from '../../admission/service/policies/labels.ts';
 import { ADOPTION } from '../../data/records/operations.ts';
-import { nameOf } from '../../model/specs.ts';
-import { refuseRotatedName } from '../../secrets/operations.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { emptyObject } from '../../store/kinds.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx } from '../../store/types.ts';
+import { refuseRotatedName } from '../../workloads/secrets/operations.ts';
 
 export type Guard<Request> = (tx: ReadTx, request: Request) => void;
 

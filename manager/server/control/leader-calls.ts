@@ -1,8 +1,12 @@
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { errorOfCode, fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
+import {
+  errorOfCode,
+  fromServiceError,
+  neverConnected,
+} from '../../../common/system/grpc/errors.ts';
 import {
   type ControlService,
   ControlStreamService,

@@ -1,8 +1,8 @@
 import { Client, type ClientOptions } from '@grpc/grpc-js';
 import { nextTurn, type YieldTurn } from '../../../common/async/yield-turn.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
-import type { SecurityConfigApi } from '../../ca/types.ts';
+import type { SecurityConfigApi } from '../../access/ca/pki/types.ts';
 import { type ConsensusApi, MANAGER_CONNECTION, noLeader } from '../../consensus/index.ts';
 
 export interface LeaderLinkComponents {

@@ -1,7 +1,7 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { isSwarmError, type SwarmError } from '../../../common/errors.ts';
-import { neverConnected } from '../../../common/grpc/errors.ts';
-import type { Random } from '../../../common/random.ts';
+import { isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { neverConnected } from '../../../common/system/grpc/errors.ts';
 import type { RequestId } from '../../store/types.ts';
 import type { ControlApi } from '../operations.ts';
 import { controlVia } from '../operations.ts';

@@ -1,5 +1,5 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import {
   ControlService,
   type ControlStreamServer,

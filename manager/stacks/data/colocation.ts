@@ -1,9 +1,9 @@
 // Partitions services into the groups that must share a node because they share volumes.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { satisfies } from '../../model/satisfies.ts';
+import { satisfies } from '../../model/nodes/satisfies.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 /** Node IDs. Undefined for any node. */

@@ -1,15 +1,15 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
 
+import { type DataOutcome, RESEEDED_NOTE } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { type DataOutcome, RESEEDED_NOTE } from '../../../common/docker/api-stack.ts';
-import { SEED_LABEL } from '../../../common/docker/volume-policy.ts';
+import { SEED_LABEL } from '../../../common/data/volume-policy.ts';
+import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { bindName, isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
-import { isActive, isInvalid } from '../../model/nodes.ts';
-import { mountsIn } from '../../model/specs.ts';
+import { isActive, isInvalid } from '../../model/nodes/nodes.ts';
+import { mountsIn } from '../../model/specs/specs.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import {
   dataName,

@@ -1,14 +1,14 @@
 // Finds the services that could never run with their data. A node's state and availability play no part,
 // since waiting cures those.
 
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { bindName, isBindName } from '../../../common/volume-stamp.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { mountsIn, nameOf } from '../../model/specs.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { mountsIn, nameOf } from '../../model/specs/specs.ts';
 import { volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { mayRunAt, otherWriters } from '../../model/volumes/locate-volume.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';

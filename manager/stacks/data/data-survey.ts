@@ -2,12 +2,13 @@
 // store, and of a draft with the rollout's writes.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { isSleeping } from '../../model/autoscale.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { nameOf } from '../../model/specs.ts';
+import { preStartOf } from '../../admission/stack/pre-start.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { isSleeping } from '../../model/services/autoscale.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { accessOf } from '../../model/volumes/access.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import {
@@ -19,9 +20,8 @@ import {
 } from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, locateVolumes } from '../../model/volumes/locate-volume.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
-import { slotCount } from '../../store/footprint.ts';
+import { slotCount } from '../../store/encoding/footprint.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { preStartOf } from '../pre-start.ts';
 
 export interface Survey {
   readonly tx: ReadTx;

@@ -1,21 +1,21 @@
 // A node creates any volume that a task mounts, so a misspelt external name would run on empty data.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { failedPrecondition, type SwarmError } from '../../../common/errors.ts';
+import { failedPrecondition, type SwarmError } from '../../../common/base/errors.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
+import { shellWord, truncatedList } from '../../../common/base/text.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { closestWord } from '../../../common/spelling.ts';
-import { shellWord, truncatedList } from '../../../common/text.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { nodeName } from '../../model/node-name.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nodeName } from '../../model/nodes/node-name.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { hasStamps } from '../../model/volumes/copy-state.ts';
 import { firstTask, stableName, volumeMounts } from '../../model/volumes/local-volumes.ts';
 import { isTemplate, mayOverlap, volumeKey } from '../../model/volumes/named-mounts.ts';
 import { recoveryRemedy } from '../../model/volumes/obstacles.ts';
-import { slotCount } from '../../store/footprint.ts';
+import { slotCount } from '../../store/encoding/footprint.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { PlanContext } from '../plan-context.ts';
 

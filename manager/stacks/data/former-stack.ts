@@ -1,8 +1,8 @@
 // A project's directory names its stack, and the stack names its volumes: after a rename, they start empty.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { truncatedList } from '../../../common/text.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { truncatedList } from '../../../common/base/text.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';

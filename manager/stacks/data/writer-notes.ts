@@ -1,8 +1,8 @@
 // What a plan says about the writers of a mount. Only for news, since every deploy prints its plan.
 
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { changesTasks } from '../../model/dirty.ts';
-import { hasClients, replicasOf } from '../../model/modes.ts';
+import { changesTasks } from '../../model/services/dirty.ts';
+import { hasClients, replicasOf } from '../../model/specs/modes.ts';
 import {
   forbidsOverlap,
   type LocalVolume,

@@ -1,18 +1,18 @@
 // Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
 // remote volume as much as a local one.
-import { groupBy } from '../../../common/group-by.ts';
-import { containersIn } from '../../../common/task-containers.ts';
-import { bindName } from '../../../common/volume-stamp.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { bindName } from '../../../common/data/volume-stamp.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
-import { jobOutcome } from '../../model/jobs.ts';
-import { isJob } from '../../model/modes.ts';
-import { isDown } from '../../model/nodes.ts';
-import { qualifiedNames } from '../../model/sidecars.ts';
-import { mountsIn, nameOf } from '../../model/specs.ts';
-import { hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
-import { isUpdating } from '../../model/update-config.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
+import { jobOutcome } from '../../model/services/jobs.ts';
+import { isUpdating } from '../../model/services/update-config.ts';
+import { isJob } from '../../model/specs/modes.ts';
+import { qualifiedNames } from '../../model/specs/sidecars.ts';
+import { mountsIn, nameOf } from '../../model/specs/specs.ts';
+import { hasEnded, isRunnable, mayBeRunning } from '../../model/tasks/tasks.ts';
 import { expandSource, firstTask, manyWriterMounts } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import type { ReadTx } from '../../store/types.ts';

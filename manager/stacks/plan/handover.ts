@@ -1,14 +1,16 @@
 // Orders a rollout so that a service gets a port or writable data only after its holder released it.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.ts';
-import { nameOf } from '../../model/specs.ts';
+import { preStartOf } from '../../admission/stack/pre-start.ts';
+import { findByName } from '../../admission/stack/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import {
   describeWritten,
@@ -19,10 +21,8 @@ import {
   writtenData,
 } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { preStartOf } from '../pre-start.ts';
 import { keyOf, serviceOf } from '../revisions.ts';
 import { entryPortHolders } from '../routes.ts';
-import { findByName } from '../specs.ts';
 import { WaitGraph } from './order.ts';
 import { portHolders } from './plan-service.ts';
 

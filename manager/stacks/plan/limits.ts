@@ -2,7 +2,7 @@
 // a rollout can fail at any point, and what it has written stays.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { forbidden } from '../../../common/errors.ts';
+import { forbidden } from '../../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -10,7 +10,9 @@ import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { EntryAdmission, type StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import { heldPortKey } from '../../admission/service/published-ports.ts';
-import { nameOf } from '../../model/specs.ts';
+import { growthOf, type Writes, writesOf } from '../../admission/stack/entry-writes.ts';
+import { preStartName, preStartOf } from '../../admission/stack/pre-start.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import {
   allowedUse,
   formatAmount,
@@ -28,9 +30,7 @@ import {
   useChange,
   useFrom,
 } from '../../model/stack-limits/use.ts';
-import { growthOf, type Writes, writesOf } from '../entry-writes.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { preStartName, preStartOf } from '../pre-start.ts';
 import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
 import type { Fate } from './handover.ts';
 import { dependenciesFirst } from './order.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 
 /** Throws SWM_FAILED_PRECONDITION if the settings differ, since networks are immutable. Returns warnings. */
 export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): string[] {

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** `items` with each after those that it depends on. Throws SWM_INVALID_ARGUMENT for a cycle. */
 export function dependenciesFirst<T>(

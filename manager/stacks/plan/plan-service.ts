@@ -1,7 +1,7 @@
-import { hasSchedule } from '../../../common/cron/labels.ts';
-import { isIngressPort, mayConflict } from '../../../common/net/published-ports.ts';
-import { ROUTES_LABEL } from '../../../common/routes/route.ts';
-import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
+import { isIngressPort, mayConflict } from '../../../common/edge/published-ports.ts';
+import { ROUTES_LABEL } from '../../../common/edge/routes/route.ts';
+import { hasSchedule } from '../../../common/formats/cron/labels.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/workloads/policies/labels.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { LiteralLabels, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -9,26 +9,26 @@ import {
   StackChange,
   type StackEntry,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { activeCanary } from '../../model/canary.ts';
-import { isDirty, withForcedUpdate } from '../../model/dirty.ts';
+import { preStartName, preStartRun } from '../../admission/stack/pre-start.ts';
+import { byId, byName, isSameSpec, mergedSpec } from '../../admission/stack/specs.ts';
 import { healthOf } from '../../model/health/convergence.ts';
-import { isJob } from '../../model/modes.ts';
 import { isSameMessage } from '../../model/same-message.ts';
-import { withCredentialsOf, withoutCredentials } from '../../model/sidecars.ts';
-import { nameOf } from '../../model/specs.ts';
-import { isRunnable } from '../../model/tasks.ts';
-import { isUpdatePaused } from '../../model/update-config.ts';
+import { activeCanary } from '../../model/services/canary.ts';
+import { isDirty, withForcedUpdate } from '../../model/services/dirty.ts';
+import { isUpdatePaused } from '../../model/services/update-config.ts';
+import { isJob } from '../../model/specs/modes.ts';
+import { withCredentialsOf, withoutCredentials } from '../../model/specs/sidecars.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { isRunnable } from '../../model/tasks/tasks.ts';
 import {
   policyMounts,
   withoutPolicies,
   writersMounts,
-} from '../../model/volumes/declared-policies.ts';
+} from '../../model/volumes/copies/declared-policies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { findOwned } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { preStartName, preStartRun } from '../pre-start.ts';
 import { serviceOf } from '../revisions.ts';
-import { byId, byName, isSameSpec, mergedSpec } from '../specs.ts';
 
 export interface ServicePlan {
   readonly entry: StackEntry;

@@ -1,7 +1,7 @@
 // Plans are pure functions of a model and the store. They yield after each object, for `TimeSlices`.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -15,21 +15,22 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import type { RollbackKind } from '../../admission/rollback-kind.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
-import { policyLabelWarnings } from '../../admission/service/policy-labels.ts';
-import { stableVersionOf } from '../../model/canary.ts';
-import { supportsLevel } from '../../model/cluster-level.ts';
-import { scheduleWarnings } from '../../model/cron-day-rule.ts';
+import { policyLabelWarnings } from '../../admission/service/policies/labels.ts';
+import { preStartHash, preStartOf } from '../../admission/stack/pre-start.ts';
+import { byName, findByName, mapFiles, withResolvedImage } from '../../admission/stack/specs.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
-import { reservedPortWarnings } from '../../model/reserved-ports.ts';
+import { reservedPortWarnings } from '../../model/networks/reserved-ports.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { isSameMessage } from '../../model/same-message.ts';
-import { containerNamed, mapContainers, qualifiedNames } from '../../model/sidecars.ts';
-import { nameOf } from '../../model/specs.ts';
+import { stableVersionOf } from '../../model/services/canary.ts';
+import { scheduleWarnings } from '../../model/specs/cron-day-rule.ts';
+import { containerNamed, mapContainers, qualifiedNames } from '../../model/specs/sidecars.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
 import { findOwned, ownMembers } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { preStartHash, preStartOf } from '../pre-start.ts';
 import {
   awaitedKeys,
   type ContentDraft,
@@ -40,7 +41,6 @@ import {
   serviceOf,
 } from '../revisions.ts';
 import { withPlannedRoutes } from '../routes.ts';
-import { byName, findByName, mapFiles, withResolvedImage } from '../specs.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';
 import { compareNetworks } from './networks.ts';

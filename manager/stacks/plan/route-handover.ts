@@ -1,19 +1,19 @@
 // Orders a rollout so that a service releases a route only when its successor is ready.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { type Route, routeName } from '../../../common/routes/route.ts';
-import { matchingRoute } from '../../../common/routes/target.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Route, routeName } from '../../../common/edge/routes/route.ts';
+import { matchingRoute } from '../../../common/edge/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
-import { changesTasks } from '../../model/dirty.ts';
+import { byName, findByName, mergedSpec } from '../../admission/stack/specs.ts';
 import { owningStack } from '../../model/owners.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { changesTasks } from '../../model/services/dirty.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
-import { byName, findByName, mergedSpec } from '../specs.ts';
 import { type Fate, remedy } from './handover.ts';
 import { withAdmission } from './limits.ts';
 import { WaitGraph } from './order.ts';

@@ -1,15 +1,15 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { matchingRoute } from '../../../common/routes/target.ts';
+import { matchingRoute } from '../../../common/edge/routes/target.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import type { RollbackKind } from '../../admission/rollback-kind.ts';
-import { keptRuleWarnings, withCurrentRules } from '../../admission/routes/rollback.ts';
+import { keptRuleWarnings, withCurrentRules } from '../../admission/service/route-rollback.ts';
+import { byName, findByName } from '../../admission/stack/specs.ts';
 import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
-import { byName, findByName } from '../specs.ts';
 
 /** The entries of an earlier revision, with the parts of their routes that a rollback does not undo. */
 export function* withCurrentRouteRules(

@@ -2,16 +2,16 @@ import type { PlanServiceRequest, ServicePlan } from '../../../proto/gen/swarm/c
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { required } from '../../admission/required.ts';
+import { byName } from '../../admission/stack/specs.ts';
 import { serviceWarnings } from '../../admission/stored-problems.ts';
 import type { ControlContext } from '../../admission/write.ts';
-import { isJob } from '../../model/modes.ts';
-import { openedPortWarnings } from '../../model/open-ports.ts';
+import { openedPortWarnings } from '../../model/networks/open-ports.ts';
 import { begunHandovers } from '../../model/routes/handovers.ts';
-import { withoutCredentials } from '../../model/sidecars.ts';
-import { nameOf } from '../../model/specs.ts';
-import { writeCreation, writeUpdate } from '../../services/operations.ts';
+import { isJob } from '../../model/specs/modes.ts';
+import { withoutCredentials } from '../../model/specs/sidecars.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { byName } from '../specs.ts';
+import { writeCreation, writeUpdate } from '../../workloads/services/operations.ts';
 import { changeOf, replacesTasks } from './plan-service.ts';
 
 /** Rehearses a service's creation or update in a draft. Throws what that request would throw. */

@@ -1,13 +1,13 @@
 // The routes that pass between a stack and services that its rollout does not write.
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { routeName } from '../../../common/routes/route.ts';
+import { routeName } from '../../../common/edge/routes/route.ts';
 import type { TakenRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import { withoutRoutes } from '../../admission/routes/derive.ts';
 import { refuseDroppingTakenRoutes } from '../../admission/routes/handovers.ts';
 import { claimsOfRoute } from '../../model/routes/handovers.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';

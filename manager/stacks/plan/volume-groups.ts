@@ -6,8 +6,9 @@ import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
-import { isGlobal } from '../../model/modes.ts';
-import { nameOf } from '../../model/specs.ts';
+import { findByName, mergedSpec } from '../../admission/stack/specs.ts';
+import { isGlobal } from '../../model/specs/modes.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import {
   hasOneSlot,
   isOnNodeDisk,
@@ -20,7 +21,6 @@ import { colocate, eligibleNodes, type Group, type Member } from '../data/coloca
 import { writtenData } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
-import { findByName, mergedSpec } from '../specs.ts';
 
 interface PlannedMember extends Member {
   readonly service: Service;

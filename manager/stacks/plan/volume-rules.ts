@@ -1,16 +1,17 @@
 // The settings of a stack's volumes that a rollback does not undo: they protect data, whichever release runs.
 import { isDeepStrictEqual } from 'node:util';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { type Labels, policyKindOf } from '../../../common/backups/policy-labels.ts';
-import { WRITERS_LABEL } from '../../../common/docker/volume-policy.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { type Labels, policyKindOf } from '../../../common/data/backups/policy-labels.ts';
+import { WRITERS_LABEL } from '../../../common/data/volume-policy.ts';
 import { Mount, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackEntry } from '../../../proto/gen/swarm/stacks.ts';
 import type { UpdateConfig } from '../../../proto/gen/swarm/types.ts';
 import type { RollbackKind } from '../../admission/rollback-kind.ts';
-import { hasHostPorts, replicasOf } from '../../model/modes.ts';
-import { mapContainers } from '../../model/sidecars.ts';
-import { nameOf } from '../../model/specs.ts';
+import { findByName } from '../../admission/stack/specs.ts';
+import { hasHostPorts, replicasOf } from '../../model/specs/modes.ts';
+import { mapContainers } from '../../model/specs/sidecars.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import {
   isOnNodeDisk,
   labelledPolicy,
@@ -19,7 +20,6 @@ import {
 } from '../../model/volumes/local-volumes.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { serviceOf } from '../revisions.ts';
-import { findByName } from '../specs.ts';
 
 /** By their keys in a Compose file. Snapshot hooks are commands of one release, and roll back with it. */
 const SETTINGS: Readonly<Record<string, (label: string) => boolean>> = {

@@ -1,9 +1,9 @@
 // Revisions refer to secrets and configs by name. If a caller could remove one, a rollback would give
 // its replacement to a service that the caller cannot change.
 
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { VERSION_OF_LABEL } from '../../../common/docker/file-versions.ts';
+import { VERSION_OF_LABEL } from '../../../common/workloads/file-versions.ts';
 import type { ConfigSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackRevision_State as RevisionState,
@@ -13,7 +13,7 @@ import type { Actor } from '../../admission/policy/authorize.ts';
 import { judge } from '../../admission/policy/judge.ts';
 import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { fileKey } from '../files.ts';
 import { contentOf, filesOf, serviceOf } from '../revisions.ts';

@@ -12,6 +12,7 @@ import type { Actor } from '../../admission/policy/authorize.ts';
 import { judge, judgeRollback, type Subject } from '../../admission/policy/judge.ts';
 import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { owns, type Scope, scopeOf } from '../../admission/policy/scope.ts';
+import { findByName } from '../../admission/stack/specs.ts';
 import {
   describeOwner,
   OWNED_KINDS,
@@ -19,7 +20,7 @@ import {
   type OwnedObject,
   owningStack,
 } from '../../model/owners.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { FILE_KINDS } from '../files.ts';
@@ -27,7 +28,6 @@ import { ownMembers } from '../ownership.ts';
 import type { StackPlan } from '../plan/plan.ts';
 import { contentOf, findStack, rollbackTarget, serviceOf } from '../revisions.ts';
 import { withoutLostRoutes, withPlannedRoutes } from '../routes.ts';
-import { findByName } from '../specs.ts';
 import { withStackLabel } from '../validate.ts';
 import { revisionUseViolations } from './file-removals.ts';
 

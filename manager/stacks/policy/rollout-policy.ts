@@ -1,4 +1,4 @@
-import type { Caller } from '../../../common/access.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackContent, StackEntry, StackSpec } from '../../../proto/gen/swarm/stacks.ts';
@@ -7,10 +7,10 @@ import { authorizeTarget } from '../../admission/policy/authorize.ts';
 import { judge, judgeRollback, type Subject } from '../../admission/policy/judge.ts';
 import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
-import { nameOf } from '../../model/specs.ts';
+import { findByName } from '../../admission/stack/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { serviceOf } from '../revisions.ts';
-import { findByName } from '../specs.ts';
 
 interface RolloutKind {
   readonly isRollback: boolean;

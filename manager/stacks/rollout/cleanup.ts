@@ -1,8 +1,8 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
-import { revokeGrants } from '../../admission/service/volume-access.ts';
+import { revokeGrants } from '../../admission/service/volumes/access.ts';
 import type { OwnedKind } from '../../model/owners.ts';
-import { nameOf } from '../../model/specs.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { Store } from '../../store/types.ts';
 import { garbageOf, isInUse, type ObjectRef, SHARED_KINDS } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';

@@ -1,5 +1,5 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import { isSwarmError } from '../../../common/errors.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
 import {
   StackRevision_State as RevisionState,
   type Stack,
@@ -7,9 +7,9 @@ import {
   StackFailure,
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { activeCanary, rejectedCanary } from '../../model/canary.ts';
-import { isNewRelease } from '../../model/dirty.ts';
-import { nameOf } from '../../model/specs.ts';
+import { activeCanary, rejectedCanary } from '../../model/services/canary.ts';
+import { isNewRelease } from '../../model/services/dirty.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';

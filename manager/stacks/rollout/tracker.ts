@@ -1,7 +1,7 @@
+import { ERROR_GRACE_MS } from '../../../common/api/health/findings.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { ERROR_GRACE_MS } from '../../../common/findings.ts';
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import {
   StackEntry_Action as Action,
   StackDependency_Condition as Condition,
@@ -10,8 +10,8 @@ import {
   type StackFailure,
 } from '../../../proto/gen/swarm/stacks.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { nameOf } from '../../model/specs.ts';
-import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';

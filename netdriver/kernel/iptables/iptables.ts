@@ -1,4 +1,4 @@
-import { PolledFile } from '../../../common/storage/polled-file.ts';
+import { PolledFile } from '../../../common/system/storage/polled-file.ts';
 import type { Namespaces } from '../namespaces.ts';
 import type { Nft } from '../nftables/nft.ts';
 import type { ProgramRunner } from '../process/programs.ts';

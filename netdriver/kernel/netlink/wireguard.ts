@@ -1,4 +1,4 @@
-import { append } from '../../../common/group-by.ts';
+import { append } from '../../../common/base/group-by.ts';
 import type { WireguardOp, WireguardState } from '../encryption.ts';
 import { AF_INET, AF_INET6 } from './constants.ts';
 import { header } from './generic.ts';

@@ -1,4 +1,4 @@
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import {
   decodeElement,
   decodeExpressions,

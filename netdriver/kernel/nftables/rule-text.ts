@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import { isDeviceName } from '../../../common/docker/network-options.ts';
+import { isDeviceName } from '../../../common/docker/networks/network-options.ts';
 import { PORT_MAX } from '../../../common/net/port.ts';
 import { KernelError } from '../errors.ts';
 import type { L4Protocol } from '../l4-protocol.ts';
@@ -123,6 +123,6 @@ export type Family = keyof typeof FAMILIES;
 
 /**
  * Protocol and port as the key of an interval set. `meta l4proto` cannot be used: nft 1.0.6 emits a byte swap
- * of its single byte, which Linux 7.3 rejects (`test/upstream/nft-swaps-a-single-byte.sh`).
+ * of its single byte, which Linux 7.3 rejects (`test/compat/upstream/nft-swaps-a-single-byte.sh`).
  */
 export const PORT_IN_RANGES = rule`ct protocol . th dport`;

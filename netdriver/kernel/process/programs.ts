@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import type { Namespaces } from '../namespaces.ts';
 import { isKernelError, KernelError, type Netns } from '../types.ts';
 import { type Exit, runProgram } from './spawn.ts';

@@ -1,7 +1,7 @@
-import { GRPC_UNIMPLEMENTED } from '../../../common/routes/grpc-status.ts';
+import { GRPC_UNIMPLEMENTED } from '../../../common/edge/routes/grpc-status.ts';
 import type { AccessLogEntry } from '../types.ts';
-import { SELF_REDIRECT } from './disguised-errors.ts';
-import { earlyRefusalOf, refusalOf } from './refusals.ts';
+import { SELF_REDIRECT } from './rules/disguised-errors.ts';
+import { earlyRefusalOf, refusalOf } from './rules/refusals.ts';
 import { parseServerName } from './servers.ts';
 import type { HaproxyVersion } from './types.ts';
 import { isHost } from './validate.ts';

@@ -1,18 +1,18 @@
-import type { Route } from '../../../common/routes/route.ts';
-import type { RouteTarget } from '../../../common/routes/target.ts';
-import { basicAuthRules } from './basic-auth.ts';
+import type { Route } from '../../../common/edge/routes/route.ts';
+import type { RouteTarget } from '../../../common/edge/routes/target.ts';
 import { earlierBackendsOf, hasFallback } from './companions.ts';
-import { disguisedErrorRules } from './disguised-errors.ts';
-import { pathsCookieRule } from './earlier.ts';
-import { fallbackRules, holdTimeoutRule } from './fallback.ts';
-import { prefixRules } from './matching.ts';
-import { maxBodyRules } from './max-body.ts';
-import { samplingRules } from './sampling.ts';
-import { cookieTagRule } from './split.ts';
+import { basicAuthRules } from './rules/basic-auth.ts';
+import { disguisedErrorRules } from './rules/disguised-errors.ts';
+import { pathsCookieRule } from './rules/earlier.ts';
+import { fallbackRules, holdTimeoutRule } from './rules/fallback.ts';
+import { prefixRules } from './rules/matching.ts';
+import { maxBodyRules } from './rules/max-body.ts';
+import { samplingRules } from './rules/sampling.ts';
+import { cookieTagRule } from './rules/split.ts';
+import { unansweredRules } from './rules/unanswered.ts';
 import { literal, rangeAcl, respond, section, when, word } from './syntax.ts';
 import { usesHttp2 } from './targets.ts';
 import type { Backend, HaproxyVersion } from './types.ts';
-import { unansweredRules } from './unanswered.ts';
 
 /** Long, because it also bounds the pauses in a streamed response. */
 const DEFAULT_TIMEOUT_MS = 3_600_000;

@@ -1,9 +1,9 @@
 import { createPrivateKey } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { errorMessage } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { certificatesOf } from '../../../common/routes/chain.ts';
-import { wildcardOf } from '../../../common/routes/route.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { wildcardOf } from '../../../common/edge/routes/route.ts';
+import { certificatesOf } from '../../../manager/model/routes/certificates/chain.ts';
 import type { KeyPair, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { digest, FILES, fileOf } from './syntax.ts';
 import type { CertificateFile, CompiledHost, ProxyEnvironment } from './types.ts';

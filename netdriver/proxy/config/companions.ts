@@ -1,4 +1,4 @@
-import { pathRulesKey, type RouteTarget } from '../../../common/routes/target.ts';
+import { pathRulesKey, type RouteTarget } from '../../../common/edge/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { targetsOf } from './targets.ts';
 import type { Backend, BackendRole } from './types.ts';

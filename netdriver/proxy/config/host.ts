@@ -1,12 +1,12 @@
-import { errorMessage } from '../../../common/errors.ts';
-import { routeName } from '../../../common/routes/route.ts';
-import { type RouteTarget, targetOf } from '../../../common/routes/target.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { routeName } from '../../../common/edge/routes/route.ts';
+import { type RouteTarget, targetOf } from '../../../common/edge/routes/target.ts';
 import type { HostRoute, VirtualHost } from '../../../proto/gen/swarm/routes.ts';
 import { backendSection, fallbackSection } from './backend.ts';
-import { userlistSection } from './basic-auth.ts';
 import { compileCertificate } from './certificates.ts';
 import { companionName, earlierBackendsOf, hasFallback } from './companions.ts';
-import { pathKey, pathsKey } from './matching.ts';
+import { userlistSection } from './rules/basic-auth.ts';
+import { pathKey, pathsKey } from './rules/matching.ts';
 import { digest, respond, section, when } from './syntax.ts';
 import type { Backend, BackendRole, CompiledHost, HaproxyVersion } from './types.ts';
 import { invalidOption, invalidPolicy, isHost } from './validate.ts';

@@ -9,11 +9,11 @@ export {
 } from './commands.ts';
 export { countingNames, withCompanions } from './companions.ts';
 export { compileHost } from './host.ts';
-export { START_RELAYING } from './relay.ts';
 export { RETRIES, renderConfig } from './render.ts';
-export { parseSampleKey, type SampleKey, TABLES } from './sampling.ts';
+export { START_RELAYING } from './rules/relay.ts';
+export { parseSampleKey, type SampleKey, TABLES } from './rules/sampling.ts';
+export { canaryIdIn, splitEntries } from './rules/split.ts';
 export { activeSplit, parseServerName, serversOf } from './servers.ts';
-export { canaryIdIn, splitEntries } from './split.ts';
 export { CONFIG_FILE, FILES } from './syntax.ts';
 export { targetsOf, versionWith } from './targets.ts';
 export type * from './types.ts';

@@ -1,19 +1,20 @@
 import { EntryListeners } from '../../../proto/gen/swarm/routes.ts';
 import type { RoutedTasks, RouteTable } from '../types.ts';
 import { timeoutOf } from './backend.ts';
-import { AUTH_TABLES } from './basic-auth.ts';
 import { certificateFiles, wildcardExclusions } from './certificates.ts';
 import { hasFallback, withCompanions } from './companions.ts';
-import { fallbackServer, holdGlobals, holdScript } from './fallback.ts';
 import { frontendSections } from './frontend.ts';
-import { headerSizeGlobals } from './header-size.ts';
-import { healthSection } from './health.ts';
 import { compileHost } from './host.ts';
-import { MAX_BODY_SCRIPT } from './max-body.ts';
-import { relaySection } from './relay.ts';
-import { BUCKET_LINES, SAMPLING_TABLES } from './sampling.ts';
+import { AUTH_TABLES } from './rules/basic-auth.ts';
+import { fallbackServer, holdGlobals, holdScript } from './rules/fallback.ts';
+import { headerSizeGlobals } from './rules/header-size.ts';
+import { healthSection } from './rules/health.ts';
+import { MAX_BODY_SCRIPT } from './rules/max-body.ts';
+import { relaySection } from './rules/relay.ts';
+import { BUCKET_LINES, SAMPLING_TABLES } from './rules/sampling.ts';
+import { splitEntries } from './rules/split.ts';
+import { UNANSWERED_SCRIPT, unansweredGlobals } from './rules/unanswered.ts';
 import { serverArguments, serversOf } from './servers.ts';
-import { splitEntries } from './split.ts';
 import {
   CONFIG_FILE,
   digest,
@@ -27,7 +28,6 @@ import {
 } from './syntax.ts';
 import { usesHttp2 } from './targets.ts';
 import type { CompiledHost, ProxyConfig, ProxyEnvironment, Server } from './types.ts';
-import { UNANSWERED_SCRIPT, unansweredGlobals } from './unanswered.ts';
 import { supports } from './version.ts';
 
 const CLIENT_TIMEOUT_MS = 300_000;

@@ -1,6 +1,6 @@
+import { pathRulesKey } from '../../../common/edge/routes/target.ts';
 import { isIpv4 } from '../../../common/net/ipv4.ts';
 import { isPort } from '../../../common/net/port.ts';
-import { pathRulesKey } from '../../../common/routes/target.ts';
 import type { TrafficSplit } from '../../../proto/gen/swarm/canary.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { targetOfTask, targetsOf } from './targets.ts';

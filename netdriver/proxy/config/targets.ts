@@ -1,4 +1,4 @@
-import { pathRulesKey, type RouteTarget, targetOf } from '../../../common/routes/target.ts';
+import { pathRulesKey, type RouteTarget, targetOf } from '../../../common/edge/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { KnownTask } from './types.ts';
 

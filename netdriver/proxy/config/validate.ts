@@ -1,7 +1,7 @@
+import { type Route, TLS_MODES } from '../../../common/edge/routes/route.ts';
+import { PROTOCOLS, type RouteTarget } from '../../../common/edge/routes/target.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { isPort } from '../../../common/net/port.ts';
-import { type Route, TLS_MODES } from '../../../common/routes/route.ts';
-import { PROTOCOLS, type RouteTarget } from '../../../common/routes/target.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { parseRange } from './syntax.ts';
 import { targetsOf } from './targets.ts';

@@ -1,4 +1,4 @@
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import type { FailingRoute } from '../../../proto/gen/swarm/routes.ts';
 import { Evidence, type Period } from './evidence.ts';

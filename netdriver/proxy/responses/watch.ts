@@ -1,5 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { targetKey, targetOf } from '../../../common/routes/target.ts';
+import { targetKey, targetOf } from '../../../common/edge/routes/target.ts';
 import type { FailingRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { CheckedService } from '../../../proto/gen/swarm/samples.ts';
 import { type Backend, countingNames, type Outcome, parseServerName } from '../config/index.ts';

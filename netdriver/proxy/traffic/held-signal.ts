@@ -1,7 +1,7 @@
 import { type FSWatcher, watch } from 'node:fs';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 
 const MIN_INTERVAL_MS = 100;
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import type { Clock } from '../../../common/async/clock.ts';
 import { TriggerLoop } from '../../../common/async/trigger-loop.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { ignoringErrors } from '../../../common/system-errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { ignoringErrors } from '../../../common/base/system-errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
 import type { Backend } from '../config/index.ts';
 import type { LeaderState, WakeSignals } from '../types.ts';

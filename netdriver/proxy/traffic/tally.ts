@@ -1,4 +1,8 @@
-import { addHistogram, coarsened, FINE_BOUNDS_MS } from '../../../common/samples/latency.ts';
+import {
+  addHistogram,
+  coarsened,
+  FINE_BOUNDS_MS,
+} from '../../../common/workloads/samples/latency.ts';
 import type { RequestCounts, TrafficSample } from '../../../proto/gen/swarm/samples.ts';
 import { RETRIES, type SampleKey } from '../config/index.ts';
 

@@ -1,10 +1,10 @@
 // Usage: fallback-main DIRECTORY. Answers on the sockets of the holder that exec'd it, while no daemon does.
 import { readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { systemClock as clock } from '../../../common/async/clock.ts';
-import { createLogger } from '../../../common/logger.ts';
-import { raisePriority } from '../../../common/process/priority.ts';
-import { systemRandom as random } from '../../../common/random.ts';
-import { ignoringErrors } from '../../../common/system-errors.ts';
+import { systemRandom as random } from '../../../common/base/random.ts';
+import { ignoringErrors } from '../../../common/base/system-errors.ts';
+import { createLogger } from '../../../common/log/logger.ts';
+import { raisePriority } from '../../../common/system/process/priority.ts';
 import { eachOf, paced } from '../../base/steps.ts';
 import { Namespaces } from '../../kernel/namespaces.ts';
 import { parseListeners } from '../../kernel/sockets/listeners.ts';

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Clock, type Timer, untilNextTick } from '../../../common/async/clock.ts';
-import { ignoringErrors } from '../../../common/system-errors.ts';
+import { ignoringErrors } from '../../../common/base/system-errors.ts';
 import { exitOf } from '../../kernel/process/exits.ts';
 import { spawnDetached } from '../../kernel/process/spawn.ts';
 import { socketPair } from '../../kernel/sockets/shared-sockets.ts';

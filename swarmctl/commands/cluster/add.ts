@@ -1,23 +1,23 @@
 import { type Command, Option } from 'commander';
+import { plural } from '../../../common/base/text.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { currentContext, readCurrentCluster } from '../../provision/cluster-context.ts';
-import { readCluster } from '../../provision/cluster-reader.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { currentContext, readCurrentCluster } from '../../cluster/provision/cluster-context.ts';
+import { readCluster } from '../../cluster/provision/cluster-reader.ts';
 import {
   addProvisionFlags,
   HOSTS_HELP,
   type ProvisionFlags,
   parseHosts,
   parseSelectors,
-} from '../../provision/flags.ts';
-import { rememberNodes } from '../../provision/inventory.ts';
-import { nodeOf, unreadyReason } from '../../provision/plan/membership.ts';
-import { isManager } from '../../provision/plan/plan.ts';
-import { warning } from '../../provision/plan/problem.ts';
-import { provision } from '../../provision/provision.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
+} from '../../cluster/provision/flags.ts';
+import { rememberNodes } from '../../cluster/provision/inventory.ts';
+import { nodeOf, unreadyReason } from '../../cluster/provision/plan/membership.ts';
+import { isManager } from '../../cluster/provision/plan/plan.ts';
+import { warning } from '../../cluster/provision/plan/problem.ts';
+import { provision } from '../../cluster/provision/provision.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { type Context, print } from '../../output/context.ts';
 
 export function register(cluster: Command, context: Context): void {
   const role = new Option('--role <role>', 'role of all new nodes');

@@ -1,25 +1,30 @@
 import type { Command } from 'commander';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { currentContext, readCurrentCluster } from '../../provision/cluster-context.ts';
-import { readCluster } from '../../provision/cluster-reader.ts';
-import { checkExposure } from '../../provision/exposure/check.ts';
+import { plural } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { SshDestination } from '../../client/ssh/destination.ts';
+import { currentContext, readCurrentCluster } from '../../cluster/provision/cluster-context.ts';
+import { readCluster } from '../../cluster/provision/cluster-reader.ts';
+import { checkExposure } from '../../cluster/provision/exposure/check.ts';
 import {
   addAddressFlag,
   HOSTS_HELP,
   type ProvisionFlags,
   parseHosts,
   parseSelectors,
-} from '../../provision/flags.ts';
-import { describeDataPath } from '../../provision/network/data-path.ts';
-import { isMember, nodeName, nodeOf, unreadyReason } from '../../provision/plan/membership.ts';
-import type { Survey } from '../../provision/plan/plan.ts';
-import { error } from '../../provision/plan/problem.ts';
-import { preflight } from '../../provision/provision.ts';
-import { planTable, reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
-import type { SshDestination } from '../../ssh/destination.ts';
+} from '../../cluster/provision/flags.ts';
+import { describeDataPath } from '../../cluster/provision/network/data-path.ts';
+import {
+  isMember,
+  nodeName,
+  nodeOf,
+  unreadyReason,
+} from '../../cluster/provision/plan/membership.ts';
+import type { Survey } from '../../cluster/provision/plan/plan.ts';
+import { error } from '../../cluster/provision/plan/problem.ts';
+import { preflight } from '../../cluster/provision/provision.ts';
+import { planTable, reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { type Context, print } from '../../output/context.ts';
 
 export function register(cluster: Command, context: Context): void {
   const command = cluster

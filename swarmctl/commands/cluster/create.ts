@@ -1,14 +1,11 @@
 import { type Command, Option } from 'commander';
-import { DATA_PATH_ENCRYPTIONS } from '../../../common/docker/api-data-path.ts';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiClient } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
-import { configuredContext } from '../../contexts/selection.ts';
-import { checkContextName, useContext } from '../../contexts/store.ts';
-import { collectParsed } from '../../options/parse.ts';
-import { chooseContext, verifyContext } from '../../provision/cluster-context.ts';
-import { apiOf, readCluster } from '../../provision/cluster-reader.ts';
+import { DATA_PATH_ENCRYPTIONS } from '../../../common/api/cluster/data-path.ts';
+import { plural } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiClient } from '../../client/client.ts';
+import { destinationUrl } from '../../client/ssh/destination.ts';
+import { chooseContext, verifyContext } from '../../cluster/provision/cluster-context.ts';
+import { apiOf, readCluster } from '../../cluster/provision/cluster-reader.ts';
 import {
   addProvisionFlags,
   HOSTS_HELP,
@@ -17,15 +14,18 @@ import {
   parseHosts,
   parsePools,
   parseSelectors,
-} from '../../provision/flags.ts';
-import { rememberNodes } from '../../provision/inventory.ts';
-import { isManager } from '../../provision/plan/plan.ts';
-import { error } from '../../provision/plan/problem.ts';
-import { provision } from '../../provision/provision.ts';
-import { reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
-import { destinationUrl } from '../../ssh/destination.ts';
-import { findTarget } from '../../target.ts';
+} from '../../cluster/provision/flags.ts';
+import { rememberNodes } from '../../cluster/provision/inventory.ts';
+import { isManager } from '../../cluster/provision/plan/plan.ts';
+import { error } from '../../cluster/provision/plan/problem.ts';
+import { provision } from '../../cluster/provision/provision.ts';
+import { reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { findTarget } from '../../contexts/resolve-target.ts';
+import { configuredContext } from '../../contexts/selection.ts';
+import { checkContextName, useContext } from '../../contexts/store.ts';
+import { collectParsed } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface Flags extends ProvisionFlags {
   readonly name?: string;

@@ -1,10 +1,36 @@
 import type { Command } from 'commander';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import { plural, truncatedList } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { plural, truncatedList } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiError } from '../../client/client.ts';
+import { isActiveManager, sshMachine } from '../../cluster/provision/find-manager.ts';
+import { addPlanFlags, addTimeoutFlag, type PlanFlags } from '../../cluster/provision/flags.ts';
+import {
+  contextsOf,
+  forgetNodes,
+  readInventory,
+  rememberNodes,
+} from '../../cluster/provision/inventory.ts';
+import {
+  type Contents,
+  containerUsing,
+  keptText,
+  readContents,
+  settleVolumes,
+} from '../../cluster/provision/maintenance/contents.ts';
+import { type DestroyPlan, planDestroy } from '../../cluster/provision/maintenance/destroy-plan.ts';
+import { isUp, roleOf } from '../../cluster/provision/maintenance/hosts.ts';
+import {
+  ClusterOperator,
+  DEFAULT_TIMEOUT_S,
+} from '../../cluster/provision/maintenance/operator.ts';
+import { Managers } from '../../cluster/provision/managers.ts';
+import { leaveCluster } from '../../cluster/provision/node-steps.ts';
+import { error } from '../../cluster/provision/plan/problem.ts';
+import { Progress } from '../../cluster/provision/progress.ts';
+import { reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
 import { configuredContext, DEFAULT_CONTEXT } from '../../contexts/selection.ts';
 import {
   contextHost,
@@ -14,31 +40,8 @@ import {
   useContext,
 } from '../../contexts/store.ts';
 import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { renderTable } from '../../output/table.ts';
-import { addPlanFlags, addTimeoutFlag, type PlanFlags } from '../../provision/flags.ts';
-import {
-  contextsOf,
-  forgetNodes,
-  readInventory,
-  rememberNodes,
-} from '../../provision/inventory.ts';
-import {
-  type Contents,
-  containerUsing,
-  keptText,
-  readContents,
-  settleVolumes,
-} from '../../provision/maintenance/contents.ts';
-import { type DestroyPlan, planDestroy } from '../../provision/maintenance/destroy-plan.ts';
-import { isUp, roleOf } from '../../provision/maintenance/hosts.ts';
-import { ClusterOperator, DEFAULT_TIMEOUT_S } from '../../provision/maintenance/operator.ts';
-import { leaveCluster } from '../../provision/node-steps.ts';
-import { error } from '../../provision/plan/problem.ts';
-import { Progress } from '../../provision/progress.ts';
-import { isActiveManager, sshMachine } from '../../provision/remote/find-manager.ts';
-import { Managers } from '../../provision/remote/managers.ts';
-import { reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
 
 interface Flags extends PlanFlags {
   readonly deleteVolumes?: boolean;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { Context } from '../../context.ts';
-import { migrate, migrateOptions } from '../../migrate/options.ts';
+import { migrate, migrateOptions } from '../../cluster/migrate/options.ts';
+import type { Context } from '../../output/context.ts';
 
 export function register(cluster: Command, context: Context): void {
   const { from, others } = migrateOptions();

@@ -1,36 +1,48 @@
 import type { Command } from 'commander';
-import type { DrainStep } from '../../../common/docker/api-maintenance.ts';
-import type { NodeObject } from '../../../common/docker/api-types.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import { plural, truncatedList } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { confirm } from '../../options/prompt.ts';
-import { renderTable } from '../../output/table.ts';
-import { addPlanFlags, addTimeoutFlag, NODE_HELP, type PlanFlags } from '../../provision/flags.ts';
-import type { Report } from '../../provision/install.ts';
-import { type Host, isUp, roleOf } from '../../provision/maintenance/hosts.ts';
-import { ClusterOperator, DEFAULT_TIMEOUT_S } from '../../provision/maintenance/operator.ts';
-import { RUNNING_TASKS, rebalance, rebootNode } from '../../provision/maintenance/reboot.ts';
+import type { DrainStep } from '../../../common/api/cluster/maintenance.ts';
+import type { NodeObject } from '../../../common/api/docker/objects.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { plural, truncatedList } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import {
+  addPlanFlags,
+  addTimeoutFlag,
+  NODE_HELP,
+  type PlanFlags,
+} from '../../cluster/provision/flags.ts';
+import type { Report } from '../../cluster/provision/install.ts';
+import { type Host, isUp, roleOf } from '../../cluster/provision/maintenance/hosts.ts';
+import {
+  ClusterOperator,
+  DEFAULT_TIMEOUT_S,
+} from '../../cluster/provision/maintenance/operator.ts';
+import {
+  RUNNING_TASKS,
+  rebalance,
+  rebootNode,
+} from '../../cluster/provision/maintenance/reboot.ts';
 import {
   type Journal,
   readJournal,
   withJournal,
-} from '../../provision/maintenance/reboot-journal.ts';
+} from '../../cluster/provision/maintenance/reboot-journal.ts';
 import {
   type NodeReboot,
   planReboot,
   type RebootStage,
   rebootOrder,
-} from '../../provision/maintenance/reboot-plan.ts';
-import { faultWarnings } from '../../provision/maintenance/services.ts';
-import { rememberHosts, surveyCluster } from '../../provision/maintenance/survey.ts';
-import { type Cluster, nodeName } from '../../provision/plan/membership.ts';
-import { isManager } from '../../provision/plan/plan.ts';
-import { Progress } from '../../provision/progress.ts';
-import { Managers } from '../../provision/remote/managers.ts';
-import { reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
+} from '../../cluster/provision/maintenance/reboot-plan.ts';
+import { faultWarnings } from '../../cluster/provision/maintenance/services.ts';
+import { rememberHosts, surveyCluster } from '../../cluster/provision/maintenance/survey.ts';
+import { Managers } from '../../cluster/provision/managers.ts';
+import { type Cluster, nodeName } from '../../cluster/provision/plan/membership.ts';
+import { isManager } from '../../cluster/provision/plan/plan.ts';
+import { Progress } from '../../cluster/provision/progress.ts';
+import { reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
+import { renderTable } from '../../output/table.ts';
 
 interface Flags extends PlanFlags {
   readonly force?: boolean;

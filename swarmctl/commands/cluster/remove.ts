@@ -1,52 +1,65 @@
 import type { Command } from 'commander';
-import { errorMessage } from '../../../common/errors.ts';
-import { plural, truncatedList } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiClient } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
-import type { StoredContext } from '../../contexts/store.ts';
-import { confirm } from '../../options/prompt.ts';
-import { renderTable } from '../../output/table.ts';
-import { currentContext } from '../../provision/cluster-context.ts';
-import { readCluster } from '../../provision/cluster-reader.ts';
-import type { Facts } from '../../provision/facts/facts.ts';
-import { addPlanFlags, addTimeoutFlag, NODE_HELP, type PlanFlags } from '../../provision/flags.ts';
-import type { Report } from '../../provision/install.ts';
-import { contextsOf, forgetNodes } from '../../provision/inventory.ts';
-import { keptText, settleVolumes } from '../../provision/maintenance/contents.ts';
-import { contextsAt, setContextHost } from '../../provision/maintenance/contexts.ts';
-import { type Host, roleOf } from '../../provision/maintenance/hosts.ts';
-import { ClusterOperator, DEFAULT_TIMEOUT_S } from '../../provision/maintenance/operator.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { plural, truncatedList } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiClient } from '../../client/client.ts';
+import { currentContext } from '../../cluster/provision/cluster-context.ts';
+import { readCluster } from '../../cluster/provision/cluster-reader.ts';
+import type { Facts } from '../../cluster/provision/facts/facts.ts';
+import {
+  addPlanFlags,
+  addTimeoutFlag,
+  NODE_HELP,
+  type PlanFlags,
+} from '../../cluster/provision/flags.ts';
+import type { Report } from '../../cluster/provision/install.ts';
+import { contextsOf, forgetNodes } from '../../cluster/provision/inventory.ts';
+import { keptText, settleVolumes } from '../../cluster/provision/maintenance/contents.ts';
+import { contextsAt, setContextHost } from '../../cluster/provision/maintenance/contexts.ts';
+import { type Host, roleOf } from '../../cluster/provision/maintenance/hosts.ts';
+import {
+  ClusterOperator,
+  DEFAULT_TIMEOUT_S,
+} from '../../cluster/provision/maintenance/operator.ts';
 import {
   copyImages,
   demote,
   evacuate,
   removeNode,
   surveyRemoval,
-} from '../../provision/maintenance/remove.ts';
+} from '../../cluster/provision/maintenance/remove.ts';
 import {
   planRemoval,
   type RemovalOptions,
   type RemovalPlan,
   type RemovalStep,
   type RemovalSurvey,
-} from '../../provision/maintenance/remove-plan.ts';
-import { savedLogsPath, saveLogs } from '../../provision/maintenance/save-logs.ts';
-import { faultWarnings } from '../../provision/maintenance/services.ts';
+} from '../../cluster/provision/maintenance/remove-plan.ts';
+import { savedLogsPath, saveLogs } from '../../cluster/provision/maintenance/save-logs.ts';
+import { faultWarnings } from '../../cluster/provision/maintenance/services.ts';
 import {
   type ClusterSurvey,
   rememberHosts,
   surveyCluster,
-} from '../../provision/maintenance/survey.ts';
-import { leaveCluster, prepareContextHost } from '../../provision/node-steps.ts';
-import { isMachineOf, isMember, nodeName, wasRemoved } from '../../provision/plan/membership.ts';
-import { isManager } from '../../provision/plan/plan.ts';
-import { Progress } from '../../provision/progress.ts';
-import { machineName } from '../../provision/remote/machine.ts';
-import { Managers } from '../../provision/remote/managers.ts';
-import { reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
-import { drainTable } from '../../swarm/drain.ts';
+} from '../../cluster/provision/maintenance/survey.ts';
+import { Managers } from '../../cluster/provision/managers.ts';
+import { leaveCluster, prepareContextHost } from '../../cluster/provision/node-steps.ts';
+import {
+  isMachineOf,
+  isMember,
+  nodeName,
+  wasRemoved,
+} from '../../cluster/provision/plan/membership.ts';
+import { isManager } from '../../cluster/provision/plan/plan.ts';
+import { Progress } from '../../cluster/provision/progress.ts';
+import { machineName } from '../../cluster/provision/remote/machine.ts';
+import { reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { drainTable } from '../../cluster/swarm/drain.ts';
+import type { StoredContext } from '../../contexts/store.ts';
+import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
+import { renderTable } from '../../output/table.ts';
 
 interface Flags extends PlanFlags, RemovalOptions {}
 

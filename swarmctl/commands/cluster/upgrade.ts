@@ -1,46 +1,46 @@
 import type { Command } from 'commander';
 import { sleep, systemClock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { plural } from '../../../common/base/text.ts';
+import { VERSION } from '../../../common/base/version.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
-import { plural } from '../../../common/text.ts';
-import { VERSION } from '../../../common/version.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { collectCsv } from '../../options/parse.ts';
-import { confirm } from '../../options/prompt.ts';
-import { currentContext } from '../../provision/cluster-context.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { currentContext } from '../../cluster/provision/cluster-context.ts';
 import {
   addInstallFlags,
   addTimeoutFlag,
   HOSTS_HELP,
   type PlanFlags,
   parseHosts,
-} from '../../provision/flags.ts';
-import { rememberNodes } from '../../provision/inventory.ts';
-import { dataPathWarnings } from '../../provision/network/data-path-warnings.ts';
-import { isManager } from '../../provision/plan/plan.ts';
-import { Progress } from '../../provision/progress.ts';
-import { fetchPackages } from '../../provision/provision.ts';
-import { reportProblems } from '../../provision/report.ts';
-import { Surveyor } from '../../provision/surveyor.ts';
-import { type Discovery, discover } from '../../provision/upgrade/discover.ts';
+} from '../../cluster/provision/flags.ts';
+import { rememberNodes } from '../../cluster/provision/inventory.ts';
+import { dataPathWarnings } from '../../cluster/provision/network/data-path-warnings.ts';
+import { isManager } from '../../cluster/provision/plan/plan.ts';
+import { Progress } from '../../cluster/provision/progress.ts';
+import { fetchPackages } from '../../cluster/provision/provision.ts';
+import { reportProblems } from '../../cluster/provision/report.ts';
+import { Surveyor } from '../../cluster/provision/surveyor.ts';
+import { type Discovery, discover } from '../../cluster/provision/upgrade/discover.ts';
 import {
   extendHeartbeat,
   extensionDelayMs,
   restoreHeartbeat,
   UPGRADE_HEARTBEAT_S,
-} from '../../provision/upgrade/heartbeat.ts';
+} from '../../cluster/provision/upgrade/heartbeat.ts';
 import {
   actionOf,
   isPending,
   type Member,
   needsRepair,
   upgradeProblems,
-} from '../../provision/upgrade/plan.ts';
-import { haltText, namesOf, upgradeTable } from '../../provision/upgrade/report.ts';
-import { rollOut } from '../../provision/upgrade/rollout.ts';
-import { SshDriver } from '../../provision/upgrade/ssh-driver.ts';
+} from '../../cluster/provision/upgrade/plan.ts';
+import { haltText, namesOf, upgradeTable } from '../../cluster/provision/upgrade/report.ts';
+import { rollOut } from '../../cluster/provision/upgrade/rollout.ts';
+import { SshDriver } from '../../cluster/provision/upgrade/ssh-driver.ts';
+import { collectCsv } from '../../options/parse.ts';
+import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface Flags extends PlanFlags {
   readonly skip: readonly string[];

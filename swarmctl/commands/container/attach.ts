@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { notRun, startExitCode } from '../../container/create.ts';
 import { addSigProxy, DETACH_KEYS } from '../../container/flags.ts';
 import { runInForeground } from '../../container/foreground.ts';
@@ -7,8 +7,8 @@ import { type ContainerDetail, inspectContainer } from '../../container/inspect.
 import { containerPath } from '../../container/paths.ts';
 import { requireTerminal } from '../../container/session.ts';
 import { startWaiting } from '../../container/wait.ts';
-import { type Context, forEachName, print } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 
 interface AttachFlags {
   detachKeys?: string;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
-import { parseAddress } from '../../copy/address.ts';
-import { copyIn } from '../../copy/copy-in.ts';
-import { copyOut } from '../../copy/copy-out.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { parseAddress } from '../../container/copy/address.ts';
+import { copyIn } from '../../container/copy/copy-in.ts';
+import { copyOut } from '../../container/copy/copy-out.ts';
+import type { Context } from '../../output/context.ts';
 
 export interface CopyFlags {
   archive?: boolean;

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiError } from '../../client/client.ts';
 import { EXIT_NOT_RUN, startExitCode } from '../../container/create.ts';
 import { DETACH_KEYS } from '../../container/flags.ts';
 import { READ_ESCAPE } from '../../container/foreground.ts';
@@ -13,9 +13,9 @@ import {
   runSession,
   type TerminalSize,
 } from '../../container/session.ts';
-import { type Context, describeError } from '../../context.ts';
 import { environment } from '../../options/environment.ts';
 import { collect } from '../../options/parse.ts';
+import { type Context, describeError } from '../../output/context.ts';
 
 interface ExecFlags {
   detach?: boolean;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { repositoryOf } from '../../../common/docker/image-reference.ts';
-import { saveArchive } from '../../archive-files.ts';
-import { CliError } from '../../cli-error.ts';
+import { repositoryOf } from '../../../common/docker/images/reference.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { containerPath } from '../../container/paths.ts';
-import { type Context, print } from '../../context.ts';
 import { parseImage } from '../../images/reference.ts';
+import { saveArchive } from '../../options/archive-files.ts';
 import { collect } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface CommitFlags {
   author?: string;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { containerPath } from '../../container/paths.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../output/context.ts';
 import { addInspect } from '../../output/inspect.ts';
 
 export function register(container: Command, context: Context): void {

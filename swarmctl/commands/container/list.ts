@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import { filtersQuery } from '../../client.ts';
-import type { Context } from '../../context.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { filtersQuery } from '../../client/client.ts';
 import { collect, parseInteger } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { ago, ellipsis, labelsText, plainTime, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
-import { type ContainerPort, displayPorts } from '../../output/ports.ts';
+import { type ContainerPort, displayPorts } from '../../output/objects/ports.ts';
 
 const COMMAND_LENGTH = 20;
 const MOUNT_LENGTH = 15;

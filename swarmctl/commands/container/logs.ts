@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import { copyOutput } from '../../container/copy-output.ts';
 import { inspectContainer } from '../../container/inspect.ts';
 import { containerPath } from '../../container/paths.ts';
-import type { Context } from '../../context.ts';
 import { toTimestamp } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 
 interface LogsFlags {
   details?: boolean;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { inspectContainer } from '../../container/inspect.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 
 export function register(parent: Command, context: Context): void {
   parent

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { Context } from '../../context.ts';
-import { addPrune, reclaimed } from '../../prune.ts';
+import { addPrune, reclaimed } from '../../options/prune.ts';
+import type { Context } from '../../output/context.ts';
 
 export function register(container: Command, context: Context): void {
   addPrune(container, context, {

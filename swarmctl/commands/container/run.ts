@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { createContainer, EXIT_NOT_RUN, notRun, startExitCode } from '../../container/create.ts';
 import {
   addCreateFlags,
@@ -11,7 +11,7 @@ import { runInForeground } from '../../container/foreground.ts';
 import { containerPath } from '../../container/paths.ts';
 import { requireTerminal } from '../../container/session.ts';
 import { startWaiting } from '../../container/wait.ts';
-import { type Context, print } from '../../context.ts';
+import { type Context, print } from '../../output/context.ts';
 
 /** `run` and `create`. Options end at the image; later arguments go to the container. */
 export function register(parent: Command, context: Context): void {

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { ApiError, isNotFound } from '../../client.ts';
+import { ApiError, isNotFound } from '../../client/client.ts';
 import { containerPath } from '../../container/paths.ts';
-import { type Context, describeError, forEachName, print } from '../../context.ts';
 import { aliasFlag } from '../../options/docker-flags.ts';
 import { parseInteger } from '../../options/parse.ts';
+import { type Context, describeError, forEachName, print } from '../../output/context.ts';
 
 interface StopFlags {
   signal?: string;

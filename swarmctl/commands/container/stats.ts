@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { ApiError } from '../../client.ts';
+import { ApiError } from '../../client/client.ts';
 import { inspectContainer } from '../../container/inspect.ts';
 import { containerPath } from '../../container/paths.ts';
-import type { Context } from '../../context.ts';
+import type { Context } from '../../output/context.ts';
+import { LIST_FORMAT, printList } from '../../output/list.ts';
 import {
   CLEAR_SCREEN,
   type StatsRow,
   type StatsSample,
   statsColumns,
-} from '../../output/container-stats.ts';
-import { LIST_FORMAT, printList } from '../../output/list.ts';
+} from '../../output/objects/container-stats.ts';
 
 interface StatsFlags {
   all?: boolean;

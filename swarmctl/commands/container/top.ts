@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { containerPath } from '../../container/paths.ts';
-import { type Context, print } from '../../context.ts';
+import { type Context, print } from '../../output/context.ts';
 import { renderTable } from '../../output/table.ts';
 
 export function register(parent: Command, context: Context): void {

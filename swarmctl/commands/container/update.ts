@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { containerPath } from '../../container/paths.ts';
 import {
   addUpdatableFlags,
   type UpdatableFlags,
   updatableResources,
 } from '../../container/resources.ts';
-import { type Context, forEachName, print } from '../../context.ts';
 import { parseRestart, type RestartPolicy } from '../../options/container-values.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 
 interface UpdateFlags extends UpdatableFlags {
   restart?: RestartPolicy;

@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
 import { readCaFile, readTlsFiles, type TlsIdentity } from '../../../common/net/tls-files.ts';
-import { CliError } from '../../cli-error.ts';
-import { connectionTo } from '../../connection.ts';
-import { type Context, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { connectionTo } from '../../client/connection.ts';
 import { unpackContext } from '../../contexts/archive.ts';
 import { newContext, readContext, type StoredContext, writeContext } from '../../contexts/store.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface CreateFlags {
   readonly description?: string;

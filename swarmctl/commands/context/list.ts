@@ -1,8 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
-import { DEFAULT_HOST } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import { DEFAULT_HOST } from '../../client/client.ts';
 import { DEFAULT_CONTEXT, selectContext, selectHost } from '../../contexts/selection.ts';
 import {
   contextHost,
@@ -12,6 +11,7 @@ import {
   requireContext,
   type StoredContext,
 } from '../../contexts/store.ts';
+import { type Context, print } from '../../output/context.ts';
 import { inspectAll } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { configuredContext, DEFAULT_CONTEXT } from '../../contexts/selection.ts';
 import {
   contextPaths,
@@ -10,6 +9,7 @@ import {
   requireContext,
   useContext,
 } from '../../contexts/store.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 
 export function register(group: Command, context: Context): void {
   group

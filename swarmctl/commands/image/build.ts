@@ -1,9 +1,8 @@
 import { lstat, rm, stat, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { ImageContext } from '../../../common/build/build-inputs.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import type { ImageContext } from '../../../common/docker/build/inputs.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { type BuildRequest, sendBuild } from '../../images/build.ts';
 import {
   addBuildLimitFlags,
@@ -17,6 +16,7 @@ import { readSecretFlag } from '../../images/secret-flag.ts';
 import { ignoreFlag, refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, collectCsv, toMap } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { ProgressPrinter, progressTarget } from '../../output/json-progress.ts';
 
 interface BuildFlags extends BuildLimitFlags {

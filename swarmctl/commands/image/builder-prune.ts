@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Context } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
-import { addPrune, reclaimed } from '../../prune.ts';
+import { addPrune, reclaimed } from '../../options/prune.ts';
+import type { Context } from '../../output/context.ts';
 
 export function register(builder: Command, context: Context): void {
   const command = addPrune(builder, context, {

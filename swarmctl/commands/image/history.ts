@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import type { Context } from '../../context.ts';
+import { humanSize } from '../../../common/formats/units.ts';
 import { PLATFORM_CHECK, platformQuery } from '../../images/platform.ts';
 import { imagePath } from '../../images/reference.ts';
+import type { Context } from '../../output/context.ts';
 import { ago, ellipsis, plainTime, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 

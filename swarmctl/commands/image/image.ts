@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { canonicalName, repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import { canonicalName, repositoryOf, versionOf } from '../../../common/docker/images/reference.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { PLATFORM_CHECK, platformQuery } from '../../images/platform.ts';
 import { CONSTRAINT_HELP, pullImage } from '../../images/pull.ts';
 import { imagePath, parseImage } from '../../images/reference.ts';
 import { registryAuth } from '../../images/registry-auth.ts';
 import { refuseContentTrust, refuseFlag } from '../../options/docker-flags.ts';
 import { collect, collectCsv } from '../../options/parse.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 
 export interface Removed {

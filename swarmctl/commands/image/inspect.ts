@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Context } from '../../context.ts';
 import { PLATFORM_CHECK, platformQuery } from '../../images/platform.ts';
 import { imagePath } from '../../images/reference.ts';
+import type { Context } from '../../output/context.ts';
 import { addInspect } from '../../output/inspect.ts';
 
 export function register(image: Command, context: Context): void {

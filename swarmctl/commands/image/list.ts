@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import { truncatedList } from '../../../common/text.ts';
-import { filtersQuery } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { filtersQuery } from '../../client/client.ts';
 import { collect } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago, plainTime, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { imageTree, type TreeImage } from './tree.ts';

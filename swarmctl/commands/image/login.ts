@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
-import type { RegistryAuth } from '../../../common/docker/registry-auth.ts';
+import type { RegistryAuth } from '../../../common/docker/images/registry-auth.ts';
+import { decodeText } from '../../../common/formats/text-file.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { limitExceeded } from '../../../common/limits/limit.ts';
-import { decodeText } from '../../../common/text-file.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { LoginStore, serverOf } from '../../images/login-store.ts';
 import { prompt, promptSecret } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface LoginFlags {
   username?: string;

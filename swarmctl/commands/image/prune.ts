@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import type { Context } from '../../context.ts';
-import { addPrune, reclaimed } from '../../prune.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { addPrune, reclaimed } from '../../options/prune.ts';
+import type { Context } from '../../output/context.ts';
 import { describeRemoved, type Removed } from './image.ts';
 
 /** The space that one node reclaimed, or the reason it pruned nothing. */

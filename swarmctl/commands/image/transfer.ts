@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { repositoryOf, versionOf } from '../../../common/docker/image-reference.ts';
-import { readable, saveArchive } from '../../archive-files.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import { repositoryOf, versionOf } from '../../../common/docker/images/reference.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { addHiddenMigrateOptions, isMigration, migrate } from '../../cluster/migrate/options.ts';
 import { platformQuery } from '../../images/platform.ts';
 import { apiFor, CONSTRAINT_HELP } from '../../images/pull.ts';
 import { parseImage } from '../../images/reference.ts';
-import { addHiddenMigrateOptions, isMigration, migrate } from '../../migrate/options.ts';
+import { readable, saveArchive } from '../../options/archive-files.ts';
 import { collect } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 import { progressTarget, showProgress } from '../../output/json-progress.ts';
 
 /** Images as tar archives: load, save and import. */

@@ -1,4 +1,4 @@
-import { humanSize } from '../../../common/docker/units.ts';
+import { humanSize } from '../../../common/formats/units.ts';
 import { shortId } from '../../output/human.ts';
 import { renderTable } from '../../output/table.ts';
 

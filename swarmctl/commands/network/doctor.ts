@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import type { ApiClient } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
-import { queryEveryNode } from '../../every-node.ts';
-import { problemLines } from '../../output/problems.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
+import { plural } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { ApiClient } from '../../client/client.ts';
+import { queryEveryNode } from '../../client/every-node.ts';
+import { type Context, print } from '../../output/context.ts';
+import { problemLines } from '../../output/objects/problems.ts';
 
 interface PathCheck {
   readonly replyMs?: number;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Context, print } from '../../context.ts';
+import { type Context, print } from '../../output/context.ts';
 
 export function addEnlarge(network: Command, context: Context): void {
   network

@@ -1,22 +1,27 @@
 import type { Command } from 'commander';
+import type { ApiRouteConfig } from '../../../common/api/routes.ts';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
-import { splitPemBundle } from '../../../common/crypto/pem.ts';
-import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
-import { binarySize, parseSize } from '../../../common/docker/units.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { plural } from '../../../common/base/text.ts';
+import { headerBytesOf, keepAliveSecondsOf } from '../../../common/edge/routes/entry-settings.ts';
+import {
+  expected,
+  millisecondsOf,
+  portOf,
+  sourceRangeOf,
+} from '../../../common/edge/routes/values.ts';
+import { splitPemBundle } from '../../../common/formats/pem.ts';
+import { decodeText, PEM, readTextFile } from '../../../common/formats/text-file.ts';
+import { binarySize, parseSize } from '../../../common/formats/units.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { headerBytesOf, keepAliveSecondsOf } from '../../../common/routes/entry-settings.ts';
-import { expected, millisecondsOf, portOf, sourceRangeOf } from '../../../common/routes/values.ts';
-import { plural } from '../../../common/text.ts';
-import { decodeText, PEM, readTextFile } from '../../../common/text-file.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { retryStale } from '../../client/retry-stale.ts';
 import { collect, collectCsv, parseBoolean } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 import { linePrinter } from '../../output/list.ts';
-import { retryStale } from '../../retry-stale.ts';
-import { changeList, constraintKey } from '../../service/list-changes.ts';
 import { applyToRoutes } from '../../service/route-wait.ts';
+import { changeList, constraintKey } from '../../service/spec/list-changes.ts';
 
 const PATH = '/routes/config';
 

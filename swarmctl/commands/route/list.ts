@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import type { ApiRoute } from '../../../common/docker/api-routes.ts';
-import { parseRouteName } from '../../../common/routes/address.ts';
-import { wildcardOf } from '../../../common/routes/route.ts';
-import { selectRoutes } from '../../../common/routes/select.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiError, filtersQuery } from '../../client.ts';
-import type { Context } from '../../context.ts';
+import type { ApiRoute } from '../../../common/api/routes.ts';
+import { parseRouteName } from '../../../common/edge/routes/address.ts';
+import { wildcardOf } from '../../../common/edge/routes/route.ts';
+import { selectRoutes } from '../../../common/edge/routes/select.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiError, filtersQuery } from '../../client/client.ts';
 import { collect } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import type { ApiAccessLogEntry } from '../../../common/docker/api-routes.ts';
-import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import type { ApiAccessLogEntry } from '../../../common/api/routes.ts';
+import { STREAM_ERROR_TRAILER } from '../../../common/api/stream-error.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { type Context, print } from '../../output/context.ts';
 import { shortId } from '../../output/human.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { linePrinter } from '../../output/list.ts';

@@ -1,18 +1,22 @@
 import { type Command, Option } from 'commander';
-import { hasSchedule } from '../../../common/cron/labels.ts';
 import type {
   EndpointPort,
   ServiceMode,
   ServiceSpec,
   Ulimit,
-} from '../../../common/docker/api-types.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+} from '../../../common/api/docker/objects.ts';
+import { hasSchedule } from '../../../common/formats/cron/labels.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { parseUlimit } from '../../options/container-values.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { parsePublish } from '../../options/publish.ts';
+import { type Context, print } from '../../output/context.ts';
+import { printServicePlan } from '../../service/dry-run.ts';
+import { authHeaders, pinImage } from '../../service/pin-image.ts';
+import { waitUntilConverged } from '../../service/progress/progress.ts';
+import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -20,23 +24,19 @@ import {
   parseNetwork,
   resolveFiles,
   resolveNetworks,
-} from '../../service/attachments.ts';
-import { printServicePlan } from '../../service/dry-run.ts';
-import { addCommonFlags, addUpdateFlags, type CommonFlags } from '../../service/flags.ts';
+} from '../../service/spec/attachments.ts';
+import { addCommonFlags, addUpdateFlags, type CommonFlags } from '../../service/spec/flags.ts';
 import {
   changeGenericResources,
   type GenericResource,
   parseGenericResource,
-} from '../../service/generic-resources.ts';
-import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
-import { authHeaders, pinImage } from '../../service/pin-image.ts';
-import { applyPolicyFlags } from '../../service/policy-flags.ts';
-import { waitUntilConverged } from '../../service/progress.ts';
-import { applyRouteFlags, takeRoutesQuery, waitForServiceRoutes } from '../../service/routes.ts';
-import { applyCommonFlags } from '../../service/spec.ts';
+} from '../../service/spec/generic-resources.ts';
+import { addOptionFlags, applyOptionFlags } from '../../service/spec/option-flags.ts';
+import { applyPolicyFlags } from '../../service/spec/policy-flags.ts';
+import { applyCommonFlags } from '../../service/spec/spec.ts';
+import { hostLine, parsePreference } from '../../service/spec/values.ts';
 import { requireSpecSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
-import { hostLine, parsePreference } from '../../service/values.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
 
 interface CreateFlags extends CommonFlags {

@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
-import { hasSchedule } from '../../../common/cron/labels.ts';
-import { isCanaryActive } from '../../../common/docker/api-service-policies.ts';
-import type { EndpointPort, ServiceObject } from '../../../common/docker/api-types.ts';
-import { consecutiveRanges } from '../../../common/ranges.ts';
-import { filtersQuery } from '../../client.ts';
-import type { Context } from '../../context.ts';
+import type { EndpointPort, ServiceObject } from '../../../common/api/docker/objects.ts';
+import { isCanaryActive } from '../../../common/api/workloads/service-policies.ts';
+import { consecutiveRanges } from '../../../common/base/ranges.ts';
+import { hasSchedule } from '../../../common/formats/cron/labels.ts';
+import { filtersQuery } from '../../client/client.ts';
 import { collect } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { naturalCompare, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { allowListText, bindTargetsText } from '../../output/ports.ts';
-import { hasRoutes, routesOf } from '../../output/routes.ts';
-import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
+import { allowListText, bindTargetsText } from '../../output/objects/ports.ts';
+import { hasRoutes, routesOf } from '../../output/objects/routes.ts';
+import { printTasks, type TaskListFlags } from '../../output/objects/task-list.ts';
 import { printSleeping } from '../../service/sleeping.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Context } from '../../context.ts';
-import type { LogsFlags } from '../../logs/print-logs.ts';
-import { serviceLogs } from '../../logs/service-logs.ts';
+import type { LogsFlags } from '../../monitor/logs/print-logs.ts';
+import { serviceLogs } from '../../monitor/logs/service-logs.ts';
+import type { Context } from '../../output/context.ts';
 
 /** `service logs`: of all tasks of a service, or of one task. */
 export function register(service: Command, context: Context): void {

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
-import { type Context, print } from '../../context.ts';
-import { waitUntilConverged } from '../../service/progress.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { type Context, print } from '../../output/context.ts';
+import { waitUntilConverged } from '../../service/progress/progress.ts';
 import { waitForServiceRoutes } from '../../service/routes.ts';
 import { findStack } from '../../stack/api.ts';
-import { followRevision } from '../../stack/apply.ts';
+import { followRevision } from '../../stack/deploy/apply.ts';
 
 interface PromoteFlags {
   readonly detach?: boolean;

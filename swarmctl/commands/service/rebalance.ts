@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import type { RebalanceMove, RebalancePlan } from '../../../common/docker/api-maintenance.ts';
-import type { TaskObject } from '../../../common/docker/api-types.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { CliError } from '../../cli-error.ts';
-import { filtersQuery, ignoreNotFound } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import type { RebalanceMove, RebalancePlan } from '../../../common/api/cluster/maintenance.ts';
+import type { TaskObject } from '../../../common/api/docker/objects.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { filtersQuery, ignoreNotFound } from '../../client/client.ts';
+import { poll } from '../../client/poll.ts';
 import { parseCount } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 import { Lines } from '../../output/lines.ts';
 import { renderTable } from '../../output/table.ts';
-import { poll } from '../../poll.ts';
 
 interface Flags {
   readonly dryRun?: boolean;

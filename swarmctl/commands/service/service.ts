@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { isCanaryActive } from '../../../common/docker/api-service-policies.ts';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
+import { isCanaryActive } from '../../../common/api/workloads/service-policies.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { inspectAll } from '../../output/inspect.ts';
-import { printService } from '../../output/service-pretty.ts';
-import { refuseManualScale } from '../../service/policy-flags.ts';
-import { waitUntilConverged, waitUntilScaled } from '../../service/progress.ts';
+import { printService } from '../../output/objects/service-pretty.ts';
+import { waitUntilConverged, waitUntilScaled } from '../../service/progress/progress.ts';
 import { waitForServiceRoutes } from '../../service/routes.ts';
+import { refuseManualScale } from '../../service/spec/policy-flags.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 
 export function register(service: Command, context: Context): void {

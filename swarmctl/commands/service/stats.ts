@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
-import type { Context } from '../../context.ts';
-import { CLEAR_SCREEN, type Stats, usageColumns } from '../../output/container-stats.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
+import { type Readings, usageReadings, usageWithRates } from '../../monitor/usage/readings.ts';
+import { unreachableNodes } from '../../monitor/usage/render.ts';
+import { sorted, taskRows, type UsageRow } from '../../monitor/usage/rows.ts';
+import type { Context } from '../../output/context.ts';
 import { shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
-import { type Readings, usageReadings, usageWithRates } from '../../usage/readings.ts';
-import { unreachableNodes } from '../../usage/render.ts';
-import { sorted, taskRows, type UsageRow } from '../../usage/rows.ts';
+import { CLEAR_SCREEN, type Stats, usageColumns } from '../../output/objects/container-stats.ts';
 
 interface StatsFlags {
   format?: string;

@@ -6,18 +6,28 @@ import type {
   ServiceSpec,
   TaskTemplate,
   Ulimit,
-} from '../../../common/docker/api-types.ts';
-import { incremented } from '../../../common/docker/large-integer.ts';
-import { splitPair } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+} from '../../../common/api/docker/objects.ts';
+import { splitPair } from '../../../common/base/text.ts';
+import { incremented } from '../../../common/formats/json/large-integer.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { parseUlimit } from '../../options/container-values.ts';
 import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { type PortRemoval, parsePortRemoval, parsePublish } from '../../options/publish.ts';
 import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
-import { hasRoutes } from '../../output/routes.ts';
+import { type Context, print } from '../../output/context.ts';
+import { hasRoutes } from '../../output/objects/routes.ts';
+import { DRY_RUN } from '../../service/dry-run.ts';
+import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
+import { authHeaders, pinImage } from '../../service/pin-image.ts';
+import { waitUntilConverged } from '../../service/progress/progress.ts';
+import {
+  applyRouteFlags,
+  takeRoutesQuery,
+  waitForRestoredRoutes,
+  waitForServiceRoutes,
+} from '../../service/routes.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -25,20 +35,18 @@ import {
   parseNetwork,
   resolveFiles,
   resolveNetworks,
-} from '../../service/attachments.ts';
-import { DRY_RUN } from '../../service/dry-run.ts';
-import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
+} from '../../service/spec/attachments.ts';
 import {
   addCommonFlags,
   addUpdateFlags,
   type CommonFlags,
   splitCommand,
-} from '../../service/flags.ts';
+} from '../../service/spec/flags.ts';
 import {
   changeGenericResources,
   type GenericResource,
   parseGenericResource,
-} from '../../service/generic-resources.ts';
+} from '../../service/spec/generic-resources.ts';
 import {
   changeKeyed,
   changeList,
@@ -46,22 +54,14 @@ import {
   changePorts,
   constraintKey,
   removeHosts,
-} from '../../service/list-changes.ts';
-import { missingRemovals } from '../../service/missing-removals.ts';
-import { addOptionFlags, applyOptionFlags } from '../../service/option-flags.ts';
-import { authHeaders, pinImage } from '../../service/pin-image.ts';
-import { applyPolicyFlags, refuseManualScale } from '../../service/policy-flags.ts';
-import { waitUntilConverged } from '../../service/progress.ts';
-import {
-  applyRouteFlags,
-  takeRoutesQuery,
-  waitForRestoredRoutes,
-  waitForServiceRoutes,
-} from '../../service/routes.ts';
-import { applyCommonFlags } from '../../service/spec.ts';
+} from '../../service/spec/list-changes.ts';
+import { missingRemovals } from '../../service/spec/missing-removals.ts';
+import { addOptionFlags, applyOptionFlags } from '../../service/spec/option-flags.ts';
+import { applyPolicyFlags, refuseManualScale } from '../../service/spec/policy-flags.ts';
+import { applyCommonFlags } from '../../service/spec/spec.ts';
+import { hostLine, parsePreference } from '../../service/spec/values.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
-import { hostLine, parsePreference } from '../../service/values.ts';
 import { printWarnings } from '../../service/warnings.ts';
 
 type Preference = { Spread: { SpreadDescriptor: string } };

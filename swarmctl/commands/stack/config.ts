@@ -5,7 +5,7 @@ import {
   type LoadedProject,
   loadComposeProject,
 } from '../../compose/index.ts';
-import { type Context, print } from '../../context.ts';
+import { type Context, print } from '../../output/context.ts';
 
 /** Options that print a list instead of the model. */
 const LISTS = {

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
-import { parseAddress } from '../../copy/address.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { parseAddress } from '../../container/copy/address.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import type { Context } from '../../output/context.ts';
 import { indexOption, memberContainers, onAllNodes } from '../../stack/members.ts';
 import { addProjectOptions, type ProjectFlags, projectStack } from '../../stack/project.ts';
 import { addCopyOptions, type CopyFlags, copy } from '../container/copy.ts';

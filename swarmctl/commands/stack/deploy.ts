@@ -1,21 +1,30 @@
 import { type Command, Option } from 'commander';
-import type { StackDeployRequest, StackSpec } from '../../../common/docker/api-stack.ts';
-import { CliError } from '../../cli-error.ts';
+import type { StackDeployRequest, StackSpec } from '../../../common/api/stacks/stack.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
-import type { Context } from '../../context.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
-import { hasRoutes } from '../../output/routes.ts';
-import { requirePolicySupport } from '../../service/policy-flags.ts';
+import type { Context } from '../../output/context.ts';
+import { hasRoutes } from '../../output/objects/routes.ts';
 import { requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
+import { requirePolicySupport } from '../../service/spec/policy-flags.ts';
 import { requireSpecSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
-import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import {
+  type ApplyFlags,
+  addApplyOptions,
+  applyOptions,
+  followPlan,
+} from '../../stack/deploy/apply.ts';
+import { postDeploy } from '../../stack/deploy/post-deploy.ts';
+import {
+  type PreparedStack,
+  type PrepareOptions,
+  prepareStack,
+} from '../../stack/deploy/prepare.ts';
+import { warnOfSeedConflicts } from '../../stack/deploy/seeding.ts';
+import { requireSidecarSupport } from '../../stack/deploy/sidecar-support.ts';
 import { checkNewStackName } from '../../stack/name-hints.ts';
-import { postDeploy } from '../../stack/post-deploy.ts';
-import { type PreparedStack, type PrepareOptions, prepareStack } from '../../stack/prepare.ts';
-import { warnOfSeedConflicts } from '../../stack/seeding.ts';
-import { requireSidecarSupport } from '../../stack/sidecar-support.ts';
 
 interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly force?: boolean;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import type { StackVolume, VolumeOutcome } from '../../../common/docker/api-stack-commands.ts';
+import type { StackVolume, VolumeOutcome } from '../../../common/api/stacks/commands.ts';
 import { STACK_COMMAND_LIMITS as LIMITS } from '../../../common/limits/stack-commands.ts';
-import { CliError } from '../../cli-error.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { composeExternalVolumes } from '../../compose/index.ts';
-import { type Context, forEachName } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
 import { confirm } from '../../options/prompt.ts';
+import { type Context, forEachName } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { explainOldDaemon, findStack, stackPath } from '../../stack/api.ts';
 import { findMember } from '../../stack/members.ts';

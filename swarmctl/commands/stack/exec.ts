@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { DETACH_KEYS } from '../../container/flags.ts';
-import type { Context } from '../../context.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import type { Context } from '../../output/context.ts';
 import { indexOption, memberContainers, onAllNodes } from '../../stack/members.ts';
 import {
   addProcessOptions,

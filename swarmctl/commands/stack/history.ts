@@ -3,16 +3,21 @@ import type {
   StackPlan,
   StackRevision,
   StackRollbackRequest,
-} from '../../../common/docker/api-stack.ts';
-import { planLines } from '../../../common/docker/plan-lines.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+} from '../../../common/api/stacks/stack.ts';
+import { planLines } from '../../../common/stacks/plan-lines.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { parseCount } from '../../options/parse.ts';
 import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago, ellipsis } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { revisionsOf, stackPath } from '../../stack/api.ts';
-import { type ApplyFlags, addApplyOptions, applyOptions, followPlan } from '../../stack/apply.ts';
+import {
+  type ApplyFlags,
+  addApplyOptions,
+  applyOptions,
+  followPlan,
+} from '../../stack/deploy/apply.ts';
 import {
   addProjectOptions,
   namesProject,

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { SERVICE_ACTIONS, type ServiceAction } from '../../../common/docker/api-stack-commands.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import { SERVICE_ACTIONS, type ServiceAction } from '../../../common/api/stacks/commands.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, print } from '../../output/context.ts';
 import { waitForRoutes } from '../../service/route-wait.ts';
-import { parseTimeout } from '../../stack/apply.ts';
+import { parseTimeout } from '../../stack/deploy/apply.ts';
 import { applyActions, fetchMembers, serviceKey, type WaitFlags } from '../../stack/lifecycle.ts';
 import { planActions } from '../../stack/lifecycle-plan.ts';
 import { requireMember } from '../../stack/members.ts';

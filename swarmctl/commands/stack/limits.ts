@@ -4,11 +4,11 @@ import {
   type StackLimitsObject,
   type StackLimitsUpdate,
   UNLIMITED,
-} from '../../../common/docker/api-stack-limits.ts';
-import { binarySize } from '../../../common/docker/units.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+} from '../../../common/api/stacks/limits.ts';
+import { binarySize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { collect, parseBytes, parseCount, parseCpus } from '../../options/parse.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { printWarnings } from '../../service/warnings.ts';
 

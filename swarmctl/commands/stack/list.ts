@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import type { StackObject } from '../../../common/docker/api-stack.ts';
-import { splitPair } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import type { StackObject } from '../../../common/api/stacks/stack.ts';
+import { splitPair } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { collect } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { fetchDiagnosis } from '../../service/findings.ts';
+import { fetchDiagnosis } from '../../service/progress/findings.ts';
 
 interface Row extends StackObject {
   /** Empty if the daemon gives no verdicts. */

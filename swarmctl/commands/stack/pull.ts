@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
+import type { NodeOutcome, StackPullRequest } from '../../../common/api/stacks/commands.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import type { NodeOutcome, StackPullRequest } from '../../../common/docker/api-stack-commands.ts';
-import { type PinnedImage, withTag } from '../../../common/docker/image-pin.ts';
-import { CliError } from '../../cli-error.ts';
+import { type PinnedImage, withTag } from '../../../common/docker/images/pin.ts';
+import { CliError } from '../../base/cli-error.ts';
 import {
   addComposeOptions,
   type ComposeOptions,
@@ -10,9 +10,9 @@ import {
   type Project,
   type Service,
 } from '../../compose/index.ts';
-import { type Context, describeError, print } from '../../context.ts';
 import { registryAuth } from '../../images/registry-auth.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { imageName, lookUpImage } from '../../service/pin-image.ts';
 import { explainOldDaemon, stackPath } from '../../stack/api.ts';

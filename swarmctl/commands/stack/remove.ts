@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import type { StackRemoval } from '../../../common/docker/api-stack.ts';
-import { isNotFound } from '../../client.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import type { StackRemoval } from '../../../common/api/stacks/stack.ts';
+import { isNotFound } from '../../client/client.ts';
+import { Reconnect } from '../../client/poll.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { Reconnect } from '../../poll.ts';
 import { untilLoaded } from '../../service/route-wait.ts';
 import { findStack, stackPath } from '../../stack/api.ts';
 

@@ -1,12 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { StackMember } from '../../../common/docker/api-stack-commands.ts';
-import { CliError } from '../../cli-error.ts';
-import { shellWords } from '../../compose/load/shell-words.ts';
+import type { StackMember } from '../../../common/api/stacks/commands.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { shellWords } from '../../compose/load/schema/shell-words.ts';
 import { consoleSize } from '../../container/session.ts';
-import type { Context } from '../../context.ts';
 import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, toMap } from '../../options/parse.ts';
+import type { Context } from '../../output/context.ts';
 import { findStack } from '../../stack/api.ts';
 import { applyActions, fetchMembers, serviceKey } from '../../stack/lifecycle.ts';
 import { isStopped, planActions } from '../../stack/lifecycle-plan.ts';

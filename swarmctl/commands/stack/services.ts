@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import { PRE_START_LABEL } from '../../../common/docker/api-stack.ts';
-import { MAIN_CONTAINER } from '../../../common/docker/sidecars.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { stackLogs } from '../../logs/stack-logs.ts';
+import { PRE_START_LABEL } from '../../../common/api/stacks/stack.ts';
+import { MAIN_CONTAINER } from '../../../common/workloads/options/sidecars.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { stackLogs } from '../../monitor/logs/stack-logs.ts';
 import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, print } from '../../output/context.ts';
 import type { ListOptions } from '../../output/list.ts';
-import { printTasks, type TaskListFlags } from '../../output/task-list.ts';
+import { printTasks, type TaskListFlags } from '../../output/objects/task-list.ts';
 import { printSleeping } from '../../service/sleeping.ts';
 import { printServiceWarnings } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';

@@ -1,15 +1,15 @@
 import { stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
-import type { Info } from '../../../common/docker/api-types.ts';
-import { humanSize } from '../../../common/docker/units.ts';
-import { plural } from '../../../common/text.ts';
-import { checkFree } from '../../archive-files.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiError } from '../../client.ts';
-import { type Context, describeError, print } from '../../context.ts';
-import type { BackupManifest } from '../../swarm/backup-manifest.ts';
-import { download } from '../../swarm/download-backup.ts';
+import type { Info } from '../../../common/api/docker/objects.ts';
+import { plural } from '../../../common/base/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiError } from '../../client/client.ts';
+import type { BackupManifest } from '../../cluster/swarm/backup-manifest.ts';
+import { download } from '../../cluster/swarm/download-backup.ts';
+import { checkFree } from '../../options/archive-files.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
 
 interface BackupFlags {
   output?: string;

@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
-import type { Swarm } from '../../../common/docker/api-types.ts';
-import { incremented } from '../../../common/docker/large-integer.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { parseDuration } from '../../options/parse.ts';
+import type { Swarm } from '../../../common/api/docker/objects.ts';
+import { incremented } from '../../../common/formats/json/large-integer.ts';
+import { CliError } from '../../base/cli-error.ts';
 import {
   type ExternalCaFlag,
   externalCaOption,
   readExternalCas,
   readPem,
-} from '../../swarm/external-ca.ts';
-import { waitForRotation } from '../../swarm/root-progress.ts';
+} from '../../cluster/swarm/external-ca.ts';
+import { waitForRotation } from '../../cluster/swarm/root-progress.ts';
+import { parseDuration } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 
 interface CaFlags {
   rotate?: boolean;

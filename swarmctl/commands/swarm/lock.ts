@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import type { Info, Swarm } from '../../../common/docker/api-types.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import type { Info, Swarm } from '../../../common/api/docker/objects.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { unlockText, warnOfUnreachable } from '../../cluster/swarm/unlock-key.ts';
 import { promptSecret } from '../../options/prompt.ts';
-import { unlockText, warnOfUnreachable } from '../../swarm/unlock-key.ts';
+import { type Context, print } from '../../output/context.ts';
 
 /** `swarm unlock` and `swarm unlock-key`. */
 export function register(swarm: Command, context: Context): void {

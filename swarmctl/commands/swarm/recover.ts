@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import type { Info, NodeObject } from '../../../common/docker/api-types.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import type { Info, NodeObject } from '../../../common/api/docker/objects.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { BackupManifest } from '../../cluster/swarm/backup-manifest.ts';
+import { checkBackup } from '../../cluster/swarm/check-backup.ts';
 import { confirm, promptSecret } from '../../options/prompt.ts';
-import type { BackupManifest } from '../../swarm/backup-manifest.ts';
-import { checkBackup } from '../../swarm/check-backup.ts';
+import { type Context, print } from '../../output/context.ts';
 import { describeBackup } from './backup.ts';
 
 interface RecoverFlags {

@@ -1,16 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Info, Swarm } from '../../../common/docker/api-types.ts';
-import { capitalize } from '../../../common/text.ts';
-import { type Context, print } from '../../context.ts';
-import { collectCsv, parseCount } from '../../options/parse.ts';
-import { printVersionWarnings } from '../../output/version-warnings.ts';
+import type { Info, Swarm } from '../../../common/api/docker/objects.ts';
+import { capitalize } from '../../../common/base/text.ts';
 import {
   addAddressOptions,
   type JoinFlags,
   printJoinCommand,
   type Role,
   tokenOf,
-} from '../../swarm/join.ts';
+} from '../../cluster/swarm/join.ts';
 import {
   addSpecOptions,
   changesDataPath,
@@ -20,7 +17,10 @@ import {
   specOf,
   updateSwarm,
   withFiles,
-} from '../../swarm/spec.ts';
+} from '../../cluster/swarm/spec.ts';
+import { collectCsv, parseCount } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
+import { printVersionWarnings } from '../../output/objects/version-warnings.ts';
 import { confirmRemoval } from '../node-removal.ts';
 
 /** Registered under `swarm` and at the top level. */

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { waitForDataPath } from '../../swarm/data-path-wait.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { waitForDataPath } from '../../cluster/swarm/data-path-wait.ts';
 import {
   addSpecOptions,
   changesDataPath,
@@ -10,7 +9,8 @@ import {
   specOf,
   updateSwarm,
   withFiles,
-} from '../../swarm/spec.ts';
+} from '../../cluster/swarm/spec.ts';
+import { type Context, print } from '../../output/context.ts';
 
 export function register(swarm: Command, context: Context): void {
   const command = swarm.command('update').description('Update the swarm settings');

@@ -1,10 +1,14 @@
 import type { Command } from 'commander';
-import { AUDIT_FILTERS, type AuditPage, type AuditRecord } from '../../../common/audit.ts';
+import {
+  AUDIT_FILTERS,
+  type AuditPage,
+  type AuditRecord,
+} from '../../../common/api/access/audit.ts';
 import { AUDIT_LIMITS } from '../../../common/limits/audit.ts';
-import { CliError } from '../../cli-error.ts';
-import { filtersQuery } from '../../client.ts';
-import { type Context, isConnectionLost, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { filtersQuery } from '../../client/client.ts';
 import { collect, toTimestamp } from '../../options/parse.ts';
+import { type Context, isConnectionLost, print } from '../../output/context.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { type Column, printList } from '../../output/list.ts';
 import { escapeLine } from '../../output/text-output.ts';

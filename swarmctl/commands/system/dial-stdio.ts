@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { ApiClient, DEFAULT_HOST } from '../../client.ts';
-import type { Context } from '../../context.ts';
+import { ApiClient, DEFAULT_HOST } from '../../client/client.ts';
 import { overridingVariable } from '../../contexts/selection.ts';
+import type { Context } from '../../output/context.ts';
 
 /** The command that `swarmctl -H ssh://…` runs on the remote host. */
 export function register(system: Command, context: Context): void {

@@ -1,5 +1,5 @@
-import { humanSize } from '../../../common/docker/units.ts';
-import { type Context, print } from '../../context.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago, shortId } from '../../output/human.ts';
 import { compile, render } from '../../output/list.ts';
 import { renderTable } from '../../output/table.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { humanSize } from '../../../common/docker/units.ts';
-import type { Context } from '../../context.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import type { Context } from '../../output/context.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { type DiskUsage, printDetails } from './disk-usage-details.ts';
 

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
-import { CliError } from '../../cli-error.ts';
-import { filtersQuery } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import { STREAM_ERROR_TRAILER } from '../../../common/api/stream-error.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { filtersQuery } from '../../client/client.ts';
 import { collect, toTimestamp } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { linePrinter } from '../../output/list.ts';
 

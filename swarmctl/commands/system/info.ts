@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { stringifyJson } from '../../../common/docker/exact-json.ts';
-import { type Context, print } from '../../context.ts';
+import { stringifyJson } from '../../../common/formats/json/exact.ts';
+import { type Context, print } from '../../output/context.ts';
 import { compile, render } from '../../output/list.ts';
-import { printInfo, type SystemInfo } from '../../output/system-info.ts';
+import { printInfo, type SystemInfo } from '../../output/objects/system-info.ts';
 
 export function register(parent: Command, context: Context): void {
   parent

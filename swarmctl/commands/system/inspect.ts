@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import type { Info } from '../../../common/docker/api-types.ts';
-import { ApiError } from '../../client.ts';
+import type { Info } from '../../../common/api/docker/objects.ts';
+import { ApiError } from '../../client/client.ts';
 import { containerPath } from '../../container/paths.ts';
-import type { Context } from '../../context.ts';
 import { imagePath } from '../../images/reference.ts';
+import type { Context } from '../../output/context.ts';
 import { inspectAll } from '../../output/inspect.ts';
 
 interface InspectFlags {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { type Context, print } from '../../context.ts';
-import { optionList } from '../../help/overview.ts';
+import { optionList } from '../../cli/help/overview.ts';
+import { type Context, print } from '../../output/context.ts';
 
 export function register(program: Command, context: Context): void {
   program

@@ -1,12 +1,17 @@
 import { type Command, Option } from 'commander';
-import { type Context, print } from '../../context.ts';
+import { usageTable } from '../../monitor/usage/layout.ts';
+import { usageReadings, usageWithRates } from '../../monitor/usage/readings.ts';
+import {
+  applyKey,
+  renderScreen,
+  type Selection,
+  unreachableNodes,
+} from '../../monitor/usage/render.ts';
+import { SORTS, sorted } from '../../monitor/usage/rows.ts';
+import { Screen } from '../../monitor/usage/screen.ts';
+import { VIEWS } from '../../monitor/usage/views.ts';
+import { type Context, print } from '../../output/context.ts';
 import { printList } from '../../output/list.ts';
-import { usageTable } from '../../usage/layout.ts';
-import { usageReadings, usageWithRates } from '../../usage/readings.ts';
-import { applyKey, renderScreen, type Selection, unreachableNodes } from '../../usage/render.ts';
-import { SORTS, sorted } from '../../usage/rows.ts';
-import { Screen } from '../../usage/screen.ts';
-import { VIEWS } from '../../usage/views.ts';
 import { printProcesses } from '../container/top.ts';
 
 interface TopFlags extends Selection {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { VERSION } from '../../../common/version.ts';
-import { type Context, describeError, print } from '../../context.ts';
+import { VERSION } from '../../../common/base/version.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
 import { compile, render } from '../../output/list.ts';
 
 const API_VERSION = '1.50';

@@ -1,11 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { UserEndpoint, UserPortStatus } from '../../../common/docker/api-users.ts';
+import type { UserEndpoint, UserPortStatus } from '../../../common/api/access/users.ts';
 import { isPort } from '../../../common/net/port.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
-import { collect, parseCount } from '../../options/parse.ts';
-import { compile, render } from '../../output/list.ts';
-import { renderTable } from '../../output/table.ts';
+import { CliError } from '../../base/cli-error.ts';
 import {
   checkHosts,
   describeProblems,
@@ -13,7 +9,11 @@ import {
   type Served,
   USER_API_PATH,
   updatePort,
-} from '../../user/port.ts';
+} from '../../cluster/user/port.ts';
+import { collect, parseCount } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
+import { compile, render } from '../../output/list.ts';
+import { renderTable } from '../../output/table.ts';
 
 interface Flags {
   readonly enable?: boolean;

@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
-import type { IssuedToken, UserCredential } from '../../../common/docker/api-users.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
-import { ago } from '../../output/human.ts';
-import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { fetchUser, userPath } from '../../user/api.ts';
-import { describeExpiry, parseExpiry } from '../../user/expiry.ts';
+import type { IssuedToken, UserCredential } from '../../../common/api/access/users.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { fetchUser, userPath } from '../../cluster/user/api.ts';
+import { describeExpiry, parseExpiry } from '../../cluster/user/expiry.ts';
 import {
   addContextFlags,
   type ContextFlags,
   issueContext,
   planContext,
-} from '../../user/issue-context.ts';
+} from '../../cluster/user/issue-context.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
+import { ago } from '../../output/human.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 
 interface IssueFlags {
   readonly description?: string;

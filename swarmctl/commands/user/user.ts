@@ -1,20 +1,20 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { GRANTS, type Grant, ROLES, type Role } from '../../../common/access.ts';
-import type { UserObject } from '../../../common/docker/api-users.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
-import { collect } from '../../options/parse.ts';
-import { naturalCompare } from '../../output/human.ts';
-import { addInspect } from '../../output/inspect.ts';
-import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
-import { fetchUser, userPath } from '../../user/api.ts';
-import { describeExpiry, parseExpiry } from '../../user/expiry.ts';
+import { GRANTS, type Grant, ROLES, type Role } from '../../../common/api/access/roles.ts';
+import type { UserObject } from '../../../common/api/access/users.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { fetchUser, userPath } from '../../cluster/user/api.ts';
+import { describeExpiry, parseExpiry } from '../../cluster/user/expiry.ts';
 import {
   addContextFlags,
   type ContextFlags,
   issueContext,
   planContext,
-} from '../../user/issue-context.ts';
+} from '../../cluster/user/issue-context.ts';
+import { collect } from '../../options/parse.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
+import { naturalCompare } from '../../output/human.ts';
+import { addInspect } from '../../output/inspect.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 
 interface SpecFlags {
   readonly role?: Role;

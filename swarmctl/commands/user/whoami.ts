@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { Caller } from '../../../common/access.ts';
-import { type Context, print } from '../../context.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
+import { type Context, print } from '../../output/context.ts';
 import { compile, render } from '../../output/list.ts';
 
 export function register(program: Command, context: Context): void {

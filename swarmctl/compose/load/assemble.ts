@@ -7,9 +7,9 @@ import { complete, decode } from './decode.ts';
 import { applyExtends } from './extends.ts';
 import { interpolateTree } from './interpolate.ts';
 import { merge, withoutTagged } from './merge.ts';
-import { entrySchema, type Scope } from './schema.ts';
+import { entrySchema, type Scope } from './schema/schema.ts';
+import { PROJECT } from './schema/spec.ts';
 import type { Session } from './session.ts';
-import { PROJECT } from './spec.ts';
 import {
   child,
   entriesOf,

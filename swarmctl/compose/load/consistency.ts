@@ -2,8 +2,8 @@
 import { ComposeError } from '../compose-error.ts';
 import type { ModelPath, Project, Service } from '../project.ts';
 import { referencesOf } from './normalize.ts';
-import { checkRoutes } from './routes.ts';
-import { checkServicePolicies } from './service-policies.ts';
+import { checkRoutes } from './schema/routes.ts';
+import { checkServicePolicies } from './schema/service-policies.ts';
 import { suggestion } from './tree.ts';
 
 /** `path` is within the service. */

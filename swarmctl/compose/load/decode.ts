@@ -7,7 +7,7 @@ import {
   type ObjectSchema,
   type Schema,
   type Scope,
-} from './schema.ts';
+} from './schema/schema.ts';
 import { errorAt, isList, isMapping, pathText, suggestion, type Tree, treeOf } from './tree.ts';
 
 const NAME = /^[\w.-]+$/;

@@ -1,7 +1,7 @@
 /** Finds a project's files, directory and variables from the options and the `COMPOSE_` variables. */
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { booleanOf } from '../../../common/boolean.ts';
-import { IS_WINDOWS } from '../../platform/paths.ts';
+import { booleanOf } from '../../../common/base/boolean.ts';
+import { IS_WINDOWS } from '../../base/platform/paths.ts';
 import { ComposeError } from '../compose-error.ts';
 import { findDefaultFiles } from './default-files.ts';
 import { type Session, STDIN } from './session.ts';

@@ -5,9 +5,9 @@ import { overLimit } from './budget.ts';
 import { decode } from './decode.ts';
 import { interpolateTree } from './interpolate.ts';
 import { merge, withoutTagged } from './merge.ts';
-import type { Scope } from './schema.ts';
+import type { Scope } from './schema/schema.ts';
+import { SERVICE } from './schema/spec.ts';
 import type { Session } from './session.ts';
-import { SERVICE } from './spec.ts';
 import {
   child,
   type Entries,

@@ -7,6 +7,7 @@ import { checkConsistency } from './consistency.ts';
 import { type Discovery, type DiscoveryOptions, discover, splitList } from './discover.ts';
 import { interpolate } from './interpolate.ts';
 import { normalize } from './normalize.ts';
+import { unmountedPolicies } from './schema/volume-policies.ts';
 import {
   enabledServices,
   otherServices,
@@ -25,7 +26,6 @@ import {
   textAt,
   without,
 } from './tree.ts';
-import { unmountedPolicies } from './volume-policies.ts';
 
 export interface LoadOptions extends DiscoveryOptions {
   /** Overrides `COMPOSE_PROJECT_NAME`, the files' `name` and the directory's name. */

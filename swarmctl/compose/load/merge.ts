@@ -1,5 +1,5 @@
 /** Merges decoded trees, for override files, `extends` and `include`. */
-import { entrySchema, type ListSchema, type Schema } from './schema.ts';
+import { entrySchema, type ListSchema, type Schema } from './schema/schema.ts';
 import { fingerprint, isList, isMapping, type Tree } from './tree.ts';
 
 /** Mappings merge by key, lists append what is new, and other values are replaced. */

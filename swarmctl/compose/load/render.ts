@@ -1,8 +1,8 @@
 /** Prints the model as `docker compose config` does. */
 import { stringify } from 'yaml';
 import type { Project } from '../project.ts';
-import { entrySchema, type Format, type ObjectSchema, type Schema } from './schema.ts';
-import { PROJECT } from './spec.ts';
+import { entrySchema, type Format, type ObjectSchema, type Schema } from './schema/schema.ts';
+import { PROJECT } from './schema/spec.ts';
 
 /** The YAML loads again to the same project, so `$` is escaped once it has been interpolated. */
 export function renderProject(project: Project, format: Format, isInterpolated = true): string {

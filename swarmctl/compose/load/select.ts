@@ -1,6 +1,6 @@
 /** Narrows a project to the active profiles and the named services. */
 
-import { groupBy } from '../../../common/group-by.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { ComposeError } from '../compose-error.ts';
 import type { Project, Service } from '../project.ts';
 import { joinedService } from '../sidecars.ts';

@@ -1,16 +1,16 @@
 /** The state of one load: its files, limits and warnings. */
 import { isAbsolute } from 'node:path';
-import { errorMessage } from '../../../common/errors.ts';
-import { errorCode } from '../../../common/system-errors.ts';
-import { type TextFormat, YAML } from '../../../common/text-file.ts';
-import { homeVariable, isOutside, relativePosix, toPosix } from '../../platform/paths.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import { type TextFormat, YAML } from '../../../common/formats/text-file.ts';
+import { homeVariable, isOutside, relativePosix, toPosix } from '../../base/platform/paths.ts';
 import { ComposeError } from '../compose-error.ts';
 import { Budget } from './budget.ts';
 import { parseEnvFile } from './env-file.ts';
 import type { Substitution } from './interpolate.ts';
-import type { Scope } from './schema.ts';
+import type { Scope } from './schema/schema.ts';
 import { locationOf, type Position, type Tree } from './tree.ts';
-import { parseYaml } from './yaml.ts';
+import { parseYaml } from './yaml/yaml.ts';
 
 /** The file name that stands for standard input. */
 export const STDIN = '-';

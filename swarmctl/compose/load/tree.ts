@@ -1,6 +1,6 @@
 /** Immutable YAML values that remember where they were written. */
 import type { LineCounter } from 'yaml';
-import { closestWord } from '../../../common/spelling.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
 import { ComposeError } from '../compose-error.ts';
 import type { ModelPath } from '../project.ts';
 

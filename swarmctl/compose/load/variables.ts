@@ -1,4 +1,4 @@
-import { IS_WINDOWS } from '../../platform/paths.ts';
+import { IS_WINDOWS } from '../../base/platform/paths.ts';
 
 /** A project's variables. On Windows, a name without an exact match ignores case, as in Compose. */
 export class Variables extends Map<string, string> {

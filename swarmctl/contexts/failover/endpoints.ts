@@ -1,5 +1,5 @@
 import { CONFIG_FILE_LIMITS } from '../../../common/limits/config-file.ts';
-import type { ApiOptions } from '../../client.ts';
+import type { ApiOptions } from '../../client/client.ts';
 import type { StoredContext } from '../store.ts';
 
 /** The metadata field in which a user's context lists its cluster's managers. */

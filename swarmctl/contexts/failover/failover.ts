@@ -2,9 +2,12 @@
 import { existsSync } from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import type { Command } from 'commander';
-import { MANAGER_OF_HEADER, MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
-import { ConnectionError } from '../../cli-error.ts';
-import { ApiError, type Call, type Router } from '../../client.ts';
+import {
+  MANAGER_OF_HEADER,
+  MISDIRECTED,
+} from '../../../common/api/cluster/manager-precondition.ts';
+import { ConnectionError } from '../../base/cli-error.ts';
+import { ApiError, type Call, type Router } from '../../client/client.ts';
 import type { FailoverInit } from './endpoints.ts';
 import type { Choice, Recovery } from './recovery.ts';
 import { scopeOf } from './scope.ts';

@@ -1,6 +1,6 @@
 // Remembers that a context's own host timed out, so that the next commands do not wait for it again.
 import { readFile, rm } from 'node:fs/promises';
-import { writeFileAtomic } from '../../../common/storage/atomic-file.ts';
+import { writeFileAtomic } from '../../../common/system/storage/atomic-file.ts';
 import type { FailoverInit } from './endpoints.ts';
 
 const FORMAT_VERSION = 1;

@@ -1,11 +1,18 @@
 import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { MANAGER_OF_HEADER, MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
+import {
+  MANAGER_OF_HEADER,
+  MISDIRECTED,
+} from '../../../common/api/cluster/manager-precondition.ts';
 import { PORT_MAX } from '../../../common/net/port.ts';
-import { CliError, ConnectionError } from '../../cli-error.ts';
-import { ApiClient, ApiError } from '../../client.ts';
-import { parseDestination } from '../../ssh/destination.ts';
-import { directTarget, hasSharedConnection, killSharedConnection } from '../../ssh/multiplex.ts';
+import { CliError, ConnectionError } from '../../base/cli-error.ts';
+import { ApiClient, ApiError } from '../../client/client.ts';
+import { parseDestination } from '../../client/ssh/destination.ts';
+import {
+  directTarget,
+  hasSharedConnection,
+  killSharedConnection,
+} from '../../client/ssh/multiplex.ts';
 import type { FailoverInit } from './endpoints.ts';
 
 /** A login, and the election that follows the loss of a leader. */

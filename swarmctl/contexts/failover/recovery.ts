@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
-import { MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
-import { CliError, ConnectionError } from '../../cli-error.ts';
-import { ApiError, type Call } from '../../client.ts';
-import { describeError } from '../../context.ts';
+import { MISDIRECTED } from '../../../common/api/cluster/manager-precondition.ts';
+import { CliError, ConnectionError } from '../../base/cli-error.ts';
+import { ApiError, type Call } from '../../client/client.ts';
+import { describeError } from '../../output/context.ts';
 import type { FailoverInit } from './endpoints.ts';
 import { forgetOutage, recallOutage, rememberOutage } from './outage-file.ts';
 import {

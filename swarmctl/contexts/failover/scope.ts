@@ -1,6 +1,6 @@
 // Which commands act on the whole cluster, and so may go to any manager.
 import type { Command } from 'commander';
-import { commandPath } from '../../command-path.ts';
+import { commandPath } from '../../base/command-path.ts';
 
 export type Scope = 'cluster' | 'node';
 type Rule = Scope | ((command: Command) => boolean);

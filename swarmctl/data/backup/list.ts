@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import { noteOf, shortBackupId } from '../../../common/backups/text.ts';
-import type { BackupObject } from '../../../common/docker/api-backups.ts';
-import { humanSize } from '../../../common/docker/units.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName } from '../../context.ts';
+import type { BackupObject } from '../../../common/api/data/backups.ts';
+import { noteOf, shortBackupId } from '../../../common/data/backups/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { type Context, forEachName } from '../../output/context.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { allTargetNames } from './targets.ts';
 

@@ -1,15 +1,15 @@
 import { type Command, Option } from 'commander';
-import type { RecoveryPlan, RecoveryProgress } from '../../../common/docker/api-recovery.ts';
-import type { Info } from '../../../common/docker/api-types.ts';
-import { humanSize } from '../../../common/docker/units.ts';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import type { RecoveryPlan, RecoveryProgress } from '../../../common/api/data/recovery.ts';
+import type { Info } from '../../../common/api/docker/objects.ts';
+import { plural } from '../../../common/base/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { addAddressOptions, type JoinFlags, printJoinCommand } from '../../cluster/swarm/join.ts';
+import { unlockText } from '../../cluster/swarm/unlock-key.ts';
 import { parseCount, parseDuration } from '../../options/parse.ts';
 import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { jsonLines } from '../../output/json-lines.ts';
-import { addAddressOptions, type JoinFlags, printJoinCommand } from '../../swarm/join.ts';
-import { unlockText } from '../../swarm/unlock-key.ts';
 import { ACCEPT_FLAG, followRecovery, RESUME } from '../recovery/follow.ts';
 import { planLines } from '../recovery/plan.ts';
 import {

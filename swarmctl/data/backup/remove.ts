@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { noteOf, shortBackupId } from '../../../common/backups/text.ts';
 import type {
   BackupObject,
   BackupRemovalPlan,
   BackupRemovalRequest,
   BackupRunObject,
-} from '../../../common/docker/api-backups.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+} from '../../../common/api/data/backups.ts';
+import { noteOf, shortBackupId } from '../../../common/data/backups/text.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';
 import { backupSubject } from '../runs/run-status.ts';
 

@@ -4,11 +4,11 @@ import type {
   BackupRunObject,
   RestorePlan,
   RestoreRequest,
-} from '../../../common/docker/api-backups.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+} from '../../../common/api/data/backups.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { parseDuration } from '../../options/parse.ts';
 import { confirm } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { slotName } from '../follow/slots.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { volumeNames } from '../../../common/backups/text.ts';
-import type { BackupRunObject, StackVolumes } from '../../../common/docker/api-backups.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName } from '../../context.ts';
+import type { BackupRunObject, StackVolumes } from '../../../common/api/data/backups.ts';
+import { volumeNames } from '../../../common/data/backups/text.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { collect } from '../../options/parse.ts';
+import { type Context, forEachName } from '../../output/context.ts';
 import { addRunOptions, awaitRuns, type RunFlags } from '../runs/await-runs.ts';
 import { allTargetNames, targetPath } from './targets.ts';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { runTitle, volumeNames } from '../../../common/backups/text.ts';
-import type { BackupRunObject } from '../../../common/docker/api-backups.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import type { BackupRunObject } from '../../../common/api/data/backups.ts';
+import { runTitle, volumeNames } from '../../../common/data/backups/text.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { awaitRuns, type RunFlags, runPath } from '../runs/await-runs.ts';

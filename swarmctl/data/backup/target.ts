@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
-import { parseAddress } from '../../../common/backups/address.ts';
-import { parseClusterPolicy } from '../../../common/backups/cluster-policy.ts';
 import type {
   BackupTargetCreateRequest,
   BackupTargetObject,
   BackupTargetResult,
   BackupTargetUpdateRequest,
   ClusterBackupPolicy,
-} from '../../../common/docker/api-backups.ts';
-import { CliError, withHint } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+} from '../../../common/api/data/backups.ts';
+import { parseAddress } from '../../../common/data/backups/address.ts';
+import { parseClusterPolicy } from '../../../common/data/backups/cluster-policy.ts';
+import { CliError, withHint } from '../../base/cli-error.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import {

@@ -1,6 +1,6 @@
-import type { BackupTargetObject } from '../../../common/docker/api-backups.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import type { BackupTargetObject } from '../../../common/api/data/backups.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { Context } from '../../output/context.ts';
 import { naturalCompare } from '../../output/human.ts';
 
 export function targetPath(name: string): string {

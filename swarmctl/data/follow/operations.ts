@@ -1,8 +1,8 @@
 // Follows the operations that the leader runs: moves, promotions and backup runs.
 
-import type { Context } from '../../context.ts';
+import { poll, THROUGH_RESTART } from '../../client/poll.ts';
+import type { Context } from '../../output/context.ts';
 import { Lines } from '../../output/lines.ts';
-import { poll, THROUGH_RESTART } from '../../poll.ts';
 
 export interface OperationKind<T> {
   pathOf(operation: T): string;

@@ -1,21 +1,21 @@
 // Waits for the tasks that an operation has stopped.
 
-import type { VolumeSlot } from '../../../common/docker/api-backups.ts';
-import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
-import { formatDuration } from '../../../common/docker/duration.ts';
-import { type Finding, START_BLOCKERS } from '../../../common/findings.ts';
-import { CliError } from '../../cli-error.ts';
-import { filtersQuery, ignoreNotFound } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import type { VolumeSlot } from '../../../common/api/data/backups.ts';
+import type { ServiceObject, TaskObject } from '../../../common/api/docker/objects.ts';
+import { type Finding, START_BLOCKERS } from '../../../common/api/health/findings.ts';
+import { formatDuration } from '../../../common/formats/duration.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { filtersQuery, ignoreNotFound } from '../../client/client.ts';
+import { poll, THROUGH_RESTART } from '../../client/poll.ts';
+import { type Context, print } from '../../output/context.ts';
 import { Lines } from '../../output/lines.ts';
-import { poll, THROUGH_RESTART } from '../../poll.ts';
 import {
   describeFinding,
   fetchDiagnosis,
   LastingErrors,
   stableAfterMs,
-} from '../../service/findings.ts';
-import { awaitServing } from '../../service/serving.ts';
+} from '../../service/progress/findings.ts';
+import { awaitServing } from '../../service/progress/serving.ts';
 
 export interface Resumption {
   readonly slots: readonly VolumeSlot[];

@@ -2,13 +2,13 @@ import type {
   RecoveryStatus,
   RecoveryStep,
   UnrestoredStep,
-} from '../../../common/docker/api-recovery.ts';
-import type { Diagnosis } from '../../../common/findings.ts';
-import { plural } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, describeError, print } from '../../context.ts';
+} from '../../../common/api/data/recovery.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
+import { plural } from '../../../common/base/text.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { poll } from '../../client/poll.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { poll } from '../../poll.ts';
 import { lossLine, section } from './plan.ts';
 
 export const RESUME = '"swarmctl backup recover --resume"';

@@ -1,10 +1,6 @@
-import type {
-  LostVolume,
-  PlannedVolume,
-  RecoveryPlan,
-} from '../../../common/docker/api-recovery.ts';
-import { humanSize } from '../../../common/docker/units.ts';
-import { plural } from '../../../common/text.ts';
+import type { LostVolume, PlannedVolume, RecoveryPlan } from '../../../common/api/data/recovery.ts';
+import { plural } from '../../../common/base/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
 import { ago, labelsText } from '../../output/human.ts';
 import { escapeLine } from '../../output/text-output.ts';
 

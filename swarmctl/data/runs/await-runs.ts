@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { runTitle } from '../../../common/backups/text.ts';
-import { type BackupRunObject, hasRunEnded } from '../../../common/docker/api-backups.ts';
-import { type Context, print } from '../../context.ts';
+import { type BackupRunObject, hasRunEnded } from '../../../common/api/data/backups.ts';
+import { runTitle } from '../../../common/data/backups/text.ts';
+import { type Context, print } from '../../output/context.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { type ResumeOptions, waitUntilResumed } from '../follow/slots.ts';
 import { runOutcome, runStatus } from './run-status.ts';

@@ -1,6 +1,6 @@
-import { shortBackupId } from '../../../common/backups/text.ts';
-import type { BackupRunObject, BackupRunType } from '../../../common/docker/api-backups.ts';
-import { humanSize } from '../../../common/docker/units.ts';
+import type { BackupRunObject, BackupRunType } from '../../../common/api/data/backups.ts';
+import { shortBackupId } from '../../../common/data/backups/text.ts';
+import { humanSize } from '../../../common/formats/units.ts';
 import { transferProgress } from '../../output/move-progress.ts';
 
 const TRANSFERS: Readonly<Record<BackupRunType, string>> = {

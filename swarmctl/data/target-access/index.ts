@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
+import type { TargetAccess, TargetCredentialsObject } from '../../../common/api/data/backups.ts';
 import {
   formatAddress,
   parseAddress,
   type TargetAddress,
-} from '../../../common/backups/address.ts';
-import type { TargetAccess, TargetCredentialsObject } from '../../../common/docker/api-backups.ts';
-import { CliError, withHint } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+} from '../../../common/data/backups/address.ts';
+import { CliError, withHint } from '../../base/cli-error.ts';
+import type { Context } from '../../output/context.ts';
 import { gatherPassword } from './password.ts';
 import { gatherS3, keysFileOf, type S3Flags } from './s3.ts';
 import { gatherSftp, type SftpFlags } from './sftp.ts';

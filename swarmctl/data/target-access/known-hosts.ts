@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import { type SftpAddress, SSH_PORT } from '../../../common/backups/address.ts';
+import { type SftpAddress, SSH_PORT } from '../../../common/data/backups/address.ts';
 
 export interface HostKey {
   readonly type: string;

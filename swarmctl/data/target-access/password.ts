@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { promptSecret } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { readSecretFile } from './secret-file.ts';
 
 /** Without characters that look alike on paper. */

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import type { TargetCredentialsObject } from '../../../common/docker/api-backups.ts';
-import { decodeText, LINE_COMMENTS, PEM } from '../../../common/text-file.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import type { TargetCredentialsObject } from '../../../common/api/data/backups.ts';
+import { decodeText, LINE_COMMENTS, PEM } from '../../../common/formats/text-file.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { homeDirectory } from '../../base/platform/paths.ts';
 import { prompt, promptSecret } from '../../options/prompt.ts';
-import { homeDirectory } from '../../platform/paths.ts';
+import type { Context } from '../../output/context.ts';
 import { pemBlocks } from './pem.ts';
 import { readSecretFile } from './secret-file.ts';
 

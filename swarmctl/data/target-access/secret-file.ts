@@ -1,9 +1,9 @@
 import { createReadStream } from 'node:fs';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { BACKUP_ACCESS_LIMITS } from '../../../common/limits/backup-access.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { Context } from '../../output/context.ts';
 
 /** Parses a file, or standard input for `-`. Errors name `source`, the option or variable. */
 export async function readSecretFile<T>(

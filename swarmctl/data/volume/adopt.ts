@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { AdoptedVolume } from '../../../common/docker/api-cluster-volumes.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import type { AdoptedVolume } from '../../../common/api/data/cluster-volumes.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { slotsText } from './status.ts';
 
 export function register(volume: Command, context: Context): void {

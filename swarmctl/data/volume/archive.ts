@@ -1,11 +1,11 @@
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
-import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
-import { expandSparse } from '../../../common/tar/expand-sparse.ts';
-import { checkFree, readable, writeWhole } from '../../archive-files.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, describeError, print } from '../../context.ts';
+import type { RestoredVolume } from '../../../common/api/data/volume-restore.ts';
+import { expandSparse } from '../../../common/formats/tar/expand-sparse.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { checkFree, readable, writeWhole } from '../../options/archive-files.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
 import { slotsNamed, waitSilently } from '../follow/slots.ts';
 
 interface Flags {

@@ -2,12 +2,12 @@ import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
   type VolumeCopyObject,
-} from '../../../common/docker/api-cluster-volumes.ts';
-import { humanSize } from '../../../common/docker/units.ts';
-import { CliError } from '../../cli-error.ts';
-import { filtersQuery } from '../../client.ts';
-import type { Context } from '../../context.ts';
-import { queryEveryNode } from '../../every-node.ts';
+} from '../../../common/api/data/cluster-volumes.ts';
+import { humanSize } from '../../../common/formats/units.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { filtersQuery } from '../../client/client.ts';
+import { queryEveryNode } from '../../client/every-node.ts';
+import type { Context } from '../../output/context.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { type Column, type ListOptions, printList } from '../../output/list.ts';
 import { protectionColumns } from './protection-columns.ts';

@@ -1,7 +1,7 @@
-import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
-import type { VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
+import type { VolumeMoveObject } from '../../../common/api/data/volume-move.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { Context } from '../../output/context.ts';
 
 /** The managers have no records of anonymous volumes, or of older nodes' unclaimed ones: ask the nodes. */
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { hasMoveEnded, type VolumeMoveObject } from '../../../common/docker/api-volume-move.ts';
-import { CliError } from '../../cli-error.ts';
-import { isNotFound } from '../../client.ts';
-import { type Context, print } from '../../context.ts';
+import { hasMoveEnded, type VolumeMoveObject } from '../../../common/api/data/volume-move.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { isNotFound } from '../../client/client.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { moveStatus } from '../../output/move-progress.ts';

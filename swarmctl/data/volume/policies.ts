@@ -1,16 +1,19 @@
 // `volume update`, and the options that it shares with `volume create`.
 import { type Command, Option } from 'commander';
-import { POLICY_LABELS as LABELS, POLICY_KINDS } from '../../../common/backups/policy-labels.ts';
-import type { PolicyKind } from '../../../common/docker/api-volume-policies.ts';
+import type { PolicyKind } from '../../../common/api/data/volume-policies.ts';
 import {
   VOLUME_POLICIES_UPDATE_PATH,
   type VolumePoliciesUpdate,
   type VolumeProtectionObject,
-} from '../../../common/docker/api-volume-policies.ts';
-import { WRITERS } from '../../../common/docker/volume-policy.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+} from '../../../common/api/data/volume-policies.ts';
+import {
+  POLICY_LABELS as LABELS,
+  POLICY_KINDS,
+} from '../../../common/data/backups/policy-labels.ts';
+import { WRITERS } from '../../../common/data/volume-policy.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 
 /** `false` is the value of a `--no-` option. */
 export type PolicyFlags = Readonly<Record<string, unknown>>;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import type { VolumePromotion } from '../../../common/docker/api-volume-promotion.ts';
-import { formatDuration } from '../../../common/docker/duration.ts';
-import { capitalize } from '../../../common/text.ts';
-import { CliError } from '../../cli-error.ts';
-import { type Context, print } from '../../context.ts';
+import type { VolumePromotion } from '../../../common/api/data/volume-promotion.ts';
+import { capitalize } from '../../../common/base/text.ts';
+import { formatDuration } from '../../../common/formats/duration.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { askYesNo } from '../../options/prompt.ts';
+import { type Context, print } from '../../output/context.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { slotsNamed, waitUntilResumed } from '../follow/slots.ts';
 

@@ -1,6 +1,6 @@
-import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
-import { formatDuration } from '../../../common/docker/duration.ts';
-import type { Context } from '../../context.ts';
+import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';
+import { formatDuration } from '../../../common/formats/duration.ts';
+import type { Context } from '../../output/context.ts';
 import { naturalCompare } from '../../output/human.ts';
 import type { Column } from '../../output/list.ts';
 import { renderTable } from '../../output/table.ts';

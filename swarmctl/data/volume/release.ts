@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type Context, forEachName, print } from '../../context.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { slotsText } from './status.ts';
 
 interface Released {

@@ -1,6 +1,6 @@
 // The parts that the volume lists of one node and of the cluster share.
-import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
-import { truncatedList } from '../../../common/text.ts';
+import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
+import { truncatedList } from '../../../common/base/text.ts';
 import { naturalCompare } from '../../output/human.ts';
 import type { Column } from '../../output/list.ts';
 

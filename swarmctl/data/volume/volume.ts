@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
-import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
-import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import { CliError } from '../../cli-error.ts';
-import { ApiError, filtersQuery } from '../../client.ts';
-import { type Context, forEachName, print } from '../../context.ts';
+import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
+import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { ApiError, filtersQuery } from '../../client/client.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
 import { collect, toMap } from '../../options/parse.ts';
+import { addPrune, reclaimed } from '../../options/prune.ts';
+import { type Context, forEachName, print } from '../../output/context.ts';
 import { labelsText, naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
-import { addPrune, reclaimed } from '../../prune.ts';
 import { inspectCopies, listClusterVolumes } from './list-cluster.ts';
 import { addPolicyOptions, type PolicyFlags, policyLabels, updatePolicies } from './policies.ts';
 import { noteOtherNodes, protectionColumns } from './protection-columns.ts';
@@ -141,7 +141,7 @@ async function create(
   if (hasPolicies) {
     if (!(name ?? flags.name) || flags.opt.length > 0)
       throw new CliError('a standby or backup policy requires a named volume without --opt');
-    (await import('../../../common/backups/policy.ts')).parsePolicyLabels(policies);
+    (await import('../../../common/data/backups/policy.ts')).parsePolicyLabels(policies);
   }
   const { Name } = await context.api.post<VolumeObject>('/volumes/create', {
     body: {

@@ -1,15 +1,16 @@
 // `volume update --writers`. The setting is a label of mounts, so this updates the volume's services.
-import { hasSchedule } from '../../../common/cron/labels.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+
 import type {
   Mount,
   ServiceObject,
   ServiceSpec,
   TaskTemplate,
-} from '../../../common/docker/api-types.ts';
-import { WRITERS_LABEL, type Writers } from '../../../common/docker/volume-policy.ts';
-import { CliError } from '../../cli-error.ts';
-import type { Context } from '../../context.ts';
+} from '../../../common/api/docker/objects.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { WRITERS_LABEL, type Writers } from '../../../common/data/volume-policy.ts';
+import { hasSchedule } from '../../../common/formats/cron/labels.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { Context } from '../../output/context.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 

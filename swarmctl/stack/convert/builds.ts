@@ -1,6 +1,6 @@
 import { isAbsolute, resolve } from 'node:path';
-import { compact } from '../../../common/compact.ts';
-import { CliError } from '../../cli-error.ts';
+import { compact } from '../../../common/base/compact.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { buildDependencies } from '../../compose/load/select.ts';
 import type { Build, Project } from '../../compose/project.ts';
 import {
@@ -10,11 +10,11 @@ import {
   parseAdditionalContext,
 } from '../../images/build-sources.ts';
 import { parseHost } from '../../options/container-values.ts';
-import { ulimits } from './container.ts';
 import { warnOfCrlfScripts } from './crlf-scripts.ts';
 import { dataOf } from './files.ts';
 import { normalizedImage, writtenImage } from './images.ts';
 import type { ServiceScope } from './scope.ts';
+import { ulimits } from './service/container.ts';
 import type { ServiceBuild } from './types.ts';
 import { nonEmpty, sortedBy } from './values.ts';
 

@@ -1,10 +1,10 @@
 import type { LoadedProject, Project } from '../../compose/project.ts';
 import { checkExtensionKey, optionsOf } from './extensions.ts';
 import { KEY_RULES, type KeyRule } from './keys.ts';
+import { checkTopLevelPolicies } from './mounts/volume-policies.ts';
 import { Report } from './report.ts';
-import { checkTopLevelRoutes } from './routes.ts';
-import { checkTopLevelServicePolicies } from './service-policies.ts';
-import { checkTopLevelPolicies } from './volume-policies.ts';
+import { checkTopLevelRoutes } from './service/routes.ts';
+import { checkTopLevelServicePolicies } from './service/service-policies.ts';
 
 interface KeyNode {
   rule?: KeyRule;

@@ -1,9 +1,9 @@
 /** Git for Windows checks scripts out with CRLF, and Linux then reports only "no such file or directory". */
 import { join, resolve } from 'node:path';
+import { decodeText, LINE_COMMENTS } from '../../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { decodeText, LINE_COMMENTS } from '../../../common/text-file.ts';
+import { relativePosix } from '../../base/platform/paths.ts';
 import type { Build } from '../../compose/project.ts';
-import { relativePosix } from '../../platform/paths.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope, StackScope } from './scope.ts';
 

@@ -1,8 +1,8 @@
 /** Options that the Compose specification has no key for. They are written under `x-swarm`. */
-import { booleanOf } from '../../../common/boolean.ts';
-import { CRON_LABELS } from '../../../common/cron/labels.ts';
-import { parseCronLabels } from '../../../common/cron/settings.ts';
-import { closestWord } from '../../../common/spelling.ts';
+import { booleanOf } from '../../../common/base/boolean.ts';
+import { closestWord } from '../../../common/base/spelling.ts';
+import { CRON_LABELS } from '../../../common/formats/cron/labels.ts';
+import { parseCronLabels } from '../../../common/formats/cron/settings.ts';
 import type { Extensible, Mapping } from '../../compose/project.ts';
 import { ROUTES_KEY } from '../../compose/routes.ts';
 import { SERVICE_POLICY_KEYS } from '../../compose/service-policies.ts';

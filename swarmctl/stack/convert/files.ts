@@ -1,8 +1,8 @@
 /** Secrets and configs. */
 
-import { compact } from '../../../common/compact.ts';
-import type { FileTarget } from '../../../common/docker/api-service-spec.ts';
-import type { StackFile } from '../../../common/docker/api-stack.ts';
+import type { FileTarget } from '../../../common/api/docker/service-spec.ts';
+import type { StackFile } from '../../../common/api/stacks/stack.ts';
+import { compact } from '../../../common/base/compact.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { referencesOf } from '../../compose/load/normalize.ts';

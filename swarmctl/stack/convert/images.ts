@@ -1,4 +1,4 @@
-import { familiarName } from '../../../common/docker/image-reference.ts';
+import { familiarName } from '../../../common/docker/images/reference.ts';
 import { parseImage } from '../../images/reference.ts';
 import type { Report } from './report.ts';
 import type { ServiceScope } from './scope.ts';

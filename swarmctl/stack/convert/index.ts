@@ -5,20 +5,20 @@ import type { LoadedProject, Project } from '../../compose/project.ts';
 import { convertBuild } from './builds.ts';
 import { checkKeys } from './check-keys.ts';
 import { addDeclaredFiles } from './files.ts';
-import { Mounts } from './mounts.ts';
+import { Mounts } from './mounts/mounts.ts';
+import { checkTopLevelPolicies } from './mounts/volume-policies.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
-import { checkTopLevelRoutes } from './routes.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
-import { convertService } from './service.ts';
-import { checkTopLevelServicePolicies } from './service-policies.ts';
-import { groupSidecars } from './sidecar-groups.ts';
-import { foldSidecars } from './sidecars.ts';
+import { checkTopLevelRoutes } from './service/routes.ts';
+import { convertService } from './service/service.ts';
+import { checkTopLevelServicePolicies } from './service/service-policies.ts';
+import { groupSidecars } from './service/sidecar-groups.ts';
+import { foldSidecars } from './service/sidecars.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
 import { sortedBy } from './values.ts';
-import { checkTopLevelPolicies } from './volume-policies.ts';
 
-export { diskFiles } from './disk-files.ts';
+export { diskFiles } from '../../base/disk-files.ts';
 export type * from './types.ts';
 
 /** The stack is named after the project. Throws one CliError with everything that is refused. */

@@ -2,9 +2,9 @@
 import { basename, dirname, join, posix } from 'node:path';
 import { BIND_COPY_LIMITS } from '../../../common/limits/bind-copies.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { isOutside, isWithin, relativePosix } from '../../platform/paths.ts';
+import type { FileInfo } from '../../base/disk-files.ts';
+import { isOutside, isWithin, relativePosix } from '../../base/platform/paths.ts';
 import { warnOfCrlfScript } from './crlf-scripts.ts';
-import type { FileInfo } from './disk-files.ts';
 import { DATA_LIMITS, type FileMount, payload } from './files.ts';
 import type { Report } from './report.ts';
 import { type StackScope, stackLabels } from './scope.ts';

@@ -1,9 +1,15 @@
-import { compact } from '../../../common/compact.ts';
-import type { NetworkAttachmentConfig } from '../../../common/docker/api-service-spec.ts';
-import type { StackNetwork } from '../../../common/docker/api-stack.ts';
-import { checkAlias } from '../../../common/docker/container-names.ts';
-import { checkEndpointOptions, NAME_OPTION } from '../../../common/docker/endpoint-options.ts';
-import { checkNetworkOptions, VIP_OPTION } from '../../../common/docker/network-options.ts';
+import type { NetworkAttachmentConfig } from '../../../common/api/docker/service-spec.ts';
+import type { StackNetwork } from '../../../common/api/stacks/stack.ts';
+import { compact } from '../../../common/base/compact.ts';
+import { checkAlias } from '../../../common/docker/containers/names.ts';
+import {
+  checkEndpointOptions,
+  NAME_OPTION,
+} from '../../../common/docker/networks/endpoint-options.ts';
+import {
+  checkNetworkOptions,
+  VIP_OPTION,
+} from '../../../common/docker/networks/network-options.ts';
 import type { Ipam, Network, NetworkAttachment } from '../../compose/project.ts';
 import {
   definedServices,

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import { CliError } from '../../cli-error.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { CliError } from '../../base/cli-error.ts';
 import { ComposeError } from '../../compose/compose-error.ts';
 import type { LoadedProject, ModelPath } from '../../compose/project.ts';
 

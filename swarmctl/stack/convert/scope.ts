@@ -1,5 +1,5 @@
-import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
-import { STACK_LABEL, type StackFile } from '../../../common/docker/api-stack.ts';
+import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
+import { STACK_LABEL, type StackFile } from '../../../common/api/stacks/stack.ts';
 import type { LoadedProject, Mapping, Project, Service } from '../../compose/project.ts';
 import type { Report } from './report.ts';
 import type { ConvertOptions } from './types.ts';

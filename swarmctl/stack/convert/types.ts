@@ -1,7 +1,7 @@
-import type { ServiceSpec } from '../../../common/docker/api-service-spec.ts';
-import type { StackSpec } from '../../../common/docker/api-stack.ts';
+import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
+import type { StackSpec } from '../../../common/api/stacks/stack.ts';
+import type { FileAccess } from '../../base/disk-files.ts';
 import type { AdditionalContext, BuildSecret } from '../../images/build-sources.ts';
-import type { FileAccess } from './disk-files.ts';
 
 export interface ConvertOptions {
   readonly files: FileAccess;

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { Caller } from '../../../common/access.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import type { Engines } from './engines.ts';
 

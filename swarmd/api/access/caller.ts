@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { Caller } from '../../../common/access.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
 import { RequestSlot } from '../http/request-slot.ts';
 
 const callers = new RequestSlot<IncomingMessage, Caller>();

@@ -1,5 +1,5 @@
-import { sidecarContainerName } from '../../../common/docker/sidecars.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
+import { sidecarContainerName } from '../../../common/workloads/options/sidecars.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
 import { type ReadTx, taskName } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerIdentity } from './engines.ts';

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
-import { hasRight, isAllowed } from '../../../common/access.ts';
-import { invalid, SwarmError } from '../../../common/errors.ts';
+import { hasRight, isAllowed } from '../../../common/api/access/roles.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { lacksRight, refuseViolations } from '../../../manager/index.ts';
 import { responseFilter, setResponseFilter } from '../http/response-filter.ts';
 import type { SwarmNodeApi } from '../node-api.ts';

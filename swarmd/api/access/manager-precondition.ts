@@ -1,9 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance } from 'fastify';
+import {
+  MANAGER_OF_HEADER,
+  MISDIRECTED,
+} from '../../../common/api/cluster/manager-precondition.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { MANAGER_OF_HEADER, MISDIRECTED } from '../../../common/docker/manager-precondition.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { requireManager } from '../guards.ts';
 import { httpErrorOf } from '../http/errors.ts';
 import { clusterOf } from '../lookup.ts';

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { Right } from '../../../common/access.ts';
+import type { Right } from '../../../common/api/access/roles.ts';
 import { RequestSlot } from '../http/request-slot.ts';
 import { ROUTE_TABLE, type RouteOptions } from './route-table.ts';
 

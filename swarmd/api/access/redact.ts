@@ -1,7 +1,7 @@
 // Applies the field tables to the responses of a caller who is not an admin.
 
-import type { RevisionSpec } from '../../../common/docker/api-stack.ts';
-import type { ServiceSpec } from '../../../common/docker/api-types.ts';
+import type { ServiceSpec } from '../../../common/api/docker/objects.ts';
+import type { RevisionSpec } from '../../../common/api/stacks/stack.ts';
 import type { ResponseFilter } from '../http/response-filter.ts';
 import type { Access } from './access.ts';
 import { BACKUP_FIELDS } from './fields/backups.ts';

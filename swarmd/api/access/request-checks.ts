@@ -1,6 +1,6 @@
 // Checks of the requests that a node's engine serves. The leader judges the others: manager/server/policies.ts.
 
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { judge, scopeOf } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';

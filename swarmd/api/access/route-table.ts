@@ -1,5 +1,5 @@
 // The right that each route needs. A route that is missing here is refused to everybody but admins.
-import type { Right } from '../../../common/access.ts';
+import type { Right } from '../../../common/api/access/roles.ts';
 import type { Shape } from './redact.ts';
 
 export interface RouteOptions {

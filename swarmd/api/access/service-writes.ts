@@ -1,9 +1,9 @@
 // Turns a non-admin's service update into the spec that the leader judges.
 
-import { isAllowed } from '../../../common/access.ts';
-import type * as Api from '../../../common/docker/api-types.ts';
-import { splitDomain, splitReference } from '../../../common/docker/image-reference.ts';
-import { diffSpecs } from '../../../common/docker/spec-diff.ts';
+import { isAllowed } from '../../../common/api/access/roles.ts';
+import type * as Api from '../../../common/api/docker/objects.ts';
+import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
+import { diffSpecs } from '../../../common/workloads/spec-diff.ts';
 import {
   containerOf,
   judge,
@@ -18,8 +18,8 @@ import {
 } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { withDefaults } from '../convert/service-defaults.ts';
-import { serviceSpecToApi } from '../convert/service-spec.ts';
+import { withDefaults } from '../convert/services/service-defaults.ts';
+import { serviceSpecToApi } from '../convert/services/service-spec.ts';
 import { requireManager } from '../guards.ts';
 import type { Access } from './access.ts';
 import { redactServiceSpec } from './redact.ts';

@@ -7,12 +7,12 @@ import {
 } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { requireManager } from '../guards.ts';
-import { findRemoved } from '../logs/removed.ts';
 import { lookUp } from '../lookup.ts';
 import { findNetwork, knownNetworks } from '../networks/directory.ts';
 import type { Access } from './access.ts';
 import { taskOfContainer } from './container-task.ts';
 import type { Operation } from './operation.ts';
+import { findRemoved } from './removed-logs.ts';
 
 export interface Target {
   /** Replaces the reference in the URL; absent where that is unambiguous. */

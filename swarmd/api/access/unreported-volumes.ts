@@ -1,7 +1,7 @@
 // Nodes below feature level 3 report no volumes, so the leader's policy cannot see them.
 
 import type { FastifyRequest } from 'fastify';
-import { containersIn } from '../../../common/task-containers.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import {
   containerMounts,
   contentOf,

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
-import type { AuditEvent } from '../../../common/audit.ts';
+import type { AuditEvent } from '../../../common/api/access/audit.ts';
 import { RequestSlot } from '../http/request-slot.ts';
 
 export type Annotation = Pick<AuditEvent, 'Object' | 'Stack' | 'Detail'>;

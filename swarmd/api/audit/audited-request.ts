@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { FastifyRequest } from 'fastify';
+import type { AuditEvent } from '../../../common/api/access/audit.ts';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import type { AuditEvent } from '../../../common/audit.ts';
 import type { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import { type ChangeStamp, toChangeRecord } from '../../audit/change-record.ts';

@@ -1,4 +1,4 @@
-import type { AuditEvent } from '../../../common/audit.ts';
+import type { AuditEvent } from '../../../common/api/access/audit.ts';
 import { httpErrorOf } from '../http/errors.ts';
 
 /** How a request ended. */

@@ -1,9 +1,9 @@
 // The object of a request, and a few words on what it asks for. Fields are picked one by one: bodies and
 // query strings also hold secrets.
 
-import { POLICY_KINDS, policyKindOf } from '../../../common/backups/policy-labels.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { POLICY_KINDS, policyKindOf } from '../../../common/data/backups/policy-labels.ts';
+import { JsonReader } from '../../../common/formats/json/reader.ts';
 import { shortImage } from '../../../manager/index.ts';
 import { lookUp } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';

@@ -1,6 +1,6 @@
-import type * as Api from '../../../common/docker/api-types.ts';
-import { durationNs, nsToDuration } from '../../../common/docker/duration.ts';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import type * as Api from '../../../common/api/docker/objects.ts';
+import { durationNs, nsToDuration } from '../../../common/formats/duration.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';

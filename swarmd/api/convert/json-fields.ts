@@ -1,4 +1,4 @@
-import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { JsonReader } from '../../../common/formats/json/reader.ts';
 
 /** Reads a field that is there, with its type. */
 export type Field<T> = (json: JsonReader, name: string) => T;

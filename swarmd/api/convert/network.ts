@@ -1,7 +1,7 @@
-import { booleanOf } from '../../../common/boolean.ts';
-import type * as Api from '../../../common/docker/api-types.ts';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { invalid } from '../../../common/errors.ts';
+import type * as Api from '../../../common/api/docker/objects.ts';
+import { booleanOf } from '../../../common/base/boolean.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { type IPAMConfig, type IPAMOptions, IPFamily } from '../../../proto/gen/swarm/types.ts';

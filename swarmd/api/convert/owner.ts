@@ -1,4 +1,4 @@
-import type { ObjectOwner } from '../../../common/owners.ts';
+import type { ObjectOwner } from '../../../common/api/access/owners.ts';
 import { type ObjectTypes, type OwnedKind, ownershipOf } from '../../../manager/index.ts';
 import { nonEmptyList, onlyTrue } from './common.ts';
 

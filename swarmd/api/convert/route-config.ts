@@ -1,10 +1,10 @@
-import type { ApiRouteConfig } from '../../../common/docker/api-routes.ts';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { invalid } from '../../../common/errors.ts';
+import type { ApiRouteConfig } from '../../../common/api/routes.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { quoted } from '../../../common/edge/routes/address.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { isPort } from '../../../common/net/port.ts';
-import { quoted } from '../../../common/routes/address.ts';
 import {
   type ReadTx,
   type RouteSettings,

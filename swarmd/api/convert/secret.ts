@@ -1,4 +1,4 @@
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { ConfigSpec, SecretSpec } from '../../../proto/gen/swarm/specs.ts';
 import {

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
+import type { ApiAccessLogEntry } from '../../../common/api/routes.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
-import type { ApiAccessLogEntry } from '../../../common/docker/api-routes.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { AccessLogQuery } from '../../../netdriver/index.ts';
 import type { LogScope } from './log-scope.ts';
 import { type EntryNode, type EntryProxies, queryNodes } from './proxies.ts';

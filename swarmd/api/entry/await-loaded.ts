@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
-import { invalid, SwarmError } from '../../../common/errors.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/routes/route.ts';
-import { truncatedList } from '../../../common/text.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import { type ManagerApi, nodeName, supportsLevel } from '../../../manager/index.ts';
 import { controlFor } from '../control.ts';
 import type { Filters } from '../http/filters.ts';

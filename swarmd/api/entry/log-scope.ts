@@ -1,9 +1,9 @@
-import { type Caller, isAllowed } from '../../../common/access.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { groupBy } from '../../../common/group-by.ts';
-import { parseRouteName } from '../../../common/routes/address.ts';
-import { routeName, wildcardOf } from '../../../common/routes/route.ts';
-import { selectRoutes } from '../../../common/routes/select.ts';
+import { type Caller, isAllowed } from '../../../common/api/access/roles.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { parseRouteName } from '../../../common/edge/routes/address.ts';
+import { routeName, wildcardOf } from '../../../common/edge/routes/route.ts';
+import { selectRoutes } from '../../../common/edge/routes/select.ts';
 import {
   claimOf,
   lacksRight,

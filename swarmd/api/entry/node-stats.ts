@@ -1,5 +1,5 @@
+import type { ApiRoute, ApiRouteNode } from '../../../common/api/routes.ts';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
-import type { ApiRoute, ApiRouteNode } from '../../../common/docker/api-routes.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import {

@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Clock } from '../../../common/async/clock.ts';
 import { deadline, within } from '../../../common/async/deadline.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { entryNodes, nodeName, type ReadTx } from '../../../manager/index.ts';
 import type {

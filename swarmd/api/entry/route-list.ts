@@ -1,7 +1,7 @@
+import type { ApiCertificate, ApiRoute, TlsMode } from '../../../common/api/routes.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import type { ApiCertificate, ApiRoute, TlsMode } from '../../../common/docker/api-routes.ts';
-import { formatRoute } from '../../../common/routes/format.ts';
-import { routeName } from '../../../common/routes/route.ts';
+import { formatRoute } from '../../../common/edge/routes/format.ts';
+import { routeName } from '../../../common/edge/routes/route.ts';
 import {
   certificateStatus,
   claimOf,

@@ -2,7 +2,7 @@ import {
   type PullProgress,
   pullProgressIn,
   pullProgressText,
-} from '../../../common/docker/pull-progress.ts';
+} from '../../../common/docker/images/pull-progress.ts';
 import { type Commit, nodeName, type ReadTx } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';

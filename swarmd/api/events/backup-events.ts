@@ -1,5 +1,5 @@
 import type { StoreChange } from '../../../manager/index.ts';
-import { runPhaseName, runTypeName } from '../convert/backups.ts';
+import { runPhaseName, runTypeName } from '../convert/data/backups.ts';
 import type { ApiEvent } from './event-hub.ts';
 
 /** An event for each phase of a run. Every role reads events, so the error stays in the run. */

@@ -1,6 +1,6 @@
 import { finished } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
-import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
+import { STREAM_ERROR_TRAILER } from '../../../common/api/stream-error.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { responseFilter } from '../http/response-filter.ts';
 import { openStream } from '../http/stream-reply.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { formatPolicyLabels } from '../../../common/backups/policy.ts';
-import { HOOK_LABELS } from '../../../common/backups/policy-labels.ts';
+import { formatPolicyLabels } from '../../../common/data/backups/policy.ts';
+import { HOOK_LABELS } from '../../../common/data/backups/policy-labels.ts';
 import { policiesOf, type StoreChange } from '../../../manager/index.ts';
 import type { ApiEvent } from './event-hub.ts';
 

@@ -1,7 +1,7 @@
-import type * as Api from '../../../common/docker/api-service-policies.ts';
-import { isCanaryActive } from '../../../common/docker/api-service-policies.ts';
+import type * as Api from '../../../common/api/workloads/service-policies.ts';
+import { isCanaryActive } from '../../../common/api/workloads/service-policies.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { autoscaleStatusToApi, canaryStatusToApi } from '../convert/service-policies.ts';
+import { autoscaleStatusToApi, canaryStatusToApi } from '../convert/services/service-policies.ts';
 import type { ApiEvent } from './event-hub.ts';
 
 type Attributes = Record<string, string>;

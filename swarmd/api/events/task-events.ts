@@ -1,4 +1,4 @@
-import { abbreviate } from '../../../common/abbreviate.ts';
+import { abbreviate } from '../../../common/base/abbreviate.ts';
 import { ALERT_LIMITS } from '../../../common/limits/alerts.ts';
 import { type StoreChange, taskName } from '../../../manager/index.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { API_VERSION, MAX_API_VERSION, MIN_API_VERSION } from '../versions.ts';
 
 const PREFIX = /^\/v(\d+)\.(\d+)(?=\/|\?|$)/;

@@ -1,12 +1,12 @@
 import { status as Grpc } from '@grpc/grpc-js';
-import { abbreviate } from '../../../common/abbreviate.ts';
+import { abbreviate } from '../../../common/base/abbreviate.ts';
 import {
   type ErrorCode,
   errorMessage,
   isErrorCode,
   MESSAGE_LENGTH_MAX,
   SwarmError,
-} from '../../../common/errors.ts';
+} from '../../../common/base/errors.ts';
 
 const NO_LEADER =
   "The swarm does not have a leader. It's possible that too few managers are online. " +

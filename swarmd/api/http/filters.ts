@@ -1,11 +1,11 @@
 import type { FastifyRequest } from 'fastify';
-import { booleanOf } from '../../../common/boolean.ts';
-import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
+import { booleanOf } from '../../../common/base/boolean.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { splitOnce } from '../../../common/base/text.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { invalid } from '../../../common/errors.ts';
+import { checkJsonLimits } from '../../../common/formats/json/limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { splitOnce } from '../../../common/text.ts';
 import { Query } from './query.ts';
 
 /**

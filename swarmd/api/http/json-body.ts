@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import { nextTurn } from '../../../common/async/yield-turn.ts';
-import { parseJson } from '../../../common/docker/exact-json.ts';
-import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
-import { JsonReader } from '../../../common/docker/json-reader.ts';
-import { findJsonFault } from '../../../common/docker/json-syntax.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { parseJson } from '../../../common/formats/json/exact.ts';
+import { checkJsonLimits } from '../../../common/formats/json/limits.ts';
+import { JsonReader } from '../../../common/formats/json/reader.ts';
+import { findJsonFault } from '../../../common/formats/json/syntax.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, limitExceeded } from '../../../common/limits/limit.ts';
 import { RequestSlot } from './request-slot.ts';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
-import { parseJson, stringifyJson } from '../../../common/docker/exact-json.ts';
+import { parseJson, stringifyJson } from '../../../common/formats/json/exact.ts';
 import { type ResponseFilter, responseFilter } from './response-filter.ts';
 
 /** Characters; the list goes out in pieces of at least so many. */

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
-import { checkJsonLimits } from '../../../common/docker/json-limits.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { checkJsonLimits } from '../../../common/formats/json/limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 

@@ -1,11 +1,11 @@
 import type { FastifyRequest } from 'fastify';
+import { invalid } from '../../../common/base/errors.ts';
 import {
   decodeAuthHeader,
   decodeRegistryAuth,
   type RegistryAuth,
   readAuthConfig,
-} from '../../../common/docker/registry-auth.ts';
-import { invalid } from '../../../common/errors.ts';
+} from '../../../common/docker/images/registry-auth.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 import { registryDomain } from '../../../worker/index.ts';

@@ -1,7 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply } from 'fastify';
-import { frame } from '../../../common/docker/multiplex.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { frame } from '../../../common/docker/containers/multiplex.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { FailedStep } from '../../../worker/index.ts';
 import { httpErrorOf } from './errors.ts';

@@ -1,5 +1,5 @@
-import { parseDurationNs } from '../../../common/docker/duration.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { parseDurationNs } from '../../../common/formats/duration.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 

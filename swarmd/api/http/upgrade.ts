@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { systemClock } from '../../../common/async/clock.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { refuseConnection } from './early-response.ts';

@@ -1,4 +1,4 @@
-import type { SwarmError } from '../../../common/errors.ts';
+import type { SwarmError } from '../../../common/base/errors.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
 import { limitExceeded } from '../../../common/limits/limit.ts';
 

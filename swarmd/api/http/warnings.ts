@@ -1,5 +1,5 @@
 import type { FastifyReply } from 'fastify';
-import { abbreviate } from '../../../common/abbreviate.ts';
+import { abbreviate } from '../../../common/base/abbreviate.ts';
 
 /** Clients refuse a response whose headers are too long. */
 const MAX_WARNINGS = 10;

@@ -1,9 +1,9 @@
+import { frame } from '../../../common/docker/containers/multiplex.ts';
 import type {
   ExitReason,
   GapReason,
   LogAnnotation,
 } from '../../../common/docker/logs/annotations.ts';
-import { frame } from '../../../common/docker/multiplex.ts';
 import type { LogMessage } from '../../../proto/gen/swarm/logs.ts';
 
 export function annotationFrame(annotation: LogAnnotation): Buffer {

@@ -1,13 +1,13 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { isAllowed } from '../../../common/access.ts';
+import { isAllowed } from '../../../common/api/access/roles.ts';
 import type { Clock } from '../../../common/async/clock.ts';
+import { invalid, isSwarmError } from '../../../common/base/errors.ts';
+import { frame } from '../../../common/docker/containers/multiplex.ts';
 import { LOG_FEATURES_HEADER } from '../../../common/docker/logs/annotations.ts';
 import { grepPattern } from '../../../common/docker/logs/grep-pattern.ts';
-import { frame } from '../../../common/docker/multiplex.ts';
-import { MAIN_CONTAINER, SIDECAR_LABEL } from '../../../common/docker/sidecars.ts';
-import { invalid, isSwarmError } from '../../../common/errors.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { TASK_LOG_LIMITS } from '../../../common/limits/task-logs.ts';
+import { MAIN_CONTAINER, SIDECAR_LABEL } from '../../../common/workloads/options/sidecars.ts';
 import { type ManagerApi, nodeName, requireLevel } from '../../../manager/index.ts';
 import {
   type LogMessage,
@@ -16,11 +16,11 @@ import {
   type LogSubscriptionOptions,
 } from '../../../proto/gen/swarm/logs.ts';
 import { restrictedAccess } from '../access/access.ts';
+import { ownerOfLog } from '../access/removed-logs.ts';
 import { type LogQuery, logLine, readLogQuery } from '../http/log-format.ts';
 import { Query } from '../http/query.ts';
 import { clientSignal, logReply } from '../http/stream-reply.ts';
 import { annotationFrame, eventOf, timeOf } from './annotations.ts';
-import { ownerOfLog } from './removed.ts';
 
 /** An older leader would drop the pattern, and relay every line. */
 const GREP = { name: 'searching logs', level: 4, scope: 'managers' } as const;

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { networkOptionWarnings } from '../../../common/docker/network-options.ts';
-import { conflict, forbidden, invalid } from '../../../common/errors.ts';
+import { conflict, forbidden, invalid } from '../../../common/base/errors.ts';
+import { networkOptionWarnings } from '../../../common/docker/networks/network-options.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { routeConflicts, supportsLevel } from '../../../manager/index.ts';
 import {
   configured,
@@ -14,12 +14,12 @@ import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { type IPAMConfig, IPFamily } from '../../../proto/gen/swarm/types.ts';
 import type { ApiComponents } from '../components.ts';
 import { controlFor } from '../control.ts';
+import { checkIpam } from '../convert/check-ipam.ts';
 import { nonEmpty, nonEmptyMap, onlyTrue } from '../convert/common.ts';
 import { familiesFromApi, ipamConfigFromApi, networkSpecFromApi } from '../convert/network.ts';
 import { requireManager } from '../guards.ts';
 import { fromManager, notFound } from '../http/errors.ts';
 import { ignoredFieldWarnings } from '../ignored-fields.ts';
-import { checkIpam } from './check-ipam.ts';
 import { listNetworks } from './directory.ts';
 
 type LocalNetworkSpec = Parameters<NetDriverApi['createLocalNetwork']>[0];

@@ -1,8 +1,8 @@
-import { candidatesHint } from '../../../common/candidates.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { candidatesHint } from '../../../common/base/candidates.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { PREDEFINED_LABEL, type ReadTx } from '../../../manager/index.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
-import { localNetworkToApi, presentNetworkToApi } from '../convert/local-network.ts';
+import { localNetworkToApi, presentNetworkToApi } from '../convert/engine/local-network.ts';
 import { networkToApi } from '../convert/network.ts';
 import { notFound } from '../http/errors.ts';
 import type { SwarmNodeApi } from '../node-api.ts';

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { routeConflicts } from '../../../manager/index.ts';
 import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';

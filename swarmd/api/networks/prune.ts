@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { invalid, isSwarmError } from '../../../common/errors.ts';
+import { invalid, isSwarmError } from '../../../common/base/errors.ts';
 import type { ApiComponents } from '../components.ts';
 import { type Filters, hasLabel } from '../http/filters.ts';
 import { parseTime } from '../http/time.ts';

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import { forbidden } from '../../../common/errors.ts';
+import { forbidden } from '../../../common/base/errors.ts';
 import type { ApiComponents } from '../components.ts';
 import { controlFor } from '../control.ts';
 import { requireManager } from '../guards.ts';

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { USER_LIMITS } from '../../../common/limits/users.ts';
 import type { Commit, ManagerApi } from '../../../manager/index.ts';
 import { setCaller } from '../access/caller.ts';

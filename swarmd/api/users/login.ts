@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { type Caller, GRANTS, hasRight, ROLES } from '../../../common/access.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { newHexId } from '../../../common/ids.ts';
-import type { Random } from '../../../common/random.ts';
+import { type Caller, GRANTS, hasRight, ROLES } from '../../../common/api/access/roles.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { newHexId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { UserCredential_Kind as Kind } from '../../../proto/gen/swarm/users.ts';
 

@@ -3,16 +3,16 @@ import {
   type ManagerEndpoint,
   USER_LISTENER,
   type UserPortStatus,
-} from '../../../common/docker/api-users.ts';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { invalid } from '../../../common/errors.ts';
+} from '../../../common/api/access/users.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { PORT_MAX } from '../../../common/net/port.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { UpdateUserPortRequest, UserPort } from '../../../proto/gen/swarm/users.ts';
 import { hostOf, joinHostPort } from '../../machine/addresses.ts';
-import { refuseOtherFields } from '../convert/user.ts';
+import { refuseOtherFields } from '../convert/cluster/user.ts';
 import { clusterOf } from '../lookup.ts';
 
 /** `optionHost` is where this node serves users by its own option. */

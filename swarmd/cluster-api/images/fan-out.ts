@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { clientSignal, progressReply } from '../../api/http/stream-reply.ts';
@@ -9,7 +9,7 @@ import type { ClusterCall, UnreachableNode } from '../../node-rpc/cluster-call.t
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
 import { failureReason, jsonLines, responseTo } from '../../node-rpc/response.ts';
-import { reasonsByNode } from '../placement/reasons.ts';
+import { reasonsByNode } from '../reasons.ts';
 
 /** A line of a progress stream. */
 interface ProgressLine {

@@ -1,9 +1,9 @@
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall, NodeResponse } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import type { ImageSummary } from '../merge/images.ts';
-import type { Candidate } from '../placement/candidates.ts';
-import { candidatesOf } from '../placement/candidates.ts';
+import type { Candidate } from '../candidates.ts';
+import { candidatesOf } from '../candidates.ts';
+import type { ImageSummary } from './merge.ts';
 import { spellings } from './resolve.ts';
 import { serviceImages } from './service-images.ts';
 

@@ -1,12 +1,12 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { familiarNames } from '../../../worker/index.ts';
 import { httpErrorOf, notFound } from '../../api/http/errors.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
-import type { ImageFacts } from '../../node-rpc/facts.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { COPY_PATH } from '../../node-rpc/protocol.ts';
-import type { Candidate } from '../placement/candidates.ts';
+import type { ImageFacts } from '../../node-rpc/server/facts.ts';
+import type { Candidate } from '../candidates.ts';
 
 /** Registry statuses that may mean missing credentials. */
 const REFUSED = [401, 403, 404];

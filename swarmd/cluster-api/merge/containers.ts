@@ -1,4 +1,4 @@
-import { withoutHookLabels } from '../../../common/docker/hooks.ts';
+import { withoutHookLabels } from '../../../common/workloads/options/hooks.ts';
 import { containerIn } from '../../../manager/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';

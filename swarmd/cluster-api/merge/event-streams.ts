@@ -1,8 +1,8 @@
+import { STREAM_ERROR_TRAILER } from '../../../common/api/stream-error.ts';
 import { sleep } from '../../../common/async/clock.ts';
-import { STREAM_ERROR_TRAILER } from '../../../common/docker/stream-error.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { EventStream } from '../../api/events/event-stream.ts';
 import type { Filters } from '../../api/http/filters.ts';
 import type { ClusterCall, ClusterComponents } from '../../node-rpc/cluster-call.ts';

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import type { Filters } from '../../api/http/filters.ts';
-import { EVENT_FILTERS } from '../../api/routes/events.ts';
+import { EVENT_FILTERS } from '../../api/routes/system/events.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 
 /** A line of GET /events. */

@@ -1,6 +1,6 @@
-import { spacedBinarySize } from '../../../common/docker/units.ts';
-import { containerCounts } from '../../api/convert/system.ts';
-import type { Candidate } from '../placement/candidates.ts';
+import { spacedBinarySize } from '../../../common/formats/units.ts';
+import { containerCounts } from '../../api/convert/cluster/system.ts';
+import type { Candidate } from '../candidates.ts';
 import { active, reserved } from '../placement/placement.ts';
 
 /** The fields of GET /info that are aggregated over all nodes. */

@@ -1,8 +1,8 @@
-import type { VolumeCopyObject } from '../../../common/docker/api-cluster-volumes.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import type { VolumeCopyObject } from '../../../common/api/data/cluster-volumes.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { claimId, nodeName, type ReadTx } from '../../../manager/index.ts';
-import { copyProtection } from '../../api/convert/volume-protection.ts';
-import { isListedCopy, volumeCopyToApi } from '../../api/convert/volume-status.ts';
+import { copyProtection } from '../../api/convert/data/volume-protection.ts';
+import { isListedCopy, volumeCopyToApi } from '../../api/convert/data/volume-status.ts';
 
 /** A volume as its node lists it. */
 export interface NodeVolume {

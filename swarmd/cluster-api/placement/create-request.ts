@@ -1,8 +1,8 @@
-import { JsonReader } from '../../../common/docker/json-reader.ts';
+import { JsonReader } from '../../../common/formats/json/reader.ts';
 import { checkRequestLimits, type HostConfig } from '../../../worker/index.ts';
-import { containerCreateFromApi } from '../../api/convert/container-create.ts';
-import { type ContainerFacts, cpusOf, hostPorts, replacedBy } from '../../node-rpc/facts.ts';
+import { containerCreateFromApi } from '../../api/convert/engine/container-create.ts';
 import type { Found } from '../../node-rpc/names.ts';
+import { type ContainerFacts, cpusOf, hostPorts, replacedBy } from '../../node-rpc/server/facts.ts';
 import type { PlacementRequest } from './placement.ts';
 import {
   labelsOfRules,

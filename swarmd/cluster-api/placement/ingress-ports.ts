@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { PortConfig_Protocol, PortConfig_PublishMode } from '../../../proto/gen/swarm/types.ts';
 

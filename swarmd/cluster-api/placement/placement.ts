@@ -1,10 +1,10 @@
-import { SwarmError } from '../../../common/errors.ts';
-import type { ContainerFacts, NodeFacts } from '../../node-rpc/facts.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { choose } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
+import type { ContainerFacts, NodeFacts } from '../../node-rpc/server/facts.ts';
+import type { Candidate } from '../candidates.ts';
 import { matchesReference, resolveImage, spellings } from '../images/resolve.ts';
-import type { Candidate } from './candidates.ts';
-import { reasonsByNode } from './reasons.ts';
+import { reasonsByNode } from '../reasons.ts';
 import type { Rule } from './rules.ts';
 
 /** A container's requirements for its node. */

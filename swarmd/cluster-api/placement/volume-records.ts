@@ -1,6 +1,6 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { claimId, copyState, type ReadTx } from '../../../manager/index.ts';
-import type { Candidate } from './candidates.ts';
+import type { Candidate } from '../candidates.ts';
 
 /**
  * The candidates as the records of the volumes `names` see them: a node with a stale copy is not

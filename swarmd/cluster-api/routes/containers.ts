@@ -1,17 +1,17 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { conflict, invalid } from '../../../common/errors.ts';
 import { taskName } from '../../../manager/index.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { annotate } from '../../api/audit/annotations.ts';
-import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/container-filters.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import { Query } from '../../api/http/query.ts';
 import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
+import { CONTAINER_FILTERS, CONTAINER_WORDS } from '../../api/routes/containers/filters.ts';
 import {
   type ClusterRouteComponents,
   contentOf,
@@ -21,6 +21,7 @@ import { ClusterCall, type UnreachableNode } from '../../node-rpc/cluster-call.t
 import { namesToFilter, nodesNamed } from '../../node-rpc/names.ts';
 import { withFilters, withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { type Candidate, candidatesOf } from '../candidates.ts';
 import { ensureImage } from '../images/resolve.ts';
 import {
   type ContainerSummary,
@@ -30,7 +31,6 @@ import {
   sampleInCluster,
   summaryInCluster,
 } from '../merge/containers.ts';
-import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { readCreateRequest } from '../placement/create-request.ts';
 import { refuseIngressPorts } from '../placement/ingress-ports.ts';
 import { placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';

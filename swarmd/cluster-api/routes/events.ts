@@ -4,7 +4,7 @@ import { EventStream } from '../../api/events/event-stream.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { Query } from '../../api/http/query.ts';
 import { parseTime } from '../../api/http/time.ts';
-import { EVENT_FILTERS } from '../../api/routes/events.ts';
+import { EVENT_FILTERS } from '../../api/routes/system/events.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { queryOf } from '../../node-rpc/paths.ts';

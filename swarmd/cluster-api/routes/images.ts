@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { DistributionInspect } from '../../../common/docker/api-distribution.ts';
+import type { DistributionInspect } from '../../../common/api/docker/distribution.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { conflict, invalid } from '../../../common/errors.ts';
 import { idIn } from '../../../worker/index.ts';
 import { annotate } from '../../api/audit/annotations.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
@@ -12,18 +12,18 @@ import {
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
-import { SYSTEM_KEYS } from '../../node-rpc/facts.ts';
 import { notFoundOnNodes } from '../../node-rpc/locator.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
+import { SYSTEM_KEYS } from '../../node-rpc/server/facts.ts';
+import { type Candidate, candidatesOf } from '../candidates.ts';
 import { fanOut } from '../images/fan-out.ts';
+import { type ImageSummary, mergeImages } from '../images/merge.ts';
 import { pruneImages } from '../images/prune.ts';
 import { removeImage } from '../images/remove.ts';
 import { resolveImage } from '../images/resolve.ts';
 import { serviceImages } from '../images/service-images.ts';
-import { type ImageSummary, mergeImages } from '../merge/images.ts';
-import { type Candidate, candidatesOf } from '../placement/candidates.ts';
 import { meetsConstraint } from '../placement/placement.ts';
 import { parseRules, type Rule } from '../placement/rules.ts';
 

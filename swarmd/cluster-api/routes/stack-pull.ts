@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import type { FastifyInstance } from 'fastify';
-import type { NodeOutcome } from '../../../common/docker/api-stack-commands.ts';
-import { splitReference } from '../../../common/docker/image-reference.ts';
-import type { JsonReader } from '../../../common/docker/json-reader.ts';
-import { uploadOwner } from '../../../common/docker/uploaded-images.ts';
-import { failedPrecondition, invalid } from '../../../common/errors.ts';
+import type { NodeOutcome } from '../../../common/api/stacks/commands.ts';
+import { failedPrecondition, invalid } from '../../../common/base/errors.ts';
+import { splitReference } from '../../../common/docker/images/reference.ts';
+import { uploadOwner } from '../../../common/docker/images/uploaded-images.ts';
+import type { JsonReader } from '../../../common/formats/json/reader.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { STACK_COMMAND_LIMITS as LIMITS } from '../../../common/limits/stack-commands.ts';
 import { isDrained, runsOnPlatform, satisfies } from '../../../manager/index.ts';

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify';
+import type { StackVolume, VolumeOutcome } from '../../../common/api/stacks/commands.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import type { StackVolume, VolumeOutcome } from '../../../common/docker/api-stack-commands.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { STACK_COMMAND_LIMITS as LIMITS } from '../../../common/limits/stack-commands.ts';
 import {

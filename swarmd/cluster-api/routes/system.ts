@@ -7,9 +7,9 @@ import {
 import { ClusterCall, type NodeRequest, type NodeResponses } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
+import { candidatesOf } from '../candidates.ts';
 import { type ContainerSummary, summaryInCluster } from '../merge/containers.ts';
 import { clusterInfo } from '../merge/info.ts';
-import { candidatesOf } from '../placement/candidates.ts';
 
 /** Routes that run on all nodes, and whose responses are merged by `joined`. */
 const JOINED = [

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
-import type { NodeReading, NodeUsage } from '../../../common/docker/usage.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import type { NodeReading, NodeUsage } from '../../../common/api/health/usage.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import { USAGE_PATH } from '../../node-rpc/protocol.ts';

@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { RestoredVolume } from '../../../common/api/data/volume-restore.ts';
 import { onAbort } from '../../../common/async/abort.ts';
 import { deadline } from '../../../common/async/deadline.ts';
-import { keptName } from '../../../common/backups/kept-name.ts';
-import type { RestoredVolume } from '../../../common/docker/api-volume-restore.ts';
-import { conflict, invalid, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { newId } from '../../../common/ids.ts';
-import { systemRandom } from '../../../common/random.ts';
+import { conflict, invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import { systemRandom } from '../../../common/base/random.ts';
+import { keptName } from '../../../common/data/backups/kept-name.ts';
 import type { ArchiveUpload, HoldVolumeComponents } from '../../../manager/index.ts';
 import {
   claimName,
@@ -24,8 +24,8 @@ import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { transferError } from '../../node-rpc/data/node-session.ts';
 import { readReference } from '../../node-rpc/names.ts';
-import { transferError } from '../../node-rpc/node-session.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
 import { TRANSFER_PATH, type TransferStep } from '../../node-rpc/protocol.ts';
 import { responseText } from '../../node-rpc/response.ts';

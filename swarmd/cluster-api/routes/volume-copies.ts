@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
-} from '../../../common/docker/api-cluster-volumes.ts';
+} from '../../../common/api/data/cluster-volumes.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { Query } from '../../api/http/query.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';

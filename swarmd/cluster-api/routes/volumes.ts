@@ -1,25 +1,29 @@
 import type { FastifyInstance } from 'fastify';
-import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
+import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { copyProtection } from '../../api/convert/volume-protection.ts';
-import { homeOf, volumeOwnerToApi, volumeWritersToApi } from '../../api/convert/volume-status.ts';
+import { copyProtection } from '../../api/convert/data/volume-protection.ts';
+import {
+  homeOf,
+  volumeOwnerToApi,
+  volumeWritersToApi,
+} from '../../api/convert/data/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
 import type { ByWildcard } from '../../api/http/params.ts';
-import { VOLUME_FILTERS } from '../../api/routes/volumes.ts';
+import { VOLUME_FILTERS } from '../../api/routes/data/volumes.ts';
 import {
   type ClusterRouteComponents,
   contentOf,
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
-import { PROJECT } from '../../node-rpc/facts.ts';
 import { notFoundOnNodes } from '../../node-rpc/locator.ts';
 import { choose, type Found, namesToFilter, readReference } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withFilters, withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
-import { type Candidate, candidatesOf } from '../placement/candidates.ts';
+import { PROJECT } from '../../node-rpc/server/facts.ts';
+import { type Candidate, candidatesOf } from '../candidates.ts';
 import { withFields } from '../placement/create-request.ts';
 import { placeVolume } from '../placement/placement.ts';
 import { parseRules, rulesOfLabels } from '../placement/rules.ts';

@@ -1,7 +1,7 @@
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
-import type { Diagnosis } from '../../../common/findings.ts';
 import { diagnose, type ManagerApi, type ReadTx } from '../../../manager/index.ts';
 
 /** Slow starts and a lost quorum come without a commit. */

@@ -1,7 +1,7 @@
+import type { StateMessage, Watch } from '../../../common/api/dashboard.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
-import type { StateMessage, Watch } from '../../../common/dashboard.ts';
-import type { Diagnosis } from '../../../common/findings.ts';
 import { RECHECK_MS } from './findings.ts';
 import { RowChanges } from './row-changes.ts';
 import type { Serialize } from './serializer.ts';

@@ -1,5 +1,5 @@
+import type { Table } from '../../../common/api/dashboard.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import type { Table } from '../../../common/dashboard.ts';
 import type { StoreChange } from '../../../manager/index.ts';
 import type { Serialize } from './serializer.ts';
 import { markAffected, type RowSource, TABLES } from './tables.ts';

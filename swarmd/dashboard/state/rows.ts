@@ -7,10 +7,10 @@ import type {
   NodeRow,
   ServiceRow,
   TaskRow,
-} from '../../../common/dashboard.ts';
-import { encryptionOf } from '../../../common/docker/network-options.ts';
-import { modeInEffect } from '../../../common/net/data-path.ts';
-import { routeName } from '../../../common/routes/route.ts';
+} from '../../../common/api/dashboard.ts';
+import { modeInEffect } from '../../../common/cluster/data-path.ts';
+import { encryptionOf } from '../../../common/docker/networks/network-options.ts';
+import { routeName } from '../../../common/edge/routes/route.ts';
 import {
   activeCanary,
   imageOf,
@@ -36,15 +36,15 @@ import type {
   VolumeClaim,
 } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { nodeWords } from '../../api/convert/cluster/node.ts';
+import { isListedCopy, volumeCopyToApi } from '../../api/convert/data/volume-status.ts';
 import { networkToApi } from '../../api/convert/network.ts';
-import { nodeWords } from '../../api/convert/node.ts';
-import { portToApi } from '../../api/convert/published-port.ts';
-import { updateStateOf } from '../../api/convert/service.ts';
-import { modeOf } from '../../api/convert/service-spec.ts';
-import { taskStates } from '../../api/convert/task.ts';
-import { isListedCopy, volumeCopyToApi } from '../../api/convert/volume-status.ts';
+import { portToApi } from '../../api/convert/services/published-port.ts';
+import { updateStateOf } from '../../api/convert/services/service.ts';
+import { modeOf } from '../../api/convert/services/service-spec.ts';
+import { taskStates } from '../../api/convert/services/task.ts';
 import { rfc3339 } from '../../api/http/time.ts';
-import { countTasks } from '../../api/service-counts.ts';
+import { countTasks } from '../../api/routes/services/counts.ts';
 
 export function nodeRow(node: Node, members: readonly MemberStatus[]): NodeRow {
   const { id, description, spec, status } = node;

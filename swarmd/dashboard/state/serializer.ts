@@ -1,5 +1,5 @@
-import type { Caller } from '../../../common/access.ts';
-import type { Table } from '../../../common/dashboard.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
+import type { Table } from '../../../common/api/dashboard.ts';
 import { DASHBOARD_FIELDS } from '../../api/access/fields/dashboard.ts';
 import type { Reader } from '../../api/access/fields/table.ts';
 import { ruleOf } from '../../api/access/redact.ts';

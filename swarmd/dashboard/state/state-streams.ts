@@ -1,8 +1,8 @@
 import type { WebSocket } from 'ws';
-import type { Caller } from '../../../common/access.ts';
+import type { Caller } from '../../../common/api/access/roles.ts';
+import type { Watch } from '../../../common/api/dashboard.ts';
 import { onAbort } from '../../../common/async/abort.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
-import type { Watch } from '../../../common/dashboard.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import { requireManager } from '../../api/guards.ts';
 import type { SwarmNodeApi } from '../../api/index.ts';

@@ -1,5 +1,5 @@
 // The tables of the state stream: their keys, their rows, and the store changes that affect them.
-import type { Rows, Table } from '../../../common/dashboard.ts';
+import type { Rows, Table } from '../../../common/api/dashboard.ts';
 import {
   type Kind,
   type ManagerApi,
@@ -9,10 +9,10 @@ import {
   stackNames,
   stackOf,
 } from '../../../manager/index.ts';
-import { jobToApi } from '../../api/convert/job.ts';
-import { volumeMoveToApi } from '../../api/convert/volume-move.ts';
-import { isProtected, protectionToApi } from '../../api/convert/volume-protection.ts';
-import { readStack, type StackSource } from '../../api/stack-watch.ts';
+import { volumeMoveToApi } from '../../api/convert/data/volume-move.ts';
+import { isProtected, protectionToApi } from '../../api/convert/data/volume-protection.ts';
+import { jobToApi } from '../../api/convert/services/job.ts';
+import { readStack, type StackSource } from '../../api/routes/stacks/watch.ts';
 import { claimRow, networkRow, nodeRow, serviceRow, taskRow } from './rows.ts';
 
 export interface RowSource extends StackSource {

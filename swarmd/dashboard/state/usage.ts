@@ -1,8 +1,8 @@
+import type { UsageMessage, UsageSample, Watch } from '../../../common/api/dashboard.ts';
+import { type NodeUsage, ratesOf, type Usage } from '../../../common/api/health/usage.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import type { UsageMessage, UsageSample, Watch } from '../../../common/dashboard.ts';
-import { type NodeUsage, ratesOf, type Usage } from '../../../common/docker/usage.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { isRunning, type ManagerApi, type ReadTx } from '../../../manager/index.ts';
 import type { NodeApiClient } from '../../node-rpc/client.ts';
 import { requireUp } from '../../node-rpc/cluster-call.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Finding, NodeReport } from '../problems.ts';
 import { sourceOn } from '../trace/destinations.ts';

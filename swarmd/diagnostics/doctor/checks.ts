@@ -1,6 +1,6 @@
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
 import { CAUSES_MAX, groupedByCause, type Symptom } from './causes.ts';
 
 const CONCURRENCY = 8;

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { within } from '../../../common/async/deadline.ts';
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
-import { errorMessage, invalid } from '../../../common/errors.ts';
-import { clusterVersionWarnings } from '../../api/convert/version-warnings.ts';
+import { errorMessage, invalid } from '../../../common/base/errors.ts';
+import { clusterVersionWarnings } from '../../api/convert/cluster/version-warnings.ts';
 import { Query } from '../../api/http/query.ts';
 import { type ClusterRouteComponents, contentOf } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';

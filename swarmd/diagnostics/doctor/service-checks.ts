@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { isAddress } from '../../../common/net/published-ports.ts';
+import { isAddress } from '../../../common/edge/published-ports.ts';
 import { type ReadTx, scalesToZero } from '../../../manager/index.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
 import { lossProblem, mtuProblem, protocolProblem, unreachableProblem } from '../problems.ts';
 import { isNotListening, notListeningProblem } from './delivery.ts';

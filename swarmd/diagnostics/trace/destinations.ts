@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import type { InterfaceState, TracedFamily } from '../../../netdriver/index.ts';
 import { notFound } from '../../api/http/errors.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';

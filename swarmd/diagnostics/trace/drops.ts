@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import type { TraceFacts } from './facts.ts';
 import { isSame, labelOf } from './labels.ts';
 import type { Gap } from './path.ts';

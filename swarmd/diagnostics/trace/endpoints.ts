@@ -1,6 +1,6 @@
-import { isSwarmError } from '../../../common/errors.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
+import { bindTargetsOf } from '../../../common/edge/published-ports.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
-import { bindTargetsOf } from '../../../common/net/published-ports.ts';
 import { networksOf, type ReadTx, stackOf } from '../../../manager/index.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { PortConfig_Protocol } from '../../../proto/gen/swarm/types.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import type { TracedNetwork } from '../../../netdriver/index.ts';
 import { packetsProblem } from '../problems.ts';
 import { suspectsAt } from './drops.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import type { Misroute } from '../../../netdriver/index.ts';
 
 /** Descriptions of the errors of connect(2) and of route lookups. */

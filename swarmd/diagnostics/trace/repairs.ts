@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { recurringDrift } from '../problems.ts';
 import type { NodeNamespace, TraceFacts } from './facts.ts';
 import { HOST, isSame, labelOf, networkOf } from './labels.ts';

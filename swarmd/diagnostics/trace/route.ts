@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
-import type { TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
-import { invalid, SwarmError } from '../../../common/errors.ts';
+import type { TraceVerdict } from '../../../common/api/health/diagnostics.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import { Query } from '../../api/http/query.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';

@@ -1,6 +1,6 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
-import { hasAllowList } from '../../../common/net/allow-lists.ts';
-import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
+import { hasAllowList } from '../../../common/edge/allow-lists.ts';
+import { bindTargetsOf, isIngressPort } from '../../../common/edge/published-ports.ts';
 import { containerIn, isRunning, isSleeping, type ReadTx } from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { canonicalIpv6 } from '../../../common/net/dual-stack.ts';
 import { isPort, PORT_MAX } from '../../../common/net/port.ts';
 import type { TracedFamily, TracedProtocol } from '../../../netdriver/index.ts';

@@ -1,4 +1,4 @@
-import type { Problem } from '../../../common/docker/api-diagnostics.ts';
+import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { overlaps } from '../../../common/net/dual-stack.ts';
 import { isLoopback } from '../../../common/net/loopback.ts';
 import type { Source, TraceFacts } from './facts.ts';

@@ -1,5 +1,5 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import type { Attempt, Candidate, Destination, TracerApi } from '../../../netdriver/index.ts';
 import { notFound } from '../../api/http/errors.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';

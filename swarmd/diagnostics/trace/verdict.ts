@@ -1,5 +1,5 @@
-import type { Hop, Problem, TraceVerdict } from '../../../common/docker/api-diagnostics.ts';
-import { plural } from '../../../common/text.ts';
+import type { Hop, Problem, TraceVerdict } from '../../../common/api/health/diagnostics.ts';
+import { plural } from '../../../common/base/text.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
 import { causesOf, firstCauses, lossCauses, mtuCauses, sourceCauses } from './causes.ts';
 import { isDatagramLost, isReached } from './delivery.ts';

@@ -1,9 +1,9 @@
 import { type Clock, sleep, type Timer } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { newId } from '../../../common/ids.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { type Random, shuffled } from '../../../common/random.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import { type Random, shuffled } from '../../../common/base/random.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { AddressCall, AddressMessage } from '../../../netdriver/index.ts';
 import type { GossipPeer } from '../../../proto/gen/swarm/dispatcher.ts';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { CLONE_REMEDY, clonedNode } from '../../../common/cloned-node.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { CLONE_REMEDY, clonedNode } from '../../../common/cluster/cloned-node.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import { type EngineApi, sweepContainers } from '../../../worker/index.ts';
 import { hostOf } from '../../machine/addresses.ts';

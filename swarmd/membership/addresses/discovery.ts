@@ -1,10 +1,10 @@
 import { type Clock, sleep, untilNextTick } from '../../../common/async/clock.ts';
-import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
-import { peerIdOf } from '../../../common/crypto/gossip-identity.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { parseIpPort } from '../../../common/net/ip-port.ts';
-import type { Random } from '../../../common/random.ts';
+import { privateKeyOf } from '../../../common/system/crypto/ed25519.ts';
+import { peerIdOf } from '../../../common/system/crypto/gossip-identity.ts';
 import type { ManagerApi } from '../../../manager/index.ts';
 import {
   ADDRESS_PROTOCOL,

@@ -1,6 +1,6 @@
 // `join` on a node that is a member already.
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import { parseJoinToken } from '../../../manager/index.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';

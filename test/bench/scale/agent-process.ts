@@ -6,24 +6,24 @@
 import { join } from 'node:path';
 import { systemClock as clock } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { privateKeyOf } from '../../../common/crypto/ed25519.ts';
-import { peerIdOf, proveGossipIdentity } from '../../../common/crypto/gossip-identity.ts';
-import { createLogger } from '../../../common/logger.ts';
-import { raisePriority } from '../../../common/process/priority.ts';
-import { systemRandom as random } from '../../../common/random.ts';
-import { VERSION } from '../../../common/version.ts';
-import { SecurityConfig } from '../../../manager/ca/security-config.ts';
+import { systemRandom as random } from '../../../common/base/random.ts';
+import { VERSION } from '../../../common/base/version.ts';
+import { createLogger } from '../../../common/log/logger.ts';
+import { privateKeyOf } from '../../../common/system/crypto/ed25519.ts';
+import { peerIdOf, proveGossipIdentity } from '../../../common/system/crypto/gossip-identity.ts';
+import { raisePriority } from '../../../common/system/process/priority.ts';
+import { SecurityConfig } from '../../../manager/access/ca/node/security-config.ts';
 import { NodeSpec_Availability } from '../../../proto/gen/swarm/specs.ts';
 import { type NodeDescription, NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { SystemInfo } from '../../../swarmd/api/node-api.ts';
 import { describeNode } from '../../../swarmd/membership/node-description.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
 import type { AgentComponents } from '../../../worker/agent/components.ts';
-import type { Dial } from '../../../worker/agent/connection.ts';
-import { grpcDial } from '../../../worker/agent/grpc-connection.ts';
+import type { Dial } from '../../../worker/agent/session/connection.ts';
+import { grpcDial } from '../../../worker/agent/session/grpc-connection.ts';
 import { idleNetdriver } from '../../support/idle-netdriver.ts';
-import { FakeEngine } from '../../worker/agent/fake-engine.ts';
-import { MemoryTaskDb } from '../../worker/agent/memory-task-db.ts';
+import { FakeEngine } from '../../unit/worker/agent/fake-engine.ts';
+import { MemoryTaskDb } from '../../unit/worker/agent/memory-task-db.ts';
 
 export interface AgentProcessInit {
   readonly token: string;

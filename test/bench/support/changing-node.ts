@@ -16,11 +16,15 @@ import {
   ingressNetwork,
   overlayNetwork,
   sandboxConfig,
-} from '../../netdriver/support/builders.ts';
-import { testGrantKeys, testNodeId, testPeers } from '../../netdriver/support/granted-driver.ts';
-import { inside, Laboratory, type TestHost } from '../../netdriver/support/hosts.ts';
-import { RemoteEndpoint } from '../../netdriver/support/remote-endpoints.ts';
-import { lookUp } from '../../netdriver/support/sockets.ts';
+} from '../../unit/netdriver/support/builders.ts';
+import {
+  testGrantKeys,
+  testNodeId,
+  testPeers,
+} from '../../unit/netdriver/support/granted-driver.ts';
+import { inside, Laboratory, type TestHost } from '../../unit/netdriver/support/hosts.ts';
+import { RemoteEndpoint } from '../../unit/netdriver/support/remote-endpoints.ts';
+import { lookUp } from '../../unit/netdriver/support/sockets.ts';
 
 export type Change = keyof typeof CHANGES;
 

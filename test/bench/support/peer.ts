@@ -1,5 +1,5 @@
 import { gunzipSync } from 'node:zlib';
-import { buildBusyboxImage } from '../../lab/busybox-image.ts';
+import { buildBusyboxImage } from '../../support/lab/busybox-image.ts';
 import { fetchDocker } from './docker-engine.ts';
 import { inUrl, LAB_NAME, Lab } from './lab.ts';
 import { swarmIn } from './lab-swarm.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 /**
  * The public API of a build is a set of entries: one line each, whose first word is its kind.
- * Every release has a file of them in this directory, written by `npm run compat:api`.
+ * Every release has a file of them in this directory, written by `npm run check -- record-api`.
  */
 const DIRECTORY = 'test/compat/api';
 

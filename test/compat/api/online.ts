@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { CLUSTER_VOLUMES_PATH } from '../../../common/docker/api-cluster-volumes.ts';
-import { endMarker, packBytes } from '../../../common/tar/writer.ts';
+import { CLUSTER_VOLUMES_PATH } from '../../../common/api/data/cluster-volumes.ts';
+import { endMarker, packBytes } from '../../../common/formats/tar/writer.ts';
 import { converges, image, inUrl, Lab, lines, REGISTRY } from '../../e2e/lab.ts';
 import { imageArchive, layerWith } from '../../support/image-archive.ts';
 import { RecordingClient } from './client.ts';

@@ -5,7 +5,7 @@ import { observeOnline } from './online.ts';
 
 /** Writes the public API of a release, observed from its own build. */
 const [commit] = process.argv.slice(2);
-if (!commit) throw new Error('usage: npm run compat:api -- COMMIT');
+if (!commit) throw new Error('usage: npm run check -- record-api COMMIT');
 const checkout = checkoutOf(commit);
 const first = await observeOnline(checkout);
 // A field that only one of two runs shows depends on timing, and would make the test flaky.

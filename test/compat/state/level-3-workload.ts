@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import type { VolumeStatus } from '../../../common/docker/api-cluster-volumes.ts';
+import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
 import { converges, type Lab, mustSucceed } from '../../e2e/lab.ts';
 import { inTasks } from '../../e2e/upgrade-steps.ts';
 import { type Level3Report, REPOSITORY } from './fixture.ts';

@@ -4,11 +4,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Level } from 'level';
-import { silentLogger as logger } from '../../../common/logger.ts';
-import { systemRandom as random } from '../../../common/random.ts';
-import { decodeChecked, encodeChecked, encodeRecord } from '../../../common/storage/checksum.ts';
-import { KeyFile } from '../../../manager/ca/key-file.ts';
-import { parseUnlockKey } from '../../../manager/ca/unlock-key.ts';
+import { systemRandom as random } from '../../../common/base/random.ts';
+import { silentLogger as logger } from '../../../common/log/logger.ts';
+import {
+  decodeChecked,
+  encodeChecked,
+  encodeRecord,
+} from '../../../common/system/storage/checksum.ts';
+import { KeyFile } from '../../../manager/access/ca/keys/key-file.ts';
+import { parseUnlockKey } from '../../../manager/access/ca/keys/unlock-key.ts';
 import { Vault } from '../../../manager/consensus/log/vault.ts';
 import { forwardingFile } from '../../../netdriver/bridge/ip-forwarding.ts';
 import { networksFile } from '../../../netdriver/bridge/local-networks.ts';
@@ -16,13 +20,13 @@ import { AttachmentsFile } from '../../../netdriver/overlay/attachments-file.ts'
 import { espFile } from '../../../netdriver/overlay/esp.ts';
 import { pathRoutesFile } from '../../../netdriver/underlay/path-routes.ts';
 import { readNodeRecord } from '../../../swarmd/membership/node-files.ts';
-import { LevelTaskDb } from '../../../worker/agent/task-db.ts';
-import { CONTAINER_FORMAT } from '../../../worker/engine/container/record-formats.ts';
-import { EngineDatabase } from '../../../worker/engine/database.ts';
-import { read as readLog } from '../../manager/consensus/log-fixture.ts';
+import { LevelTaskDb } from '../../../worker/agent/tasks/task-db.ts';
+import { EngineDatabase } from '../../../worker/engine/record/database.ts';
+import { CONTAINER_FORMAT } from '../../../worker/engine/record/formats.ts';
 import { tempDir } from '../../support/cleanup.ts';
-import { startable } from '../../swarmd/swarm-node.ts';
-import { containerRecord } from '../../worker/engine/container-record.ts';
+import { read as readLog } from '../../unit/manager/consensus/log-fixture.ts';
+import { startable } from '../../unit/swarmd/swarm-node.ts';
+import { containerRecord } from '../../unit/worker/engine/container-record.ts';
 import { FIXTURES, Fixture } from './fixture.ts';
 
 const FIRST = new Fixture(['582bb62b']);

@@ -37,7 +37,7 @@ async function upgradeTo(lab: Lab, commit: string, unlockKey: string): Promise<v
 
 const commits = process.argv.slice(2);
 const [first, ...later] = commits;
-if (!first) throw new Error('usage: npm run compat:state -- COMMIT [LATER-COMMIT...]');
+if (!first) throw new Error('usage: npm run check -- record-state COMMIT [LATER-COMMIT...]');
 const fixture = new Fixture(commits);
 rmSync(fixture.directory, { recursive: true, force: true });
 mkdirSync(fixture.directory, { recursive: true });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream';
-import type { Role } from '../../../common/access.ts';
+import type { Role } from '../../../common/api/access/roles.ts';
 import type { Lab } from '../lab.ts';
 
 /** `swarmctl dashboard` outside the lab, behind a TCP relay that a test can cut. */

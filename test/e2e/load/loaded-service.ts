@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { ServiceObject, TaskObject } from '../../../common/docker/api-types.ts';
+import type { ServiceObject, TaskObject } from '../../../common/api/docker/objects.ts';
 import { Api } from '../../bench/support/api.ts';
 import type { Conversation } from '../conversation.ts';
 import { type CommandResult, converges, image, type Lab } from '../lab.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { converges, image, inUrl, Lab, mustSucceed, noLab } from '../lab.ts';
 import { IDLE, Project, sh } from './sidecar-project.ts';
 

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { digestOf } from '../../../common/build/context-manifest.ts';
+import { digestOf } from '../../../common/docker/build/context-manifest.ts';
 import { CountingProxy } from '../../support/counting-proxy.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, noLab as skip } from '../lab.ts';

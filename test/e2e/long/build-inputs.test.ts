@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { digestOf } from '../../../common/build/context-manifest.ts';
+import { digestOf } from '../../../common/docker/build/context-manifest.ts';
 import { checkoutOf } from '../../compat/checkout.ts';
 import { RELEASE_0_2_0 } from '../../compat/releases.ts';
 import { CountingProxy } from '../../support/counting-proxy.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { activeCanary } from '../../../manager/model/canary.ts';
-import { imageOf, withContainer } from '../../../manager/model/specs.ts';
-import { isRunning } from '../../../manager/model/tasks.ts';
-import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { activeCanary } from '../../../manager/model/services/canary.ts';
+import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
+import { imageOf, withContainer } from '../../../manager/model/specs/specs.ts';
+import { isRunning } from '../../../manager/model/tasks/tasks.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
-import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
 import fc from '../../support/fast-check.ts';
+import { CanaryBench, MANUAL, web } from '../../unit/manager/workloads/canary/bench.ts';
 
 test('a crashing release fails with its exit', async (t) => {
   const bench = await CanaryBench.start(t, { route: '' });

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { AUTOSCALE_LABEL } from '../../../common/service-policies/labels.ts';
-import { filesIn } from '../../../manager/model/specs.ts';
-import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { AUTOSCALE_LABEL } from '../../../common/workloads/policies/labels.ts';
+import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
+import { filesIn } from '../../../manager/model/specs/specs.ts';
 import { stackMembers } from '../../../manager/stacks/members.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { SetStackLimitsRequest } from '../../../proto/gen/swarm/stack_limits.ts';
-import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
-import { service } from '../../manager/stacks/models.ts';
+import { service } from '../../unit/manager/stacks/models.ts';
+import { CanaryBench, MANUAL, web } from '../../unit/manager/workloads/canary/bench.ts';
 
 test('a failed canary rolls the whole stack back, with its figures in the history', async (t) => {
   const bench = await CanaryBench.start(t);

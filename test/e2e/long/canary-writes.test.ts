@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/service-policies/labels.ts';
-import { withReplicas } from '../../../manager/model/autoscale.ts';
-import { trafficSplitOf } from '../../../manager/model/canary.ts';
-import { withForcedUpdate } from '../../../manager/model/dirty.ts';
-import { isUpdatePaused } from '../../../manager/model/update-config.ts';
+import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/workloads/policies/labels.ts';
+import { withReplicas } from '../../../manager/model/services/autoscale.ts';
+import { trafficSplitOf } from '../../../manager/model/services/canary.ts';
+import { withForcedUpdate } from '../../../manager/model/services/dirty.ts';
+import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
 import {
   CanaryStatus_Phase as Phase,
   CanaryComparison_Verdict as Verdict,
 } from '../../../proto/gen/swarm/canary.ts';
 import { UpdateConfig_UpdateOrder as Order } from '../../../proto/gen/swarm/types.ts';
-import { CanaryBench, MANUAL, web } from '../../manager/canary/bench.ts';
+import { CanaryBench, MANUAL, web } from '../../unit/manager/workloads/canary/bench.ts';
 
 test('without routes the share follows the task count', async (t) => {
   const bench = await CanaryBench.start(t, {

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { buildClientPackage } from '../../../packaging/client/package.ts';
 import { extract, fetchPackage } from '../../../packaging/downloads.ts';
 import { NODE } from '../../../packaging/tree.ts';
-import { FakeEngine } from '../../swarmctl/fake-engine.ts';
+import { FakeEngine } from '../../unit/swarmctl/fake-engine.ts';
 
 const home = fs.mkdtempSync(join(tmpdir(), 'client-package-'));
 const installed = join(home, 'lib/node_modules/swarm-ts-client');

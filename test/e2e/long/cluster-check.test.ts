@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { converges, type Lab, noLab } from '../lab.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import {
   cluster,
   firewall,

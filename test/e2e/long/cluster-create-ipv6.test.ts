@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { test } from 'node:test';
-import type { Machine } from '../../package/machine.ts';
 import { noLab } from '../lab.ts';
+import type { Machine } from '../package/machine.ts';
 import { cluster, inNetwork, provisioningLab } from '../provisioning.ts';
 
 test('create continues after apt failed, on IPv6-only machines with options', {

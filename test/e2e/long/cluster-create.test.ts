@@ -3,10 +3,10 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { programPath } from '../../support/tools.ts';
 import { converges, type Lab, noLab } from '../lab.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import {
   cluster,
   firewall,

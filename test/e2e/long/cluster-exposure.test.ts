@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { trustedImage } from '../../package/bare-hosts.ts';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { converges, type Lab, noLab } from '../lab.ts';
+import { trustedImage } from '../package/bare-hosts.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import { cluster, firewall, inNetwork, provisioningLab, start } from '../provisioning.ts';
 
 const PUBLIC = '--advertise-addr 203.0.113.0/24';

@@ -3,11 +3,11 @@ import { EventEmitter, once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { trustedImage } from '../../package/bare-hosts.ts';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { programPath } from '../../support/tools.ts';
 import { converges, type Lab, lines, noLab } from '../lab.ts';
+import { trustedImage } from '../package/bare-hosts.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import { cluster, inNetwork, provisioningLab, start } from '../provisioning.ts';
 
 const BUSYBOX = trustedImage('busybox');

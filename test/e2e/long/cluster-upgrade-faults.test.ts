@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { VERSION } from '../../../common/version.ts';
+import { VERSION } from '../../../common/base/version.ts';
 import { RELEASE_0_2_0 } from '../../compat/releases.ts';
-import { type BareHosts, bareHosts, trustedImage } from '../../package/bare-hosts.ts';
-import { processes } from '../../package/installation.ts';
-import type { Machine } from '../../package/machine.ts';
-import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
-import { quickRelease } from '../../package/quick-release.ts';
-import { releasePackage } from '../../package/revision.ts';
 import { converges, noLab } from '../lab.ts';
+import { type BareHosts, bareHosts, trustedImage } from '../package/bare-hosts.ts';
+import { processes } from '../package/installation.ts';
+import type { Machine } from '../package/machine.ts';
+import { clusterSpec, formOldCluster, nodeVersions } from '../package/old-cluster.ts';
+import { quickRelease } from '../package/quick-release.ts';
+import { releasePackage } from '../package/revision.ts';
 
 /** Its package does not depend on haproxy, so the upgrade needs a new dependency. */
 const OLD = RELEASE_0_2_0.version;

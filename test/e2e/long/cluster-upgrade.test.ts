@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VERSION } from '../../../common/version.ts';
+import { VERSION } from '../../../common/base/version.ts';
 import { LAST_RELEASE } from '../../compat/releases.ts';
-import { bareHosts } from '../../package/bare-hosts.ts';
-import { processes } from '../../package/installation.ts';
-import type { Machine } from '../../package/machine.ts';
-import { clusterSpec, formOldCluster, nodeVersions } from '../../package/old-cluster.ts';
-import { quickRelease } from '../../package/quick-release.ts';
-import { ask, Requests } from '../../package/requests.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { converges, noLab } from '../lab.ts';
+import { bareHosts } from '../package/bare-hosts.ts';
+import { processes } from '../package/installation.ts';
+import type { Machine } from '../package/machine.ts';
+import { clusterSpec, formOldCluster, nodeVersions } from '../package/old-cluster.ts';
+import { quickRelease } from '../package/quick-release.ts';
+import { ask, Requests } from '../package/requests.ts';
 
 test('cluster upgrade from the last release fails no request and restarts no task', {
   skip: noLab,

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { deviceWeightWarnings } from '../../../worker/engine/container/block-limits.ts';
+import { deviceWeightWarnings } from '../../../worker/engine/container/spec/block-limits.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 const skip = noLab;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { trustedImage } from '../../package/bare-hosts.ts';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { converges, type Lab, noLab } from '../lab.ts';
+import { trustedImage } from '../package/bare-hosts.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import { cluster, firewall, provisioningLab, start } from '../provisioning.ts';
 
 const LAPTOP = '192.168.77.1';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
 import { Tunnel } from '../dashboard/tunnel.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';
-import type { ServiceMetrics } from '../../../common/docker/api-service-metrics.ts';
+import type { ServiceMetrics } from '../../../common/api/workloads/service-metrics.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
 import { Tunnel } from '../dashboard/tunnel.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';

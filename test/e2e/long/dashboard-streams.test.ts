@@ -5,7 +5,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';
-import { ApiClient } from '../../../swarmctl/client.ts';
+import { ApiClient } from '../../../swarmctl/client/client.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
 import { converges, image, inUrl, Lab, noLab } from '../lab.ts';

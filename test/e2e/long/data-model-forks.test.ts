@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forkNumber } from '../../data-model/forks.ts';
-import { LabDriver } from '../../data-model/lab-driver.ts';
-import { Oracle } from '../../data-model/oracle.ts';
-import { ScenarioRun } from '../../data-model/scenario-run.ts';
-import { HOSTS, type Step } from '../../data-model/steps.ts';
-import { DB } from '../../data-model/workloads.ts';
+import { forkNumber } from '../../sim/data-model/forks.ts';
+import { LabDriver } from '../../sim/data-model/lab-driver.ts';
+import { Oracle } from '../../sim/data-model/oracle.ts';
+import { ScenarioRun } from '../../sim/data-model/scenario-run.ts';
+import { HOSTS, type Step } from '../../sim/data-model/steps.ts';
+import { DB } from '../../sim/data-model/workloads.ts';
 import { Lab, noLab } from '../lab.ts';
 
 const volume = 'app_vol';

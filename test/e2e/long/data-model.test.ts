@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawTour } from '../../data-model/generator.ts';
-import { LabDriver } from '../../data-model/lab-driver.ts';
-import { Oracle } from '../../data-model/oracle.ts';
-import { ScenarioRun } from '../../data-model/scenario-run.ts';
-import { HOSTS } from '../../data-model/steps.ts';
+import { drawTour } from '../../sim/data-model/generator.ts';
+import { LabDriver } from '../../sim/data-model/lab-driver.ts';
+import { Oracle } from '../../sim/data-model/oracle.ts';
+import { ScenarioRun } from '../../sim/data-model/scenario-run.ts';
+import { HOSTS } from '../../sim/data-model/steps.ts';
 import { Lab, noLab } from '../lab.ts';
 
 test('real containers keep their data through a drawn scenario', { skip: noLab }, async (t) => {

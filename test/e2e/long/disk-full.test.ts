@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import type { Diagnosis } from '../../../common/findings.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { eventually } from '../../support/eventually.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 import { startWebhookReceiver, type WebhookReceiver } from '../webhook-receiver.ts';

@@ -5,7 +5,7 @@ test('an encrypted ingress network, on a kernel with ESP and WireGuard', {
   skip: noGuest(),
 }, async (t) => {
   const output = await runInGuest({
-    file: 'test/netdriver/overlay/encrypted-ingress.guest.ts',
+    file: 'test/unit/netdriver/overlay/encrypted-ingress.guest.ts',
     programs: ['nft', 'nsenter', 'conntrack', 'ip'],
     timeoutMs: 900_000,
   });

@@ -5,7 +5,7 @@ test('running overlays switch to WireGuard and back, on a kernel that has it', {
   skip: noGuest(),
 }, async (t) => {
   const output = await runInGuest({
-    file: 'test/netdriver/overlay/encryption-switch.guest.ts',
+    file: 'test/unit/netdriver/overlay/encryption-switch.guest.ts',
     programs: ['nft', 'nsenter', 'conntrack', 'ip'],
     timeoutMs: 1_100_000,
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import type { Finding } from '../../../common/findings.ts';
+import type { Finding } from '../../../common/api/health/findings.ts';
 import type { BackupServer } from '../../support/backup-servers.ts';
 import { startS3 } from '../../support/backup-servers.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import type { Diagnosis } from '../../../common/findings.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { type CommandResult, converges, image, Lab, noLab } from '../lab.ts';
 
 const MANAGER = 'manager';

@@ -1,6 +1,6 @@
 // Failures of the platform, restarts in the wrong order, and stops that cut requests.
 import assert from 'node:assert/strict';
-import type { TaskObject } from '../../../common/docker/api-types.ts';
+import type { TaskObject } from '../../../common/api/docker/objects.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { type CommandResult, converges, image, lines } from '../lab.ts';
 import type { Subject } from '../mishaps/subject.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { FEATURE_LEVEL, VERSION } from '../../../common/version.ts';
+import { FEATURE_LEVEL, VERSION } from '../../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { converges, Lab, lines, noLab } from '../lab.ts';
 import { installOn, joinArgs, waitUntilReady } from '../upgrade-steps.ts';

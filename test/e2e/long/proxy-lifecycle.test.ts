@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { Agent, type IncomingMessage } from 'node:http';
 import { describe, it } from 'node:test';
 import { fallbackCertificate } from '../../../netdriver/proxy/fallback-certificate.ts';
-import { describeBehaviour } from '../../netdriver/proxy/config/behaviour.ts';
-import { route, tableOf } from '../../netdriver/proxy/config/tables.ts';
-import { EntryNode } from '../../netdriver/proxy/entry-node.ts';
-import { lifecycleCases } from '../../netdriver/proxy/lifecycle-cases.ts';
-import { noRoot } from '../../netdriver/support/hosts.ts';
 import { eventually } from '../../support/eventually.ts';
 import { PINNED, programPath } from '../../support/tools.ts';
+import { describeBehaviour } from '../../unit/netdriver/proxy/config/behaviour.ts';
+import { route, tableOf } from '../../unit/netdriver/proxy/config/tables.ts';
+import { EntryNode } from '../../unit/netdriver/proxy/entry-node.ts';
+import { lifecycleCases } from '../../unit/netdriver/proxy/lifecycle-cases.ts';
+import { noRoot } from '../../unit/netdriver/support/hosts.ts';
 
 const hostNames = (count: number): string[] =>
   Array.from({ length: count }, (_, index) => `h${index}.test`);

@@ -1,10 +1,10 @@
 import { describe } from 'node:test';
-import { holdingCases } from '../../netdriver/proxy/traffic/holding-cases.ts';
-import { samplingCases } from '../../netdriver/proxy/traffic/sampling-cases.ts';
-import { splitCases } from '../../netdriver/proxy/traffic/split-cases.ts';
-import { versionCases } from '../../netdriver/proxy/traffic/version-cases.ts';
-import { noRoot } from '../../netdriver/support/hosts.ts';
 import { PINNED, programPath } from '../../support/tools.ts';
+import { holdingCases } from '../../unit/netdriver/proxy/traffic/holding-cases.ts';
+import { samplingCases } from '../../unit/netdriver/proxy/traffic/sampling-cases.ts';
+import { splitCases } from '../../unit/netdriver/proxy/traffic/split-cases.ts';
+import { versionCases } from '../../unit/netdriver/proxy/traffic/version-cases.ts';
+import { noRoot } from '../../unit/netdriver/support/hosts.ts';
 
 const PROGRAMS = { installed: programPath('haproxy'), pinned: programPath('haproxy', PINNED) };
 

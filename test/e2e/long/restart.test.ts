@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { FaultKind } from '../../storm/plan.ts';
-import { runStorm } from '../../storm/storm.ts';
+import type { FaultKind } from '../../faults/storm/plan.ts';
+import { runStorm } from '../../faults/storm/storm.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 import { Traffic } from '../traffic.ts';
 

@@ -10,7 +10,7 @@ import { Retention } from '../../../proto/gen/swarm/protection.ts';
 import { startS3, startSftp } from '../../support/backup-servers.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
-import { plantLock } from '../../worker/engine/data/restic/plant-lock.ts';
+import { plantLock } from '../../unit/worker/engine/data/restic/plant-lock.ts';
 import {
   descendants,
   locksIn,
@@ -23,10 +23,10 @@ import {
   signal,
   smallDisk,
   targetAt,
-} from '../../worker/engine/data/restic/rig.ts';
-import { AS_ROOT, MIB } from '../../worker/engine/data/transfer/trees.ts';
+} from '../../unit/worker/engine/data/restic/rig.ts';
+import { AS_ROOT, MIB } from '../../unit/worker/engine/data/transfer/trees.ts';
 
-const DAEMON = 'test/worker/engine/data/restic/endless-backup-main.ts';
+const DAEMON = 'test/unit/worker/engine/data/restic/endless-backup-main.ts';
 
 /** The PID of a restic that has its lock, and waits for input. */
 function lockedRestic(parent?: number): Promise<number> {

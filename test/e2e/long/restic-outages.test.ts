@@ -5,8 +5,14 @@ import { type TestContext, test } from 'node:test';
 import { type BackupServer, startS3 } from '../../support/backup-servers.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
-import { OPTIONS, restoreJob, rig, signal, targetAt } from '../../worker/engine/data/restic/rig.ts';
-import { AS_ROOT } from '../../worker/engine/data/transfer/trees.ts';
+import {
+  OPTIONS,
+  restoreJob,
+  rig,
+  signal,
+  targetAt,
+} from '../../unit/worker/engine/data/restic/rig.ts';
+import { AS_ROOT } from '../../unit/worker/engine/data/transfer/trees.ts';
 
 /** Longer than the stall timeout of a listing. */
 const OUTAGE_MS = 35_000;

@@ -4,10 +4,10 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { Retention } from '../../../proto/gen/swarm/protection.ts';
 import { nodeAccess } from '../../../worker/engine/data/restic/access.ts';
-import { setXattr } from '../../../worker/runtime/file-syscalls.ts';
+import { setXattr } from '../../../worker/runtime/system/file-syscalls.ts';
 import { plainRestic, startS3, startSftp } from '../../support/backup-servers.ts';
 import { onEnd, tempDir } from '../../support/cleanup.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -23,7 +23,7 @@ import {
   signal,
   smallDisk,
   targetAt,
-} from '../../worker/engine/data/restic/rig.ts';
+} from '../../unit/worker/engine/data/restic/rig.ts';
 import {
   ACL,
   AS_ROOT,
@@ -31,7 +31,7 @@ import {
   MIB,
   plantTree,
   snapshot,
-} from '../../worker/engine/data/transfer/trees.ts';
+} from '../../unit/worker/engine/data/transfer/trees.ts';
 
 const PLACES: Record<string, (dir: string) => Promise<Place>> = {
   directory: async (dir) => ({ address: `${dir}/my backups`, repositoryDir: `${dir}/my backups` }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
-import type { ApiCertificate } from '../../../common/docker/api-routes.ts';
+import type { ApiCertificate } from '../../../common/api/routes.ts';
 import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 import { type Pebble, startPebble } from '../pebble.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { VERSION } from '../../../common/version.ts';
+import { VERSION } from '../../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { issue, pemFor } from '../../support/route-secrets.ts';
 import { CLIENT_ADDRESS, converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -3,8 +3,8 @@ import { existsSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { describeBehaviour } from '../../netdriver/proxy/config/behaviour.ts';
 import { PINNED } from '../../support/tools.ts';
+import { describeBehaviour } from '../../unit/netdriver/proxy/config/behaviour.ts';
 import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 
 const HAPROXY_3 = `${PINNED}/haproxy`;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import type { ApiRoute } from '../../../common/docker/api-routes.ts';
+import type { ApiRoute } from '../../../common/api/routes.ts';
 import { issue } from '../../support/route-secrets.ts';
 import {
   CLIENT_ADDRESS,

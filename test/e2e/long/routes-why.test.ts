@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, type TestContext, test } from 'node:test';
-import { quotedCommands } from '../../docs/shell-commands.ts';
+import { quotedCommands } from '../../unit/docs/shell-commands.ts';
 import { converges, image, inUrl, Lab, noLab } from '../lab.ts';
 
 const skip = noLab;

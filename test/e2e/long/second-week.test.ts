@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { trustedImage } from '../../package/bare-hosts.ts';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
 import { pushDebianImage } from '../debian-image.ts';
 import { converges, type Lab, lines, noLab } from '../lab.ts';
+import { trustedImage } from '../package/bare-hosts.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
 import { provisioningLab, start } from '../provisioning.ts';
 
 const WEEK = join(import.meta.dirname, '../week');

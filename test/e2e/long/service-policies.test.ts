@@ -1,7 +1,7 @@
 // Canaries and autoscaling through Compose files and the Docker CLI.
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import type { ServiceObject } from '../../../common/docker/api-types.ts';
+import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 

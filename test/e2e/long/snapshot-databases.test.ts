@@ -4,8 +4,8 @@ import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { buildDebianImage } from '../../lab/debian-images.ts';
 import { eventually } from '../../support/eventually.ts';
+import { buildDebianImage } from '../../support/lab/debian-images.ts';
 import {
   cannotMount,
   onFilesystem,
@@ -13,16 +13,16 @@ import {
   runTask,
   shell,
   take,
-} from '../../worker/engine/data/snapshot/snapshot-lab.ts';
+} from '../../unit/worker/engine/data/snapshot/snapshot-lab.ts';
 import {
   MMAP,
   POSTGRES,
   PYTHON,
   PYTHON_BINDS,
   SQLITE,
-} from '../../worker/engine/data/snapshot/writers.ts';
-import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
-import { once } from '../../worker/engine/rootfs.ts';
+} from '../../unit/worker/engine/data/snapshot/writers.ts';
+import { Lab, skipReason as skip } from '../../unit/worker/engine/harness.ts';
+import { once } from '../../unit/worker/engine/rootfs.ts';
 
 const SNAPSHOTS = 20;
 const run = promisify(execFile);

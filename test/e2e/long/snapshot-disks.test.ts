@@ -4,9 +4,9 @@ import { readFileSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { waitFor } from '../../../common/async/abort.ts';
-import { RACY_MS } from '../../../worker/engine/data/transfer/file-stamp.ts';
+import { RACY_MS } from '../../../worker/engine/data/transfer/send/file-stamp.ts';
 import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
-import { CopyPair, checkRandomEdits } from '../../worker/engine/data/snapshot/copy-pair.ts';
+import { CopyPair, checkRandomEdits } from '../../unit/worker/engine/data/snapshot/copy-pair.ts';
 import {
   cannotMount,
   isFrozen,
@@ -17,10 +17,14 @@ import {
   type Take,
   take,
   volumesDir,
-} from '../../worker/engine/data/snapshot/snapshot-lab.ts';
-import { DIRECT_WRITES, PYTHON, PYTHON_BINDS } from '../../worker/engine/data/snapshot/writers.ts';
-import { MIB, plantTree } from '../../worker/engine/data/transfer/trees.ts';
-import { Lab, skipReason } from '../../worker/engine/harness.ts';
+} from '../../unit/worker/engine/data/snapshot/snapshot-lab.ts';
+import {
+  DIRECT_WRITES,
+  PYTHON,
+  PYTHON_BINDS,
+} from '../../unit/worker/engine/data/snapshot/writers.ts';
+import { MIB, plantTree } from '../../unit/worker/engine/data/transfer/trees.ts';
+import { Lab, skipReason } from '../../unit/worker/engine/harness.ts';
 
 let lab: Lab;
 

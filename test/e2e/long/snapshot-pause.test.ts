@@ -6,13 +6,13 @@ import { extname, join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, type TestContext, test } from 'node:test';
 import { systemClock } from '../../../common/async/clock.ts';
 import { deferred } from '../../../common/async/deferred.ts';
-import type { SnapshotHook } from '../../../common/backups/snapshot.ts';
+import type { SnapshotHook } from '../../../common/data/backups/snapshot.ts';
 import { Watchdog } from '../../../worker/engine/data/snapshot/watchdog.ts';
-import { freezerState, setFrozen } from '../../../worker/runtime/freezer.ts';
-import { readOrEmptySync } from '../../../worker/runtime/optional-files.ts';
+import { freezerState, setFrozen } from '../../../worker/runtime/system/freezer.ts';
+import { readOrEmptySync } from '../../../worker/runtime/system/optional-files.ts';
 import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
 import { kernelLacks } from '../../support/skips.ts';
-import type { Fault } from '../../worker/engine/data/snapshot/dying-daemon.ts';
+import type { Fault } from '../../unit/worker/engine/data/snapshot/dying-daemon.ts';
 import {
   freezerOfContainer,
   isFrozen,
@@ -24,11 +24,11 @@ import {
   type Take,
   take,
   volumesDir,
-} from '../../worker/engine/data/snapshot/snapshot-lab.ts';
-import { Lab, skipReason as skip } from '../../worker/engine/harness.ts';
+} from '../../unit/worker/engine/data/snapshot/snapshot-lab.ts';
+import { Lab, skipReason as skip } from '../../unit/worker/engine/harness.ts';
 
 const DAEMON = new URL(
-  `../../worker/engine/data/snapshot/dying-daemon${extname(import.meta.url)}`,
+  `../../unit/worker/engine/data/snapshot/dying-daemon${extname(import.meta.url)}`,
   import.meta.url,
 );
 /** Far longer than a test may wait. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { StackObject, StackPlan, StackRevision } from '../../../common/docker/api-stack.ts';
+import type { StackObject, StackPlan, StackRevision } from '../../../common/api/stacks/stack.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /** The stack routes with real containers and three managers, without swarmctl's Compose loader. */

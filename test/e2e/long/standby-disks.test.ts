@@ -10,9 +10,9 @@ import {
   crashDuringPromotion,
   crashDuringSync,
   type Disk,
-} from '../../worker/engine/data/standby/crashes.ts';
-import { pathOn, standbyPair } from '../../worker/engine/data/standby/pair.ts';
-import { AS_ROOT, MIB, scratch } from '../../worker/engine/data/transfer/trees.ts';
+} from '../../unit/worker/engine/data/standby/crashes.ts';
+import { pathOn, standbyPair } from '../../unit/worker/engine/data/standby/pair.ts';
+import { AS_ROOT, MIB, scratch } from '../../unit/worker/engine/data/transfer/trees.ts';
 
 const WITH_LOOP = {
   skip: AS_ROOT.skip || (!fs.existsSync('/dev/loop-control') && kernelLacks('loop devices')),

@@ -4,8 +4,8 @@ import { after, before, test } from 'node:test';
 import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
-} from '../../../common/docker/api-cluster-volumes.ts';
-import type { StandbyCopyObject } from '../../../common/docker/api-volume-policies.ts';
+} from '../../../common/api/data/cluster-volumes.ts';
+import type { StandbyCopyObject } from '../../../common/api/data/volume-policies.ts';
 import { Api } from '../../bench/support/api.ts';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { type BareHosts, bareHosts, trustedImage } from '../../package/bare-hosts.ts';
-import type { Laptop } from '../../package/laptop.ts';
-import type { Machine } from '../../package/machine.ts';
-import { quickRelease } from '../../package/quick-release.ts';
 import { converges, lines, noLab } from '../lab.ts';
 import { assertOutput, commandsOf, stepsOf } from '../manual-commands.ts';
+import { type BareHosts, bareHosts, trustedImage } from '../package/bare-hosts.ts';
+import type { Laptop } from '../package/laptop.ts';
+import type { Machine } from '../package/machine.ts';
+import { quickRelease } from '../package/quick-release.ts';
 
 const PAGE = 'docs/getting-started.md';
 /** More than sshd's default MaxSessions. */

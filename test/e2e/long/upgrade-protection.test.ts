@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import type { BackupObject } from '../../../common/docker/api-backups.ts';
+import type { BackupObject } from '../../../common/api/data/backups.ts';
 import {
   CLUSTER_VOLUMES_PATH,
   type ClusterVolumes,
-} from '../../../common/docker/api-cluster-volumes.ts';
-import type { VolumeStandbyObject } from '../../../common/docker/api-volume-policies.ts';
-import type { Diagnosis } from '../../../common/findings.ts';
-import { VERSION } from '../../../common/version.ts';
+} from '../../../common/api/data/cluster-volumes.ts';
+import type { VolumeStandbyObject } from '../../../common/api/data/volume-policies.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
+import { VERSION } from '../../../common/base/version.ts';
 import { Api } from '../../bench/support/api.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -4,17 +4,21 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NodeVolumeCopier } from '../../../swarmd/node-rpc/volume-copier.ts';
+import { NodeVolumeCopier } from '../../../swarmd/node-rpc/data/volume-copier.ts';
 import { checkoutOf } from '../../compat/checkout.ts';
 import { RELEASES } from '../../compat/releases.ts';
-import { accessTo, type VolumeNode, volumeNode } from '../../worker/engine/data/transfer/nodes.ts';
+import {
+  accessTo,
+  type VolumeNode,
+  volumeNode,
+} from '../../unit/worker/engine/data/transfer/nodes.ts';
 import {
   AS_ROOT,
   MIB,
   plantTree,
   snapshot,
   writeAt,
-} from '../../worker/engine/data/transfer/trees.ts';
+} from '../../unit/worker/engine/data/transfer/trees.ts';
 
 const { signal } = new AbortController();
 const { commit } = RELEASES.find(({ version }) => version === '0.2.0') ?? assert.fail();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { VolumeProtectionObject } from '../../../common/docker/api-volume-policies.ts';
+import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { launch, Tab } from '../dashboard/browser.ts';
 import { Tunnel } from '../dashboard/tunnel.ts';

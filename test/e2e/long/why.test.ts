@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import type { Diagnosis } from '../../../common/findings.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 
 const skip = noLab;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import type { TestContext } from 'node:test';
-import type { AlertObject } from '../../../common/alerts.ts';
-import type { Diagnosis } from '../../../common/findings.ts';
-import { shellCommands } from '../../docs/shell-commands.ts';
+import type { AlertObject } from '../../../common/api/health/alerts.ts';
+import type { Diagnosis } from '../../../common/api/health/findings.ts';
 import { onEnd } from '../../support/cleanup.ts';
+import { shellCommands } from '../../unit/docs/shell-commands.ts';
 import { type CommandResult, converges, image, type Lab } from '../lab.ts';
 import { Prober } from './prober.ts';
 import type { ServicesPage } from './services-page.ts';

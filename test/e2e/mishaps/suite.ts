@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import type { Diagnosis, Finding } from '../../../common/findings.ts';
-import { quotedCommands } from '../../docs/shell-commands.ts';
+import type { Diagnosis, Finding } from '../../../common/api/health/findings.ts';
+import { quotedCommands } from '../../unit/docs/shell-commands.ts';
 import { type CommandResult, converges, Lab, type LabOptions, noLab } from '../lab.ts';
 import { ServicesPage } from './services-page.ts';
 import { Subject } from './subject.ts';

@@ -1,5 +1,5 @@
 // Draws changes to a site, and predicts what each leaves. Pure: a seed always gives the same steps.
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import {
   CHOICES,

@@ -16,7 +16,7 @@ export async function assertCommitSeeds(
     { start, runs: Infinity, jobs: 1, faults, minutes },
     { failed: () => undefined, progress: () => undefined },
   );
-  t.diagnostic(`npm run sim -- --start ${start} --runs ${summary.runs} --faults ${faults}`);
+  t.diagnostic(`npm run check -- sim --start ${start} --runs ${summary.runs} --faults ${faults}`);
   t.diagnostic(describeSummary(summary));
   const failures = summary.failures.map(({ seed, message }) =>
     describeFailure({ seed, faults }, message),

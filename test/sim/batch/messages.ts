@@ -1,7 +1,7 @@
 import type { FaultChoice } from '../cluster/faults.ts';
 import type { RunResult } from '../run.ts';
 
-/** A choice of faults, the model test of volumes in `test/data-model`, or `test/sim/load`. */
+/** A choice of faults, the model test of volumes in `test/sim/data-model`, or `test/sim/load`. */
 export type Suite = FaultChoice | 'data' | 'load';
 
 /** What a process of a batch is told to do. */

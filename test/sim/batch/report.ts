@@ -3,7 +3,7 @@ import type { Order, Outcome } from './messages.ts';
 
 /** The command that repeats a run. */
 export function commandFor({ seed, faults }: Order): string {
-  return `npm run sim -- --seed ${seed} --faults ${faults}`;
+  return `npm run check -- sim --seed ${seed} --faults ${faults}`;
 }
 
 export function describeFailure(order: Order, message: string): string {

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { statFields } from '../../../common/process/process-stat.ts';
+import { statFields } from '../../../common/system/process/process-stat.ts';
 import type { Order, Outcome } from './messages.ts';
 
 export interface RunnerProcessInit {

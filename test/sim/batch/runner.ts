@@ -1,5 +1,5 @@
 /** A process of a batch: runs the seeds that it is sent, one after the other, until nobody sends any more. */
-import { runDataModel } from '../../data-model/simulate.ts';
+import { runDataModel } from '../data-model/simulate.ts';
 import { runLoadSimulation } from '../load/simulate.ts';
 import { runSimulation } from '../run.ts';
 import type { Order, Outcome } from './messages.ts';

@@ -1,4 +1,4 @@
-import { CRON_LABELS } from '../../../common/cron/labels.ts';
+import { CRON_LABELS } from '../../../common/formats/cron/labels.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import { JobRun_State, type Service } from '../../../proto/gen/swarm/objects.ts';
 import { Violation } from '../world/world.ts';

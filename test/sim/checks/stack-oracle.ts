@@ -1,5 +1,5 @@
-import { containerOf, nameOf } from '../../../manager/model/specs.ts';
-import { preStartOf } from '../../../manager/stacks/pre-start.ts';
+import { preStartOf } from '../../../manager/admission/stack/pre-start.ts';
+import { containerOf, nameOf } from '../../../manager/model/specs/specs.ts';
 import { findStack } from '../../../manager/stacks/revisions.ts';
 import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';

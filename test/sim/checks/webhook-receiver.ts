@@ -1,8 +1,8 @@
-import type { Notification } from '../../../common/alerts.ts';
+import type { Notification } from '../../../common/api/health/alerts.ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
-import { isFiring, undelivered } from '../../../manager/alerts/outbox.ts';
-import type { PostWebhook } from '../../../manager/alerts/post-webhook.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import type { PostWebhook } from '../../../manager/health/alerts/delivery/post-webhook.ts';
+import { isFiring, undelivered } from '../../../manager/health/alerts/outbox.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import { Violation, type World } from '../world/world.ts';
 

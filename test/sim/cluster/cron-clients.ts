@@ -1,6 +1,6 @@
-import { CRON_LABELS, OVERLAP_POLICIES } from '../../../common/cron/labels.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { CRON_LABELS, OVERLAP_POLICIES } from '../../../common/formats/cron/labels.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';

@@ -1,5 +1,5 @@
-import { errorMessage } from '../../../common/errors.ts';
-import { type Random, randomInt, shuffled } from '../../../common/random.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { type Random, randomInt, shuffled } from '../../../common/base/random.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
 import { GOOD_LINK, type LinkQuality } from '../world/network.ts';
 import type { World } from '../world/world.ts';

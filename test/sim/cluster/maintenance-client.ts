@@ -1,7 +1,7 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
-import { moveIn } from '../../../manager/model/slots.ts';
-import { isRunnable } from '../../../manager/model/tasks.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { moveIn } from '../../../manager/model/services/slots.ts';
+import { isRunnable } from '../../../manager/model/tasks/tasks.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { RebalanceRequest } from '../../../proto/gen/swarm/control.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';

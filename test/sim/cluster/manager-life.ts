@@ -1,5 +1,5 @@
 import type { YieldTurn } from '../../../common/async/yield-turn.ts';
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { Consensus, KeyRing } from '../../../manager/consensus/index.ts';
 import type { Manager } from '../../../manager/index.ts';
 import type { MemoryStore } from '../../../manager/store/memory-store.ts';

@@ -1,5 +1,5 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import { isActive } from '../../../manager/model/volumes/moves.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { ReadTx, Store } from '../../../manager/store/types.ts';

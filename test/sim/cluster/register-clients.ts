@@ -1,5 +1,5 @@
-import { SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import { Config } from '../../../proto/gen/swarm/objects.ts';
 import type { Recorded, RegisterOperation } from '../checks/linearizability.ts';
 import { checkRegister } from '../checks/linearizability.ts';

@@ -1,4 +1,4 @@
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import type { World } from '../world/world.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import type { SimManager } from './sim-manager.ts';

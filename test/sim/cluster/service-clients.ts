@@ -1,5 +1,5 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';

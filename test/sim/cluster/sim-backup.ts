@@ -1,7 +1,7 @@
-import { markVolumesUnreported } from '../../../manager/backup/recovered-state.ts';
+import { markVolumesUnreported } from '../../../manager/cluster/backup/recovered-state.ts';
+import { logDir } from '../../../manager/cluster/startup/raft-state.ts';
 import { type Capture, type KeyRing, restoreLog } from '../../../manager/consensus/index.ts';
-import { logDir } from '../../../manager/startup/raft-state.ts';
-import { readSnapshot, writeSnapshot } from '../../../manager/store/snapshot.ts';
+import { readSnapshot, writeSnapshot } from '../../../manager/store/encoding/snapshot.ts';
 import type { Tables } from '../../../manager/store/table.ts';
 import { SimProcess } from '../world/sim-process.ts';
 import type { SimCluster } from './sim-cluster.ts';

@@ -1,7 +1,7 @@
 import type { Message } from 'raft-ts';
-import { randomInt } from '../../../common/random.ts';
-import { unlockKeyOf } from '../../../manager/ca/index.ts';
-import type { BootstrapMode } from '../../../manager/cluster/setup.ts';
+import { randomInt } from '../../../common/base/random.ts';
+import { unlockKeyOf } from '../../../manager/access/ca/index.ts';
+import type { BootstrapMode } from '../../../manager/cluster/settings/setup.ts';
 import type { ConsensusInit } from '../../../manager/consensus/index.ts';
 import { fromWire } from '../../../manager/consensus/transport/wire.ts';
 import { Node } from '../../../proto/gen/swarm/objects.ts';

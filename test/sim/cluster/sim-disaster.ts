@@ -1,8 +1,8 @@
-import type { StatePlan } from '../../../common/docker/api-recovery.ts';
+import type { StatePlan } from '../../../common/api/data/recovery.ts';
 import { chooseBackups } from '../../../manager/data/recovery/choose-backups.ts';
 import { forkState } from '../../../manager/data/recovery/fork-state.ts';
 import { planRecovery } from '../../../manager/data/recovery/plan.ts';
-import { nameOf } from '../../../manager/model/specs.ts';
+import { nameOf } from '../../../manager/model/specs/specs.ts';
 import { CommittedView } from '../../../manager/store/views.ts';
 import { BackupTarget, type BackupTargetSpec } from '../../../proto/gen/swarm/backups.ts';
 import { restoreState, type SimBackup } from './sim-backup.ts';

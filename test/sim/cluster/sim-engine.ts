@@ -1,8 +1,8 @@
 import { sleep } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import type { Container, EngineApi } from '../../../worker/engine/types.ts';
-import { FakeEngine } from '../../worker/agent/fake-engine.ts';
+import { FakeEngine } from '../../unit/worker/agent/fake-engine.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import { SimVolumes } from './sim-volumes.ts';
 

@@ -1,9 +1,9 @@
 // What worker/engine/data/install.ts does to files, on a simulated disk and with the same decisions.
 
-import { keptName } from '../../../common/backups/kept-name.ts';
-import type { SnapshotSource } from '../../../common/backups/snapshot.ts';
-import { conflict, failedPrecondition } from '../../../common/errors.ts';
-import { dataVersionOf, hasLostMost } from '../../../common/lineage.ts';
+import { conflict, failedPrecondition } from '../../../common/base/errors.ts';
+import { keptName } from '../../../common/data/backups/kept-name.ts';
+import type { SnapshotSource } from '../../../common/data/backups/snapshot.ts';
+import { dataVersionOf, hasLostMost } from '../../../common/data/lineage.ts';
 import {
   type KeptCopy,
   KeptCopy_Reason as Reason,
@@ -16,7 +16,7 @@ import {
   stampInstalled,
 } from '../../../worker/engine/data/install-rules.ts';
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
-import type { FakeVolumes } from '../../worker/agent/fake-volumes.ts';
+import type { FakeVolumes } from '../../unit/worker/agent/fake-volumes.ts';
 import { FILE_BYTES } from './sim-volumes.ts';
 
 export interface SimCopy {

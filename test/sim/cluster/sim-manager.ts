@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import type { Metadata } from '@grpc/grpc-js';
 import { sleep } from '../../../common/async/clock.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import { silentLogger } from '../../../common/logger.ts';
-import type { Files } from '../../../common/storage/files.ts';
-import { claimsForwarding, setCaller } from '../../../manager/ca/caller.ts';
-import { KeyFile } from '../../../manager/ca/index.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { silentLogger } from '../../../common/log/logger.ts';
+import type { Files } from '../../../common/system/storage/files.ts';
+import { claimsForwarding, setCaller } from '../../../manager/access/ca/guard/caller.ts';
+import { KeyFile } from '../../../manager/access/ca/index.ts';
+import { keyPath, logDir } from '../../../manager/cluster/startup/raft-state.ts';
 import {
   Consensus,
   type ConsensusInit,
   type StateMachine,
 } from '../../../manager/consensus/index.ts';
 import { Manager, type ManagerMode } from '../../../manager/index.ts';
-import { keyPath, logDir } from '../../../manager/startup/raft-state.ts';
 import type { GuardedStore } from '../../../manager/store/level-guard.ts';
 import { MemoryStore } from '../../../manager/store/memory-store.ts';
 import type { ManagerComponents } from '../../../manager/types.ts';

@@ -1,7 +1,7 @@
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { conflict, failedPrecondition, SwarmError } from '../../../common/errors.ts';
-import { dataVersionOf } from '../../../common/lineage.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { conflict, failedPrecondition, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { dataVersionOf } from '../../../common/data/lineage.ts';
 import type { BackupExecutor, BackupJob, RestoreJob, RunRef } from '../../../manager/index.ts';
 import type { CatalogEntry } from '../../../worker/engine/data/restic/catalog.ts';
 import { reviewBackups } from '../../../worker/engine/data/restic/retention.ts';

@@ -1,7 +1,7 @@
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
-import type { Files } from '../../../common/storage/files.ts';
-import type { ManagerSecurity } from '../../../manager/ca/index.ts';
-import type { CertificateIdentity } from '../../../manager/ca/types.ts';
+import type { Files } from '../../../common/system/storage/files.ts';
+import type { ManagerSecurity } from '../../../manager/access/ca/index.ts';
+import type { CertificateIdentity } from '../../../manager/access/ca/pki/types.ts';
 
 export interface SimSecurityInit {
   readonly path: string;

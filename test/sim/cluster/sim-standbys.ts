@@ -1,8 +1,8 @@
-import { keptName } from '../../../common/backups/kept-name.ts';
-import type { SnapshotSource, SnapshotVolume } from '../../../common/backups/snapshot.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { dataVersionOf } from '../../../common/lineage.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { keptName } from '../../../common/data/backups/kept-name.ts';
+import type { SnapshotSource, SnapshotVolume } from '../../../common/data/backups/snapshot.ts';
+import { dataVersionOf } from '../../../common/data/lineage.ts';
 import type {
   Promotion,
   StandbyCopier,

@@ -1,6 +1,6 @@
-import { keptName } from '../../../common/backups/kept-name.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { keptName } from '../../../common/data/backups/kept-name.ts';
 import type {
   Transfer,
   VolumeCopier,

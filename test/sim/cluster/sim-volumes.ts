@@ -1,6 +1,6 @@
 import type { Container, EngineApi } from '../../../worker/engine/types.ts';
-import type { FakeEngine } from '../../worker/agent/fake-engine.ts';
-import type { FakeVolumes } from '../../worker/agent/fake-volumes.ts';
+import type { FakeEngine } from '../../unit/worker/agent/fake-engine.ts';
+import type { FakeVolumes } from '../../unit/worker/agent/fake-volumes.ts';
 
 /** Each entry of a volume stands for one file of this size. */
 export const FILE_BYTES = 4_096;

@@ -1,11 +1,11 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
-import { isUnderWay } from '../../../manager/model/stack-content.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { findByName } from '../../../manager/admission/stack/specs.ts';
+import { isUnderWay } from '../../../manager/model/specs/stack-content.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import { findStack, stackState } from '../../../manager/stacks/revisions.ts';
-import { findByName } from '../../../manager/stacks/specs.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
-import { deployOf, service } from '../../manager/stacks/models.ts';
+import { deployOf, service } from '../../unit/manager/stacks/models.ts';
 import { StackOracle } from '../checks/stack-oracle.ts';
 import type { World } from '../world/world.ts';
 import type { ManagerLife } from './manager-life.ts';

@@ -1,13 +1,13 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
-import { isStale } from '../../../common/volume-stamp.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { isStale } from '../../../common/data/volume-stamp.ts';
 import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { narrow } from '../../../manager/model/volumes/copy-state.ts';
 import { hasWriter, locateVolumes } from '../../../manager/model/volumes/locate-volume.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import type { Task, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { type VolumeServiceInit, volumeService } from '../../manager/store/volume-service.ts';
+import { type VolumeServiceInit, volumeService } from '../../unit/manager/store/volume-service.ts';
 import { VolumeOracle } from '../checks/volume-oracle.ts';
 import type { World } from '../world/world.ts';
 import type { ManagerLife } from './manager-life.ts';

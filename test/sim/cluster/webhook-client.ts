@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { WebhookSpec } from '../../../proto/gen/swarm/alerts.ts';
 import type { World } from '../world/world.ts';
 import type { SimCluster } from './sim-cluster.ts';

@@ -2,7 +2,7 @@ import type { ReadTx } from '../../../manager/store/types.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
-import { service } from '../../manager/stacks/models.ts';
+import { service } from '../../unit/manager/stacks/models.ts';
 
 export const INTERVAL_MS = 10_000;
 export const DOWN_DELAY_MS = 30_000;

@@ -1,9 +1,12 @@
 import { Listeners } from '../../../common/async/listeners.ts';
-import { noCounts } from '../../../manager/canary/analysis/counts.ts';
+import { noCounts } from '../../../manager/workloads/canary/analysis/counts.ts';
 import type { RouteTable } from '../../../netdriver/index.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import type { TrafficSample } from '../../../proto/gen/swarm/samples.ts';
-import { countResponse, type Response } from '../../manager/canary/analysis/traffic-model.ts';
+import {
+  countResponse,
+  type Response,
+} from '../../unit/manager/workloads/canary/analysis/traffic-model.ts';
 
 function noCounters() {
   return { stable: noCounts(), canary: noCounts(), canaryId: '', busyMs: 0 };

@@ -1,4 +1,4 @@
-import { type Random, randomInt } from '../../../common/random.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 import type { Traffic } from './traffic.ts';
 import { pick } from './users.ts';

@@ -1,4 +1,4 @@
-import { type Random, randomInt } from '../../../common/random.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import type { HostRoute } from '../../../proto/gen/swarm/routes.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { NO_SOURCES } from '../../../worker/agent/samples/sources.ts';

@@ -1,7 +1,7 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
-import { withReplicas } from '../../../manager/model/autoscale.ts';
-import { activeCanary } from '../../../manager/model/canary.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import { withReplicas } from '../../../manager/model/services/autoscale.ts';
+import { activeCanary } from '../../../manager/model/services/canary.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -11,7 +11,7 @@ import {
   NodeSpec_Availability as Availability,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { deployOf, service as stackService } from '../../manager/stacks/models.ts';
+import { deployOf, service as stackService } from '../../unit/manager/stacks/models.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 import {
   type App,

@@ -1,4 +1,4 @@
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';
 

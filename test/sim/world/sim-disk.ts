@@ -1,5 +1,5 @@
-import { type Random, randomInt } from '../../../common/random.ts';
-import type { Files } from '../../../common/storage/files.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
+import type { Files } from '../../../common/system/storage/files.ts';
 import type { LogDb, LogOp } from '../../../manager/consensus/index.ts';
 import type { KeyRange } from '../../../manager/consensus/log/db.ts';
 import { isBelow, SimFiles } from './sim-files.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 
 type Contents = Map<string, Buffer>;
 

@@ -1,5 +1,5 @@
 import { type Clock, type Timer, timerDelay } from '../../../common/async/clock.ts';
-import { type Random, randomInt } from '../../../common/random.ts';
+import { type Random, randomInt } from '../../../common/base/random.ts';
 import { Violation, type World } from './world.ts';
 
 export interface SimProcessInit {

@@ -1,4 +1,4 @@
-import type { Random } from '../../../common/random.ts';
+import type { Random } from '../../../common/base/random.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { drain, inOwnTurn, takeOverEventLoop } from './event-loop.ts';
 import { EventQueue, type ScheduledEvent } from './event-queue.ts';

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
-import { errorMessage } from '../../../common/errors.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { nativeBeside } from '../../../packaging/bundle-options.ts';
 import { kernelLacks } from '../skips.ts';
 import { BUSYBOX } from '../tools.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type AllowLists, allowListKey, allowListOf } from '../../../common/net/allow-lists.ts';
-import { protocolName } from '../../../common/net/published-ports.ts';
+import { type AllowLists, allowListKey, allowListOf } from '../../../common/edge/allow-lists.ts';
+import { protocolName } from '../../../common/edge/published-ports.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';

@@ -1,11 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
-import { withoutHiddenValues } from '../../../common/docker/hidden-values.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { identityOf } from '../../../common/docker/logs/log-selector.ts';
-import { healthUnknownText, sidecarText } from '../../../common/docker/task-errors.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import { withoutHiddenValues } from '../../../common/workloads/hidden-values.ts';
+import { healthUnknownText, sidecarText } from '../../../common/workloads/tasks/errors.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -25,9 +25,9 @@ import {
 } from '../controller.ts';
 import { TaskAllowLists } from './allow-lists.ts';
 import { lostWithHost } from './exit-error.ts';
-import { portStatus } from './port-status.ts';
-import { PortWatch, type PortWatchComponents } from './port-watch.ts';
-import { ResponseGate } from './response-gate.ts';
+import { portStatus } from './readiness/port-status.ts';
+import { PortWatch, type PortWatchComponents } from './readiness/port-watch.ts';
+import { ResponseGate } from './readiness/response-gate.ts';
 import type { SecondWriters } from './second-writers.ts';
 import { Sidecars } from './sidecars.ts';
 import { ephemeralVolumeOf } from './slot-volumes.ts';

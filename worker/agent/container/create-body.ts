@@ -1,12 +1,12 @@
-import { durationNs } from '../../../common/docker/duration.ts';
-import { withoutHookLabels } from '../../../common/docker/hooks.ts';
-import { mergeSettings, optionSettings } from '../../../common/docker/service-option-labels.ts';
-import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
-import { append } from '../../../common/group-by.ts';
+import { append } from '../../../common/base/group-by.ts';
+import { splitOnce } from '../../../common/base/text.ts';
+import { bindTargetsOf, isIngressPort } from '../../../common/edge/published-ports.ts';
+import { durationNs } from '../../../common/formats/duration.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
-import { bindTargetsOf, isIngressPort } from '../../../common/net/published-ports.ts';
-import { stopGraceMs } from '../../../common/task-containers.ts';
-import { splitOnce } from '../../../common/text.ts';
+import { withoutHookLabels } from '../../../common/workloads/options/hooks.ts';
+import { mergeSettings, optionSettings } from '../../../common/workloads/options/labels.ts';
+import { stopGraceMs } from '../../../common/workloads/tasks/containers.ts';
+import { expandTemplate, type TemplateScope } from '../../../common/workloads/tasks/template.ts';
 import type { Duration } from '../../../proto/gen/google/protobuf/duration.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {

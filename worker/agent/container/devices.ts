@@ -1,6 +1,10 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
-import { deviceConfig, deviceSource, namesDevice } from '../../../common/docker/devices.ts';
-import type { ContainerSettings } from '../../../common/docker/service-options.ts';
+import {
+  deviceConfig,
+  deviceSource,
+  namesDevice,
+} from '../../../common/docker/containers/devices.ts';
+import type { ContainerSettings } from '../../../common/workloads/options/table.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
 

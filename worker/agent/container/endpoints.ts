@@ -1,6 +1,6 @@
-import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
-import { isIngressPort, toGossipPort } from '../../../common/net/published-ports.ts';
-import { dialPortsOf } from '../../../common/net/routed-ports.ts';
+import { deviceSettings } from '../../../common/docker/networks/endpoint-options.ts';
+import { isIngressPort, toGossipPort } from '../../../common/edge/published-ports.ts';
+import { dialPortsOf } from '../../../common/edge/routed-ports.ts';
 import { driverOf, type EndpointConfig, networkConfigOf } from '../../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../../proto/gen/swarm/objects.ts';
 

@@ -1,4 +1,4 @@
-import { HOST_REBOOTED, RUNTIME_FAILED } from '../../../common/docker/task-errors.ts';
+import { HOST_REBOOTED, RUNTIME_FAILED } from '../../../common/workloads/tasks/errors.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { withReason } from '../../engine/failure-reason.ts';

@@ -3,9 +3,9 @@ import {
   type LifecycleHook,
   parseHooks,
   parseHookTimeout,
-} from '../../../common/docker/hooks.ts';
-import { optionValues } from '../../../common/docker/service-option-labels.ts';
-import { stopGraceMs } from '../../../common/task-containers.ts';
+} from '../../../common/workloads/options/hooks.ts';
+import { optionValues } from '../../../common/workloads/options/labels.ts';
+import { stopGraceMs } from '../../../common/workloads/tasks/containers.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
 
 const POST_START_TIMEOUT = '2m';

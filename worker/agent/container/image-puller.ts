@@ -1,15 +1,15 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { decodeRegistryAuth } from '../../../common/docker/registry-auth.ts';
-import { checkImageOwner } from '../../../common/docker/uploaded-images.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import { decodeRegistryAuth } from '../../../common/docker/images/registry-auth.ts';
+import { checkImageOwner } from '../../../common/docker/images/uploaded-images.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { causesOf, failedFor } from '../../engine/failure-reason.ts';
 import type { ImageDetail, ImagesApi, PullState, RegistryAuth } from '../../engine/types.ts';
-import { NoMatchingPlatform } from '../../runtime/image/select-manifest.ts';
+import { NoMatchingPlatform } from '../../runtime/image/transfer/select-manifest.ts';
 
 export interface ImagePullerComponents {
   readonly images: ImagesApi;

@@ -1,7 +1,10 @@
-import { withoutPolicyLabels } from '../../../common/backups/policy-labels.ts';
-import { expandTemplate, type TemplateScope } from '../../../common/docker/task-template.ts';
-import { isTmpfsOption, tmpfsOptionPairs } from '../../../common/docker/tmpfs-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { withoutPolicyLabels } from '../../../common/data/backups/policy-labels.ts';
+import {
+  isTmpfsOption,
+  tmpfsOptionPairs,
+} from '../../../common/docker/containers/tmpfs-options.ts';
+import { expandTemplate, type TemplateScope } from '../../../common/workloads/tasks/template.ts';
 import {
   type Mount,
   Mount_MountType as MountType,

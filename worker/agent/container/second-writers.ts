@@ -1,8 +1,12 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { MANY_WRITERS } from '../../../common/docker/volume-policy.ts';
-import { conflict } from '../../../common/errors.ts';
-import { type Command, isDataServer, isSameCommand } from '../../../common/same-command.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+import { conflict } from '../../../common/base/errors.ts';
+import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
+import {
+  type Command,
+  isDataServer,
+  isSameCommand,
+} from '../../../common/workloads/same-command.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';

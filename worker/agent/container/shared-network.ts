@@ -1,9 +1,9 @@
 // What the containers of a task need in order to share the main container's network namespace.
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { optionSettings } from '../../../common/docker/service-option-labels.ts';
-import { SIDECAR_LABEL, sidecarServiceName } from '../../../common/docker/sidecars.ts';
-import type { TemplateScope } from '../../../common/docker/task-template.ts';
-import { containersIn, sidecarTaskSpec } from '../../../common/task-containers.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { optionSettings } from '../../../common/workloads/options/labels.ts';
+import { SIDECAR_LABEL, sidecarServiceName } from '../../../common/workloads/options/sidecars.ts';
+import { containersIn, sidecarTaskSpec } from '../../../common/workloads/tasks/containers.ts';
+import type { TemplateScope } from '../../../common/workloads/tasks/template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
 import type { ContainerCreateBody, NetworkPrivileges } from '../../engine/types.ts';

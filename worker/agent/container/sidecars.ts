@@ -1,6 +1,6 @@
 import { sleep } from '../../../common/async/clock.ts';
-import { SIDECAR_COMPLETED } from '../../../common/docker/task-errors.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
+import { SIDECAR_COMPLETED } from '../../../common/workloads/tasks/errors.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -9,7 +9,7 @@ import {
   type Sidecar,
 } from '../../../proto/gen/swarm/specs.ts';
 import { type SidecarStatus, TaskReason } from '../../../proto/gen/swarm/types.ts';
-import { EXPOSED_TIMEOUT_MS } from '../../engine/container/expected-server.ts';
+import { EXPOSED_TIMEOUT_MS } from '../../engine/container/health/expected-server.ts';
 import { withReason } from '../../engine/failure-reason.ts';
 import { type Report, SidecarError, TemporaryError } from '../controller.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';

@@ -1,11 +1,11 @@
 // Which data a task uses, and which of its anonymous and image volumes its slot keeps.
 
-import { bindName, cleanPath, SCRATCH_PATH, slotVolumeName } from '../../../common/data-names.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { sidecarServiceName } from '../../../common/docker/sidecars.ts';
-import { VOLUME_POLICY_LABEL } from '../../../common/docker/volume-policy.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { bindName, cleanPath, SCRATCH_PATH, slotVolumeName } from '../../../common/data/names.ts';
+import { VOLUME_POLICY_LABEL } from '../../../common/data/volume-policy.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
-import { sidecarsIn } from '../../../common/task-containers.ts';
+import { sidecarServiceName } from '../../../common/workloads/options/sidecars.ts';
+import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
 import { sidecarOf } from '../../engine/logs/kept/facts.ts';

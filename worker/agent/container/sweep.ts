@@ -1,5 +1,5 @@
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { EngineApi } from '../../engine/types.ts';
 
 /** Removes the containers of tasks that are not in `keep`: their removal was interrupted once. */

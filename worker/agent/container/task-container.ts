@@ -1,13 +1,17 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import type { HookPhase } from '../../../common/docker/hooks.ts';
-import { pullProgressText } from '../../../common/docker/pull-progress.ts';
-import { activeOptions } from '../../../common/docker/service-option-labels.ts';
-import { sidecarContainerName } from '../../../common/docker/sidecars.ts';
-import { oomKillText, seedConflictText, sidecarText } from '../../../common/docker/task-errors.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { newHexId } from '../../../common/ids.ts';
-import type { Random } from '../../../common/random.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { newHexId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { pullProgressText } from '../../../common/docker/images/pull-progress.ts';
+import type { HookPhase } from '../../../common/workloads/options/hooks.ts';
+import { activeOptions } from '../../../common/workloads/options/labels.ts';
+import { sidecarContainerName } from '../../../common/workloads/options/sidecars.ts';
+import {
+  oomKillText,
+  seedConflictText,
+  sidecarText,
+} from '../../../common/workloads/tasks/errors.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
@@ -19,9 +23,9 @@ import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
 import { exitError, lostWithHost } from './exit-error.ts';
 import { type Dependencies, injectedFiles } from './files.ts';
-import { unhealthyError, watchHealth } from './health.ts';
 import { hooksOf, hookTimeoutMs } from './hooks.ts';
 import type { ImagePuller } from './image-puller.ts';
+import { unhealthyError, watchHealth } from './readiness/health.ts';
 import { mainBody, networkPeers, sidecarBody } from './shared-network.ts';
 import { type TaskNode, taskName, templateScope } from './task-context.ts';
 import type { TaskVolumes } from './task-volumes.ts';

@@ -1,4 +1,4 @@
-import { type TemplateScope, taskScope } from '../../../common/docker/task-template.ts';
+import { type TemplateScope, taskScope } from '../../../common/workloads/tasks/template.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../proto/gen/swarm/types.ts';
 

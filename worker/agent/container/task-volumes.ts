@@ -1,11 +1,11 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
-import { canaryVolumeText } from '../../../common/docker/task-errors.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import { dataVersionOf, isBehind } from '../../../common/lineage.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { isBindName, isSameSlot } from '../../../common/volume-stamp.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { dataVersionOf, isBehind } from '../../../common/data/lineage.ts';
+import { isBindName, isSameSlot } from '../../../common/data/volume-stamp.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import { canaryVolumeText } from '../../../common/workloads/tasks/errors.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';

@@ -1,6 +1,6 @@
 import type { GapReason } from '../../../common/docker/logs/annotations.ts';
 import type { TaskIdentity } from '../../../common/docker/logs/log-selector.ts';
-import { SIDECAR_LABEL } from '../../../common/docker/sidecars.ts';
+import { SIDECAR_LABEL } from '../../../common/workloads/options/sidecars.ts';
 import { type LogMessage, LogStream } from '../../../proto/gen/swarm/logs.ts';
 import type { LogLine, TaskExit, TaskLogFacts } from '../../engine/types.ts';
 

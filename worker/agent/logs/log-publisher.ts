@@ -1,9 +1,9 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { PublishLogsMessage, SubscriptionMessage } from '../../../proto/gen/swarm/logs.ts';
 import type { EngineApi } from '../../engine/types.ts';
-import type { ManagerConnection } from '../connection.ts';
+import type { ManagerConnection } from '../session/connection.ts';
 import { TaskLogs, type TaskSource } from './task-logs.ts';
 
 export interface LogPublisherComponents {

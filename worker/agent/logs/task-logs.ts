@@ -1,13 +1,13 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { LogMerge } from '../../../common/docker/logs/log-merge.ts';
 import {
   identityOf,
   selectsTask,
   type TaskIdentity,
 } from '../../../common/docker/logs/log-selector.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
 import { TASK_LOG_LIMITS } from '../../../common/limits/task-logs.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import {
   type LogMessage,
   LogSelector,

@@ -2,14 +2,14 @@ import { unlessAborted } from '../../../common/async/abort.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { SAMPLE_REPORT_LIMITS } from '../../../common/limits/sample-reports.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { SAMPLE_PERIOD_MS } from '../../../common/samples/period.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import { SAMPLE_PERIOD_MS } from '../../../common/workloads/samples/period.ts';
 import type { RouteTable } from '../../../netdriver/index.ts';
 import type { AssignmentsMessage } from '../../../proto/gen/swarm/dispatcher.ts';
 import { type SampleReport, TrafficSample } from '../../../proto/gen/swarm/samples.ts';
-import type { ManagerConnection } from '../connection.ts';
+import type { ManagerConnection } from '../session/connection.ts';
 import { TaskSampler, type TaskSamplerComponents } from './task-sampler.ts';
 
 /** Bounds the rate of the reports that held requests trigger. */

@@ -1,6 +1,6 @@
 import { type Pacing, TimeSlices } from '../../../common/async/time-slices.ts';
 import { SAMPLE_REPORT_LIMITS } from '../../../common/limits/sample-reports.ts';
-import { SAMPLE_PERIOD_MS } from '../../../common/samples/period.ts';
+import { SAMPLE_PERIOD_MS } from '../../../common/workloads/samples/period.ts';
 import {
   AssignmentChange_AssignmentAction as Action,
   type AssignmentsMessage,

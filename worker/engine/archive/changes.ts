@@ -1,12 +1,12 @@
 import { readlinkSync, type Stats } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
-import { HeldFile, unlessMissing, using } from '../../runtime/held-file.ts';
-import type { RootedFs } from '../../runtime/rooted-fs.ts';
 import { openRootfs, parentMounts, readOnlyMounts, upperLayer } from '../../runtime/rootfs.ts';
-import { MARKER_FILE } from '../container/marker-file.ts';
-import type { ContainerRecord } from '../container/record.ts';
+import { HeldFile, unlessMissing, using } from '../../runtime/system/held-file.ts';
+import type { RootedFs } from '../../runtime/system/rooted-fs.ts';
+import { MARKER_FILE } from '../container/spec/marker-file.ts';
 import { etcFiles } from '../network/etc-files.ts';
+import type { ContainerRecord } from '../record/record.ts';
 
 /** `Kind` uses Docker's numbers: 0 modified, 1 added, 2 deleted. */
 export interface Change {

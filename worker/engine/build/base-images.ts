@@ -1,15 +1,15 @@
+import { isSwarmError } from '../../../common/base/errors.ts';
 import {
   type Dockerfile,
   dockerfileError,
   flagValues,
   type Instruction,
   splitWords,
-} from '../../../common/dockerfile/parser.ts';
-import { Variables } from '../../../common/dockerfile/variables.ts';
-import { isSwarmError } from '../../../common/errors.ts';
+} from '../../../common/docker/dockerfile/parser.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import type { Platform } from '../../runtime/image/types.ts';
+import { Variables } from '../../runtime/image/dockerfile-variables.ts';
+import type { Platform } from '../../runtime/image/store/types.ts';
 
 /** An image that a Dockerfile starts from, copies from or mounts. */
 export interface BaseImage {

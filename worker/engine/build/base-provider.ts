@@ -2,21 +2,21 @@ import { createWriteStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { BuildInputs } from '../../../common/build/build-inputs.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import type { BuildInputs } from '../../../common/docker/build/inputs.ts';
 import {
   type Dockerfile,
   dockerfileError,
   type Instruction,
-} from '../../../common/dockerfile/parser.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
-import type { ToolVersion } from '../../../common/tool-version.ts';
-import { parsePlatform } from '../../runtime/image/platform.ts';
-import { parseReference } from '../../runtime/image/reference.ts';
-import type { Platform } from '../../runtime/image/types.ts';
+} from '../../../common/docker/dockerfile/parser.ts';
+import type { ToolVersion } from '../../../common/formats/tool-version.ts';
+import { parsePlatform } from '../../runtime/image/store/platform.ts';
+import { parseReference } from '../../runtime/image/store/reference.ts';
+import type { Platform } from '../../runtime/image/store/types.ts';
 import type { BuildOptions, ImageDetail, ImagesApi, Progress } from '../types.ts';
 import { type BaseImage, baseImages, contextName, type DockerfileInit } from './base-images.ts';
-import type { Buildah, RunOptions } from './buildah.ts';
-import { checkTriggers } from './buildah-support.ts';
+import type { Buildah, RunOptions } from './buildah/buildah.ts';
+import { checkTriggers } from './buildah/support.ts';
 
 export interface BaseInit extends RunOptions {
   readonly dockerfile: Dockerfile;

@@ -1,14 +1,14 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import { Dockerignore } from '../../../common/docker/dockerfile/dockerignore.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { Dockerignore } from '../../../common/dockerfile/dockerignore.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { decodeText, LINE_COMMENTS } from '../../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { errorCode } from '../../../common/system-errors.ts';
-import { decodeText, LINE_COMMENTS } from '../../../common/text-file.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
-import { RootedFs } from '../../runtime/rooted-fs.ts';
-import { writeTree } from '../archive/write.ts';
+import { unlessMissing } from '../../runtime/system/held-file.ts';
+import { RootedFs } from '../../runtime/system/rooted-fs.ts';
+import { writeTree } from '../files/write-archive.ts';
 
 const IGNORE_FILE = '.dockerignore';
 

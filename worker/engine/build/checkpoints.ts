@@ -10,14 +10,14 @@ import {
   type ContextManifest,
   digestOf,
   encodeEntry,
-} from '../../../common/build/context-manifest.ts';
+} from '../../../common/docker/build/context-manifest.ts';
 import {
   flagValues,
   type Instruction,
   jsonList,
   parseDockerfile,
-} from '../../../common/dockerfile/parser.ts';
-import { encodeUtf8 } from '../../../common/tar/entry.ts';
+} from '../../../common/docker/dockerfile/parser.ts';
+import { encodeUtf8 } from '../../../common/formats/tar/entry.ts';
 import { instructionsFor, parseFrom, withImageIds } from './base-images.ts';
 
 /** Copying less is faster than starting buildah once more. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** A step of a build whose program ended with another exit code than 0: clients end with it too. */
 export class FailedStep extends SwarmError {

@@ -1,7 +1,7 @@
-import { parseDockerfile } from '../../../common/dockerfile/parser.ts';
-import { invalid } from '../../../common/errors.ts';
-import type { ToolVersion } from '../../../common/tool-version.ts';
-import type { ImageConfig } from '../../runtime/image/types.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { parseDockerfile } from '../../../common/docker/dockerfile/parser.ts';
+import type { ToolVersion } from '../../../common/formats/tool-version.ts';
+import type { ImageConfig } from '../../runtime/image/store/types.ts';
 import type { BuildOptions } from '../types.ts';
 import { type DockerfileInit, imageUses, parseFrom, platformVariables } from './base-images.ts';
 import type { ProvidedBases } from './base-provider.ts';

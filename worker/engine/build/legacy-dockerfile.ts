@@ -1,6 +1,7 @@
 /** What later versions of buildah do themselves, done to the Dockerfile for one before 1.27. */
-import { type Instruction, parseDockerfile } from '../../../common/dockerfile/parser.ts';
-import { groupBy } from '../../../common/group-by.ts';
+
+import { groupBy } from '../../../common/base/group-by.ts';
+import { type Instruction, parseDockerfile } from '../../../common/docker/dockerfile/parser.ts';
 import {
   type DockerfileInit,
   type ImageUse,

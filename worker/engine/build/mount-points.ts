@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { tarEntries } from '../../runtime/image/tar-entries.ts';
+import { tarEntries } from '../../runtime/image/archive/tar-entries.ts';
 
 /** Bind-mounted into each RUN step. buildah leaves their mount points behind as empty files. */
 const MOUNT_POINTS = new Set(['etc/hostname', 'etc/hosts', 'etc/resolv.conf']);

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
-import { removeTree } from '../tree/remove-tree.ts';
+import { HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
+import { removeTree } from '../files/tree/remove-tree.ts';
 
 /** One file at a time: `fs.rm` queues a whole tree in libuv's pool, ahead of Raft's writes. */
 export async function removePath(path: string): Promise<void> {

@@ -1,12 +1,12 @@
-import { SwarmError } from '../../../common/errors.ts';
-import { newHexId } from '../../../common/ids.ts';
-import type { Random } from '../../../common/random.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { newHexId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
-import { isActive } from '../container/record.ts';
-import { sharedWith } from '../container/shared-namespaces.ts';
-import type { ContainerTable } from '../container/table.ts';
-import { checkAcceptsContainers } from '../network/plan.ts';
 import { type Sandboxes, UNPRIVILEGED_SYSCTLS } from '../network/sandboxes.ts';
+import { checkAcceptsContainers } from '../record/network-plan.ts';
+import { isActive } from '../record/record.ts';
+import { sharedWith } from '../record/shared-namespaces.ts';
+import type { ContainerTable } from '../state/table.ts';
 
 export interface StepNetworksComponents {
   readonly netdriver: NetDriverApi;

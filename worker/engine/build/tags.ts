@@ -1,6 +1,6 @@
-import { familiarReference } from '../../../common/docker/image-reference.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { parseReference } from '../../runtime/image/reference.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { familiarReference } from '../../../common/docker/images/reference.ts';
+import { parseReference } from '../../runtime/image/store/reference.ts';
 
 /** The familiar name for a `--tag` of a build. Throws SWM_INVALID_ARGUMENT. */
 export function nameOf(tag: string): string {

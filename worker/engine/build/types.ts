@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import type { BuildInputs } from '../../../common/build/build-inputs.ts';
+import type { BuildInputs } from '../../../common/docker/build/inputs.ts';
 import type { HostConfig } from '../../runtime/config-types.ts';
-import type { Progress, RegistryAuth } from '../../runtime/image/types.ts';
+import type { Progress, RegistryAuth } from '../../runtime/image/store/types.ts';
 
 /** Resource limits for build steps. */
 export type BuildLimits = Pick<

@@ -1,5 +1,5 @@
 import ipaddr from 'ipaddr.js';
-import { append } from '../../../common/group-by.ts';
+import { append } from '../../../common/base/group-by.ts';
 
 export interface BuildkitdSettings {
   readonly root: string;

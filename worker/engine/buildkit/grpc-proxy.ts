@@ -10,7 +10,7 @@ import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { status } from '@grpc/grpc-js';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { limitExceeded } from '../../../common/limits/limit.ts';
 

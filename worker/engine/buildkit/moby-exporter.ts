@@ -1,8 +1,8 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { withLease } from '../../runtime/containerd/lease.ts';
-import { isIndexType } from '../../runtime/image/types.ts';
+import { isIndexType } from '../../runtime/image/store/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { nameOf } from '../build/tags.ts';
 import type { ImagesApi } from '../types.ts';

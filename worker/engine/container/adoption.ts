@@ -1,21 +1,21 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { TaskInfo } from '../../runtime/task.ts';
-import type { EngineDatabase } from '../database.ts';
+import type { EngineDatabase } from '../record/database.ts';
+import { isActive, volumesOf } from '../record/record.ts';
+import { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
 import { snapshotOwner } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import { ContainerEntry } from './container.ts';
 import { type ExitHandler, KILLED_EXIT_CODE } from './exit-handler.ts';
-import type { HealthChecks } from './health.ts';
-import { isActive, volumesOf } from './record.ts';
+import type { HealthChecks } from './health/health.ts';
 import { shouldStartAtBoot } from './restart-policy.ts';
 import type { Starter } from './starter.ts';
-import type { ContainerTable } from './table.ts';
 
 /** The exit code that Docker reports for a process lost in a host shutdown. */
 const LOST_EXIT_CODE = 255;

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { unloadDefaultProfile } from '../../runtime/apparmor.ts';
-import { killCgroup } from '../../runtime/cgroup.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
 import { Runtime, type RuntimeComponents, type RuntimeInit } from '../../runtime/runtime.ts';
+import { killCgroup } from '../../runtime/system/cgroup.ts';
 
 const SIGTERM = 15;
 /** The default grace period of `docker stop`. */

@@ -2,20 +2,21 @@ import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { deferred } from '../../../common/async/deferred.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { EndpointInfo } from '../../../netdriver/index.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { ProcessExit } from '../../runtime/task.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
-import { StdinGate } from '../exec/stdin-gate.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import { volumesOf } from '../record/record.ts';
+import type { ContainerEntry, Run } from '../state/container.ts';
+import { StdinGate } from '../state/stdin-gate.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type { ContainerState } from '../types.ts';
 import type { Volumes } from '../volume/volumes.ts';
-import type { ContainerEntry, Run } from './container.ts';
-import type { HealthChecks } from './health.ts';
-import { volumesOf } from './record.ts';
+import type { HealthChecks } from './health/health.ts';
 import {
   isWaiting,
   restartDelay,
@@ -24,7 +25,6 @@ import {
   WAIT_MAX_MS,
 } from './restart-policy.ts';
 import type { Starter } from './starter.ts';
-import type { ContainerTable } from './table.ts';
 
 /** 128 + SIGKILL: containerd kills a process whose shim has died. */
 export const KILLED_EXIT_CODE = 137;

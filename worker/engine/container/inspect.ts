@@ -1,10 +1,10 @@
 import { formatNanos } from '../../runtime/io/log-format.ts';
 import type { HostFeatures } from '../../runtime/oci/spec.ts';
-import { networkSettings } from '../network/view.ts';
+import { networkSettings } from '../record/network-view.ts';
+import type { ContainerRecord } from '../record/record.ts';
 import type { MountPoint } from '../types.ts';
 import { shownMounts } from '../volume/mounts.ts';
 import { hostConfigView, withoutEmpty } from './host-config-view.ts';
-import type { ContainerRecord } from './record.ts';
 
 const NEVER = '0001-01-01T00:00:00Z';
 

@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { oomKills } from '../../runtime/cgroup-stats.ts';
 import { usesSystemd } from '../../runtime/oci/cgroups-path.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
-import { readOrEmpty } from '../../runtime/optional-files.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { ContainerRecord } from './record.ts';
+import { oomKills } from '../../runtime/system/cgroup-stats.ts';
+import { readOrEmpty } from '../../runtime/system/optional-files.ts';
+import type { ContainerRecord } from '../record/record.ts';
 
 /** In the container's run directory, which outlives the daemon but not the kernel log. */
 const POSITION_FILE = 'kernel-log-position';

@@ -1,14 +1,14 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { thawCgroup } from '../../runtime/cgroup.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { thawCgroup } from '../../runtime/system/cgroup.ts';
 import type { EventBus } from '../events.ts';
-import type { ContainerEntry } from './container.ts';
-import type { HealthChecks } from './health.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
+import type { WriteGate } from '../state/write-gate.ts';
+import type { HealthChecks } from './health/health.ts';
 import type { Starter } from './starter.ts';
-import type { ContainerTable } from './table.ts';
-import type { WriteGate } from './write-gate.ts';
 
 /** Thawing goes through the shim to keep its state right, but a stop does not wait long for it. */
 const THAW_TIMEOUT_MS = 2_000;

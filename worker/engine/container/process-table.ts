@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { SwarmError } from '../../../common/errors.ts';
-import { statFields } from '../../../common/process/process-stat.ts';
-import { readOrEmpty } from '../../runtime/optional-files.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { statFields } from '../../../common/system/process/process-stat.ts';
+import { readOrEmpty } from '../../runtime/system/optional-files.ts';
 
 const TICKS_PER_SECOND = 100;
 

@@ -1,6 +1,6 @@
 import { backoffMs } from '../../../common/async/backoff.ts';
-import { type ErrorCode, isSwarmError } from '../../../common/errors.ts';
-import type { ContainerRecord } from './record.ts';
+import { type ErrorCode, isSwarmError } from '../../../common/base/errors.ts';
+import type { ContainerRecord } from '../record/record.ts';
 
 const DELAY_MIN_MS = 100;
 const DELAY_MAX_MS = 60_000;

@@ -1,17 +1,17 @@
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import { checkIsolation } from '../../runtime/oci/isolation.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { EventBus } from '../events.ts';
 import { checkName } from '../names.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
+import { withoutLink } from '../record/links.ts';
+import { checkRequestLimits } from '../request-limits.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
+import type { WriteGate } from '../state/write-gate.ts';
 import type { HostConfig } from '../types.ts';
-import { checkRequestLimits } from './check-limits.ts';
-import type { ContainerEntry } from './container.ts';
-import { withoutLink } from './links.ts';
-import type { ContainerTable } from './table.ts';
+import { validate } from './checks/validate.ts';
 import { planUpdate } from './update-plan.ts';
-import { validate } from './validate.ts';
-import type { WriteGate } from './write-gate.ts';
 
 export interface SettingsComponents {
   readonly runtime: Runtime;

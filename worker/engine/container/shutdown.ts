@@ -1,13 +1,13 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { ContainerEntry } from './container.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import type { ContainerRecord } from '../record/record.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type { ExitHandler } from './exit-handler.ts';
 import type { Lifecycle } from './lifecycle.ts';
-import type { ContainerRecord } from './record.ts';
 import { longestStopMs } from './stop-settings.ts';
-import type { ContainerTable } from './table.ts';
 
 /** What a stop may take beyond its grace period. A start that hangs must not hold up the host. */
 const SHUTDOWN_MARGIN_MS = 60_000;

@@ -1,12 +1,12 @@
 // Why a container did not start. The patterns match the texts of containerd and runc.
 
 import { existsSync } from 'node:fs';
-import { isSwarmError } from '../../../common/errors.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { isSwarmError } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { callMessage, isCallFailure, isRuntimeBroken } from '../../runtime/containerd/errors.ts';
 import { causesOf, failedFor, failureReason, withReason } from '../failure-reason.ts';
-import type { ContainerRecord } from './record.ts';
+import type { ContainerRecord } from '../record/record.ts';
 
 export const mountFailed: (error: unknown) => never = failedFor(TaskReason.MOUNT_FAILED);
 

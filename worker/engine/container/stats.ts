@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
-import { cgroupStats } from '../../runtime/cgroup-stats.ts';
 import { formatNanos } from '../../runtime/io/log-format.ts';
-import { readOrEmpty } from '../../runtime/optional-files.ts';
-import { sandboxMode } from '../network/plan.ts';
-import { type ContainerRecord, isActive } from './record.ts';
+import { cgroupStats } from '../../runtime/system/cgroup-stats.ts';
+import { readOrEmpty } from '../../runtime/system/optional-files.ts';
+import { sandboxMode } from '../record/network-plan.ts';
+import { type ContainerRecord, isActive } from '../record/record.ts';
 
 const NS_PER_TICK = 1e7;
 const NEVER = '0001-01-01T00:00:00Z';

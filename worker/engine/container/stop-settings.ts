@@ -1,4 +1,4 @@
-import type { ContainerEntry } from './container.ts';
+import type { ContainerEntry } from '../state/container.ts';
 
 const STOP_TIMEOUT_S = 10;
 

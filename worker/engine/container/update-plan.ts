@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { resources } from '../../runtime/oci/resources.ts';
 import type { OciResources } from '../../runtime/oci/types.ts';
 import type { HostConfig } from '../types.ts';
-import { isSet, type LimitFeatures, withoutUnsupported } from './unsupported-limits.ts';
+import { isSet, type LimitFeatures, withoutUnsupported } from './checks/unsupported-limits.ts';
 
 /** The keys of HostConfig that may change after creation. */
 const UPDATABLE = new Set([

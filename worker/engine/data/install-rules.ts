@@ -1,14 +1,14 @@
 // The decisions of install.ts.
 
-import { conflict } from '../../../common/errors.ts';
-import type { CopyVersion } from '../../../common/lineage.ts';
+import { conflict } from '../../../common/base/errors.ts';
+import type { CopyVersion } from '../../../common/data/lineage.ts';
 import {
   dataVersionOf,
   descends,
   isAsFull,
   isBehind,
   reasonToKeep,
-} from '../../../common/lineage.ts';
+} from '../../../common/data/lineage.ts';
 import {
   type KeptCopy,
   type Lineage,

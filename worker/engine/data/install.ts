@@ -3,20 +3,20 @@
 
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { keptName } from '../../../common/backups/kept-name.ts';
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { conflict } from '../../../common/errors.ts';
-import { dataVersionOf, hasLostMost } from '../../../common/lineage.ts';
-import { syncDirectory } from '../../../common/storage/atomic-file.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { conflict } from '../../../common/base/errors.ts';
+import { keptName } from '../../../common/data/backups/kept-name.ts';
+import { dataVersionOf, hasLostMost } from '../../../common/data/lineage.ts';
+import { syncDirectory } from '../../../common/system/storage/atomic-file.ts';
 import {
   type KeptCopy,
   KeptCopy_Reason as Reason,
   type VolumeStamp,
 } from '../../../proto/gen/swarm/volumes.ts';
-import { exchangePaths } from '../../runtime/file-syscalls.ts';
-import { HeldFile, unlessMissing } from '../../runtime/held-file.ts';
+import { exchangePaths } from '../../runtime/system/file-syscalls.ts';
+import { HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
+import { removeTree } from '../files/tree/remove-tree.ts';
 import { checkVolumeName } from '../names.ts';
-import { removeTree } from '../tree/remove-tree.ts';
 import type { DeleteReason, VolumeInfo, VolumeTable } from '../volume/types.ts';
 import type { CopySource } from './install-rules.ts';
 import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';

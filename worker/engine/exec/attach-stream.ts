@@ -1,9 +1,9 @@
 import { Duplex } from 'node:stream';
-import { frame } from '../../../common/docker/multiplex.ts';
+import { frame } from '../../../common/docker/containers/multiplex.ts';
+import type { OutputSink } from '../state/output-hub.ts';
+import type { StdinGate } from '../state/stdin-gate.ts';
 import type { LogLine } from '../types.ts';
 import { DetachParser } from './detach-keys.ts';
-import type { OutputSink } from './output-hub.ts';
-import type { StdinGate } from './stdin-gate.ts';
 
 export interface AttachStreamInit {
   readonly stdin: StdinGate | undefined;

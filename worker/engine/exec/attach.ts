@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
-import { SwarmError } from '../../../common/errors.ts';
-import type { ContainerEntry } from '../container/container.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
+import type { ContainerEntry } from '../state/container.ts';
 import type { AttachOptions } from '../types.ts';
 import { AttachStream } from './attach-stream.ts';
 import { parseDetachKeys } from './detach-keys.ts';

@@ -1,5 +1,5 @@
-import { detachKeyCode, splitDetachKeys } from '../../../common/docker/detach-keys.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { detachKeyCode, splitDetachKeys } from '../../../common/docker/containers/detach-keys.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 

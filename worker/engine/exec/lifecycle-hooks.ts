@@ -1,12 +1,12 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { hookFailureText } from '../../../common/docker/task-errors.ts';
-import { errorMessage, isSwarmError } from '../../../common/errors.ts';
+import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { hookFailureText } from '../../../common/workloads/tasks/errors.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { cgroupDirectory } from '../../runtime/oci/cgroups-path.ts';
-import { killProcessTree } from '../../runtime/process-tree.ts';
-import type { ContainerEntry } from '../container/container.ts';
-import type { ContainerTable } from '../container/table.ts';
+import { killProcessTree } from '../../runtime/system/process-tree.ts';
 import { withReason } from '../failure-reason.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type { HookRun } from '../types.ts';
 import type { Execs } from './execs.ts';
 

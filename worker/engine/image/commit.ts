@@ -1,14 +1,14 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { IMAGE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { applyChanges } from '../../runtime/image/changes.ts';
-import { commitImage } from '../../runtime/image/commit.ts';
-import type { StoredImage } from '../../runtime/image/store.ts';
+import { applyChanges } from '../../runtime/image/archive/changes.ts';
+import { commitImage } from '../../runtime/image/archive/commit.ts';
+import type { StoredImage } from '../../runtime/image/store/store.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { checkRequestLimits } from '../container/check-limits.ts';
-import { mergeConfig } from '../container/config-merge.ts';
-import type { ContainerEntry } from '../container/container.ts';
+import { mergeConfig } from '../record/config-merge.ts';
+import { checkRequestLimits } from '../request-limits.ts';
+import type { ContainerEntry } from '../state/container.ts';
 import type { CommitOptions, ContainerConfig, ContainerStatus } from '../types.ts';
 
 export interface CommitComponents {

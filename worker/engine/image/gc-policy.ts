@@ -1,4 +1,4 @@
-import type { NamedImage } from '../../runtime/image/store.ts';
+import type { NamedImage } from '../../runtime/image/store/store.ts';
 
 export interface ImageGcPolicy {
   readonly enabled: boolean;

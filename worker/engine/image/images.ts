@@ -1,26 +1,29 @@
-import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
-import { type UploadUsage, uploadRepository } from '../../../common/docker/uploaded-images.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { familiarName, familiarReference } from '../../../common/docker/images/reference.ts';
+import {
+  type UploadUsage,
+  uploadRepository,
+} from '../../../common/docker/images/uploaded-images.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { withLease } from '../../runtime/containerd/lease.ts';
-import { LOCAL_ONLY_LABEL } from '../../runtime/exchange/blob-source.ts';
-import { layerMediaType } from '../../runtime/image/compression.ts';
-import { explainDiskFull, isDiskFull } from '../../runtime/image/disk-full.ts';
-import { importRootfs } from '../../runtime/image/import.ts';
-import { loadArchive } from '../../runtime/image/load.ts';
-import { registryLogin } from '../../runtime/image/login.ts';
-import { parsePlatform } from '../../runtime/image/platform.ts';
-import { isIdAsName, parseReference } from '../../runtime/image/reference.ts';
-import { saveArchive } from '../../runtime/image/save.ts';
-import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
-import { ownerOf } from '../../runtime/image/types.ts';
-import { chainIds } from '../../runtime/image/unpack.ts';
+import { importRootfs } from '../../runtime/image/archive/import.ts';
+import { loadArchive } from '../../runtime/image/archive/load.ts';
+import { saveArchive } from '../../runtime/image/archive/save.ts';
+import { LOCAL_ONLY_LABEL } from '../../runtime/image/exchange/blob-source.ts';
+import { registryLogin } from '../../runtime/image/registry/login.ts';
+import { layerMediaType } from '../../runtime/image/store/compression.ts';
+import { explainDiskFull, isDiskFull } from '../../runtime/image/store/disk-full.ts';
+import { parsePlatform } from '../../runtime/image/store/platform.ts';
+import { isIdAsName, parseReference } from '../../runtime/image/store/reference.ts';
+import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store/store.ts';
+import { ownerOf } from '../../runtime/image/store/types.ts';
+import { chainIds } from '../../runtime/image/store/unpack.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import { type ContainerRecord, imagesOf } from '../container/record.ts';
-import type { ContainerTable } from '../container/table.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { KeptLogs } from '../logs/kept/kept-logs.ts';
+import { type ContainerRecord, imagesOf } from '../record/record.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type {
   CommitOptions,
   ImageDetail,

@@ -1,8 +1,8 @@
-import { imageKey } from '../../../common/docker/image-keys.ts';
-import { canonicalName } from '../../../common/docker/image-reference.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { isDigest, isIdAsName, parseReference } from '../../runtime/image/reference.ts';
-import { type ImageName, repositoryOf } from '../../runtime/image/store.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { imageKey } from '../../../common/docker/images/keys.ts';
+import { canonicalName } from '../../../common/docker/images/reference.ts';
+import { isDigest, isIdAsName, parseReference } from '../../runtime/image/store/reference.ts';
+import { type ImageName, repositoryOf } from '../../runtime/image/store/store.ts';
 
 /** Builds an image name from a user's repository and tag. Throws SWM_INVALID_ARGUMENT. */
 export function nameFor(repo: string, tag: string | undefined): string {

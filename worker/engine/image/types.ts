@@ -1,13 +1,13 @@
-import type { UploadUsage } from '../../../common/docker/uploaded-images.ts';
+import type { UploadUsage } from '../../../common/docker/images/uploaded-images.ts';
 import type { ContainerConfig } from '../../runtime/config-types.ts';
-import type { Distribution } from '../../runtime/image/pull.ts';
 import type {
   Descriptor,
   Platform,
   Progress,
   PullState,
   RegistryAuth,
-} from '../../runtime/image/types.ts';
+} from '../../runtime/image/store/types.ts';
+import type { Distribution } from '../../runtime/image/transfer/pull.ts';
 
 export interface ImageSummary {
   readonly id: string; // sha256:<hex> of the config

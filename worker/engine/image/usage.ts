@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { imageKey } from '../../../common/docker/image-keys.ts';
-import type { NamedImage } from '../../runtime/image/store.ts';
+import { imageKey } from '../../../common/docker/images/keys.ts';
+import type { NamedImage } from '../../runtime/image/store/store.ts';
 import type { RegistryAuth } from '../types.ts';
 import type { NeededImages } from './types.ts';
 

@@ -1,7 +1,7 @@
-import { familiarName, familiarReference } from '../../../common/docker/image-reference.ts';
-import { parseReference } from '../../runtime/image/reference.ts';
-import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store.ts';
-import { ownerOf } from '../../runtime/image/types.ts';
+import { familiarName, familiarReference } from '../../../common/docker/images/reference.ts';
+import { parseReference } from '../../runtime/image/store/reference.ts';
+import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store/store.ts';
+import { ownerOf } from '../../runtime/image/store/types.ts';
 import type { ImageDetail, ImageSummary } from '../types.ts';
 
 /** An image as `docker images` lists it. `size` is the unpacked size of its layers. */

@@ -12,7 +12,7 @@ import {
   parseStoredLogConfig,
   withLogDefaults,
 } from '../../../common/docker/logs/log-config.ts';
-import type { ContainerRecord } from '../container/record.ts';
+import type { ContainerRecord } from '../record/record.ts';
 import type { HostConfig } from '../types.ts';
 
 type Logged = Pick<

@@ -1,10 +1,10 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
 import {
   addressText,
   type CollectorSettings,
 } from '../../../common/docker/logs/collector-options.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import type { LogLine } from '../../runtime/io/log-format.ts';
 import type { LineEncoder } from './collectors/encoder.ts';

@@ -1,16 +1,21 @@
-import { checkConfigSize } from '../../../common/docker/config-size.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import type { AllowLists } from '../../../common/edge/allow-lists.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { AllowLists } from '../../../common/net/allow-lists.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type { EndpointInfo, NetDriverApi } from '../../../netdriver/index.ts';
 import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
-import type { ContainerEntry } from '../container/container.ts';
-import type { ContainerTable } from '../container/table.ts';
+import { checkConfigSize } from '../../runtime/config-size.ts';
 import type { EventBus } from '../events.ts';
+import {
+  checkAcceptsContainers,
+  checkEndpoint,
+  mergeEndpoint,
+  sandboxMode,
+} from '../record/network-plan.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type { ContainerAttachment, EndpointSettings } from '../types.ts';
-import { checkAcceptsContainers, checkEndpoint, mergeEndpoint, sandboxMode } from './plan.ts';
 import type { Sandboxes } from './sandboxes.ts';
 import type { SwarmAttachments } from './swarm-attachments.ts';
 

@@ -4,15 +4,14 @@ import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { UndoStack } from '../../../common/async/undo.ts';
-import { deviceSettings } from '../../../common/docker/endpoint-options.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { newHexId } from '../../../common/ids.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { newHexId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import { deviceSettings } from '../../../common/docker/networks/endpoint-options.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { linkLocalCidr } from '../../../common/net/link-local.ts';
-import type { Random } from '../../../common/random.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import type {
   EndpointConfig,
   LocalNetwork,
@@ -23,12 +22,8 @@ import type {
   SandboxState,
 } from '../../../netdriver/index.ts';
 import { capabilities, capabilitiesIn } from '../../runtime/oci/capabilities.ts';
-import type { ContainerEntry } from '../container/container.ts';
-import { isLinkedTo, linkedHosts, parseLink } from '../container/links.ts';
-import type { ContainerRecord, SwarmAttachment } from '../container/record.ts';
-import { sharedNamespace, sharedWith } from '../container/shared-namespaces.ts';
-import type { ContainerTable } from '../container/table.ts';
-import type { EndpointSettings, HostConfig } from '../types.ts';
+import { linkLocalCidr } from '../record/link-local.ts';
+import { isLinkedTo, linkedHosts, parseLink } from '../record/links.ts';
 import {
   byPriority,
   checkAcceptsContainers,
@@ -37,7 +32,12 @@ import {
   portBindings,
   sandboxMode,
   withDefaultAddress,
-} from './plan.ts';
+} from '../record/network-plan.ts';
+import type { ContainerRecord, SwarmAttachment } from '../record/record.ts';
+import { sharedNamespace, sharedWith } from '../record/shared-namespaces.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
+import type { EndpointSettings, HostConfig } from '../types.ts';
 import type { SwarmAttachments } from './swarm-attachments.ts';
 
 const SHORT_ID = 12;

@@ -1,8 +1,8 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { EndpointConfig } from '../../../netdriver/index.ts';
-import type { ContainerEntry } from '../container/container.ts';
-import type { ContainerRecord, SwarmAttachment } from '../container/record.ts';
-import type { ContainerTable } from '../container/table.ts';
+import type { ContainerRecord, SwarmAttachment } from '../record/record.ts';
+import type { ContainerEntry } from '../state/container.ts';
+import type { ContainerTable } from '../state/table.ts';
 import type { SwarmAttacher } from '../types.ts';
 
 /** The aliases and addresses that a container requests on a network. */

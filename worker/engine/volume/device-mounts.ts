@@ -3,15 +3,15 @@ import { basename, dirname, join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
-import { MountFlag } from '../../runtime/libc.ts';
-import { isMounted, mountedPaths } from '../../runtime/mount-table.ts';
-import { RemoteMounts } from '../../runtime/remote-mounts.ts';
-import type { FsHelper } from '../fs-helper/fs-helper.ts';
+import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { unlessMissing } from '../../runtime/system/held-file.ts';
+import { MountFlag } from '../../runtime/system/libc.ts';
+import { isMounted, mountedPaths } from '../../runtime/system/mount-table.ts';
+import { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
+import type { FsHelper } from '../files/helper/fs-helper.ts';
+import { type VolumeMount, volumeMount } from '../files/volume-mount.ts';
+import { remoteMountOf, type Source } from '../files/volume-source.ts';
 import type { VolumeInfo } from '../types.ts';
-import { remoteMountOf, type Source } from './source.ts';
-import { type VolumeMount, volumeMount } from './volume-mount.ts';
 
 const UNMOUNT_POLL_MS = 100;
 

@@ -1,13 +1,13 @@
 import { mkdtempSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { SwarmError } from '../../../common/errors.ts';
-import { errorCode } from '../../../common/system-errors.ts';
-import { unlessMissing } from '../../runtime/held-file.ts';
-import { unmount } from '../../runtime/libc.ts';
-import { RemoteMounts } from '../../runtime/remote-mounts.ts';
-import type { FsHelper } from '../fs-helper/fs-helper.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
+import { unlessMissing } from '../../runtime/system/held-file.ts';
+import { unmount } from '../../runtime/system/libc.ts';
+import { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
+import type { FsHelper } from '../files/helper/fs-helper.ts';
+import { remoteMountOf } from '../files/volume-source.ts';
 import type { MountPoint } from '../types.ts';
-import { remoteMountOf } from './source.ts';
 import type { Volumes } from './volumes.ts';
 
 /** A mount point whose source exists. `sourceFlags` are the `MountFlag`s of the source's mount. */

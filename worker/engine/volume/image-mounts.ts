@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { UndoStack } from '../../../common/async/undo.ts';
-import { isSwarmError, SwarmError } from '../../../common/errors.ts';
-import { chainIds } from '../../runtime/image/unpack.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { chainIds } from '../../runtime/image/store/unpack.ts';
 import { mountRootfs, readOnlyMounts, unmountRootfs } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { MountPoint } from '../types.ts';

@@ -1,8 +1,8 @@
 import { chmod, chown, mkdir, readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MountFlag, mount, unmount } from '../../runtime/libc.ts';
-import { isMounted } from '../../runtime/mount-table.ts';
-import type { InjectedPath } from '../container/record.ts';
+import { MountFlag, mount, unmount } from '../../runtime/system/libc.ts';
+import { isMounted } from '../../runtime/system/mount-table.ts';
+import type { InjectedPath } from '../record/record.ts';
 import type { InjectedFile } from '../types.ts';
 
 /**

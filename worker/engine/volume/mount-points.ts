@@ -1,20 +1,20 @@
 import { join } from 'node:path';
 import type { UndoStack } from '../../../common/async/undo.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { copyRefusal } from '../../../common/volume-origin.ts';
-import { cleanPath } from '../../../common/volume-stamp.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { copyRefusal } from '../../../common/data/volume-origin.ts';
+import { cleanPath } from '../../../common/data/volume-stamp.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import type { VolumePermit } from '../../../proto/gen/swarm/volumes.ts';
-import { type HeldFile, unlessMissing } from '../../runtime/held-file.ts';
-import { MountFlag } from '../../runtime/libc.ts';
-import { RemoteMounts } from '../../runtime/remote-mounts.ts';
 import { openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { FsHelper } from '../fs-helper/fs-helper.ts';
+import { type HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
+import { MountFlag } from '../../runtime/system/libc.ts';
+import { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
+import type { FsHelper } from '../files/helper/fs-helper.ts';
+import { remoteMountOf } from '../files/volume-source.ts';
 import type { MountPoint, VolumeInfo } from '../types.ts';
 import { type ImageMountInit, prepareImageMount } from './image-mounts.ts';
 import type { MountRequest } from './mounts.ts';
-import { remoteMountOf } from './source.ts';
 import type { Volumes } from './volumes.ts';
 
 /** A volume that is half filled is never filled again, so a cancelled copy gets time to finish. */

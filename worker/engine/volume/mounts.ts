@@ -1,15 +1,15 @@
 import { posix } from 'node:path';
-import { refusePolicyLabels } from '../../../common/backups/policy-labels.ts';
-import { isTmpfsOption } from '../../../common/docker/tmpfs-options.ts';
-import { invalid } from '../../../common/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
+import { refusePolicyLabels } from '../../../common/data/backups/policy-labels.ts';
+import { cleanPath } from '../../../common/data/volume-stamp.ts';
+import { isTmpfsOption } from '../../../common/docker/containers/tmpfs-options.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
-import { cleanPath } from '../../../common/volume-stamp.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
-import { checkPath } from '../container/check-limits.ts';
-import type { ContainerRecord } from '../container/record.ts';
 import { withReason } from '../failure-reason.ts';
 import { checkVolumeName } from '../names.ts';
+import type { ContainerRecord } from '../record/record.ts';
+import { checkPath } from '../request-limits.ts';
 import type {
   ContainerConfig,
   HostConfig,

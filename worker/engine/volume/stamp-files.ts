@@ -1,16 +1,17 @@
 import { createHash } from 'node:crypto';
 import { open, opendir, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasRemoteOptions } from '../../../common/docker/volume-policy.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { hasRemoteOptions } from '../../../common/data/volume-policy.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import {
   removeTemporaries,
   syncDirectory,
   writeFileAtomic,
-} from '../../../common/storage/atomic-file.ts';
-import { decodeChecked, encodeChecked } from '../../../common/storage/checksum.ts';
-import { machineFiles } from '../../../common/storage/files.ts';
+} from '../../../common/system/storage/atomic-file.ts';
+import { decodeChecked, encodeChecked } from '../../../common/system/storage/checksum.ts';
+import { machineFiles } from '../../../common/system/storage/files.ts';
 import {
   boolean,
   listOf,
@@ -19,9 +20,8 @@ import {
   oneOf,
   optional,
   string,
-} from '../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../common/storage/stored-format.ts';
-import { isBindName } from '../../../common/volume-stamp.ts';
+} from '../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../common/system/storage/stored-format.ts';
 import {
   type DataSize,
   type KeptCopy,
@@ -30,8 +30,8 @@ import {
   VolumeStamp_State as State,
   type VolumeStamp,
 } from '../../../proto/gen/swarm/volumes.ts';
-import { syncFilesystemAsync } from '../../runtime/file-syscalls.ts';
-import { RemoteMounts } from '../../runtime/remote-mounts.ts';
+import { syncFilesystemAsync } from '../../runtime/system/file-syscalls.ts';
+import { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { StampEntry } from './stamp-rules.ts';
 import type { Presence, StampStorage } from './stamp-table.ts';

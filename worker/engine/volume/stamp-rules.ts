@@ -1,8 +1,8 @@
 // What a node may do with a copy, given its stamp.
 
-import { STACK_LABEL } from '../../../common/docker/api-stack.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { isProtected } from '../../../common/volume-stamp.ts';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { isProtected } from '../../../common/data/volume-stamp.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import { withReason } from '../failure-reason.ts';

@@ -2,13 +2,13 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
 import { KeyedLock } from '../../../common/async/keyed-lock.ts';
 import { Listeners } from '../../../common/async/listeners.ts';
-import { errorMessage } from '../../../common/errors.ts';
-import { newId } from '../../../common/ids.ts';
+import { errorMessage } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import type { Random } from '../../../common/base/random.ts';
+import { withMeasured, withSnapshot } from '../../../common/data/lineage.ts';
+import { changedStamp, isBindName, withUser } from '../../../common/data/volume-stamp.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
-import { withMeasured, withSnapshot } from '../../../common/lineage.ts';
-import type { Logger } from '../../../common/logger.ts';
-import type { Random } from '../../../common/random.ts';
-import { changedStamp, isBindName, withUser } from '../../../common/volume-stamp.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import {
   type DataSize,
   type KeptCopy,

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { kill, processesWith } from '../processes.ts';
+import { kill, processesWith } from '../system/processes.ts';
 
 const POLL_MS = 50;
 const CLEAN_UP_MS = 10_000;

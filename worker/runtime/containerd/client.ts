@@ -1,8 +1,8 @@
 import { Client, type ClientDuplexStream, credentials, Metadata } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
-import { fromServiceError, neverConnected } from '../../../common/grpc/errors.ts';
-import { GRPC_OPTIONS } from '../../../common/grpc/options.ts';
+import { fromServiceError, neverConnected } from '../../../common/system/grpc/errors.ts';
+import { GRPC_OPTIONS } from '../../../common/system/grpc/options.ts';
 import { ContainersService } from '../../../proto/gen/containerd/containers.ts';
 import { ContentService } from '../../../proto/gen/containerd/content.ts';
 import { DiffService } from '../../../proto/gen/containerd/diff.ts';

@@ -7,12 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../../common/async/clock.ts';
 import { pollInterval } from '../../../common/async/poll-interval.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
-import { errorMessage, SwarmError } from '../../../common/errors.ts';
-import type { Logger } from '../../../common/logger.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
-import { atNormalPriority } from '../../../common/process/priority.ts';
-import { readOrEmpty } from '../optional-files.ts';
-import { kill, runningPid } from '../processes.ts';
+import { atNormalPriority } from '../../../common/system/process/priority.ts';
+import { readOrEmpty } from '../system/optional-files.ts';
+import { kill, runningPid } from '../system/processes.ts';
 import { Binary, binaryVersion, fileIdentity } from './binary.ts';
 import { BUNDLES_DIR, type ContainerdPaths, containerdConfig, containerdPaths } from './config.ts';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
-import { kill, processesWith } from '../processes.ts';
+import type { Logger } from '../../../common/log/logger.ts';
+import { kill, processesWith } from '../system/processes.ts';
 
 /** Each run of it takes a moment, but mounts may be slow, and so may a machine. */
 export const RUNC_ROUND_MS = 60_000;

@@ -1,4 +1,4 @@
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 import { Container } from '../../../proto/gen/containerd/containers.ts';
 import type { ContainerdClient } from './client.ts';
 import { ignoreNotFound, isAlreadyExists } from './errors.ts';

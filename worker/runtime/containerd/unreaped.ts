@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { statFields } from '../../../common/process/process-stat.ts';
-import { readOrEmptySync } from '../optional-files.ts';
+import { statFields } from '../../../common/system/process/process-stat.ts';
+import { readOrEmptySync } from '../system/optional-files.ts';
 import type { UnreapedProcess } from './watchdog.ts';
 
 const FIELD = { parent: 4, flags: 9, threads: 20, exitStatus: 52 } as const;

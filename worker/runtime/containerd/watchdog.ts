@@ -1,5 +1,5 @@
 import { type Clock, type Timer, untilNextTick } from '../../../common/async/clock.ts';
-import type { Logger } from '../../../common/logger.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 
 export const ROUND_MS = 3_000;
 /** Rounds, and not seconds: time in which this process stood still is nobody's silence. */

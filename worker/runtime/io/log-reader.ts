@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, read } from 'node:fs';
 import { promisify } from 'node:util';
 import { unlessAborted } from '../../../common/async/abort.ts';
-import { errorCode } from '../../../common/system-errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
 import type { LogFile } from './log-file.ts';
 import { decodeRecordAt, formatNanos, type LogLine, recordStarts } from './log-format.ts';
 import { decompressed, isCompressed, type LogPaths, logFiles } from './log-rotation.ts';

@@ -15,7 +15,7 @@ import { basename, dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { createGunzip, createGzip } from 'node:zlib';
-import { errorCode, ignoringErrors } from '../../../common/system-errors.ts';
+import { errorCode, ignoringErrors } from '../../../common/base/system-errors.ts';
 
 const GZIP = '.gz';
 const TRUNCATED = '.truncated';

@@ -2,7 +2,7 @@ import { closeSync, constants, existsSync, mkdirSync, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
-import { mkfifo, setPipeSize } from '../libc.ts';
+import { mkfifo, setPipeSize } from '../system/libc.ts';
 
 /** Output that fits here while nobody reads, as during an upgrade of the daemon. */
 const PIPE_BYTES = 1024 * 1024;

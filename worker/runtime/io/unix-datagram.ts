@@ -1,7 +1,7 @@
 import { closeSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
-import { systemError } from '../libc.ts';
+import { systemError } from '../system/libc.ts';
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** What AppArmor does on this machine. */
 export interface AppArmorState {

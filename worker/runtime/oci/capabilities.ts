@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** By number, as in linux/capability.h. */
 const ALL = [

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
-import { isSlice } from '../../../common/docker/cgroup-options.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { isSlice } from '../../../common/docker/containers/cgroup-options.ts';
 
 const SCOPE_PREFIX = 'swarm';
 const ROOT_SLICE = '-.slice';

@@ -1,7 +1,7 @@
-import { parseDeviceRule } from '../../../common/docker/devices.ts';
-import { SwarmError } from '../../../common/errors.ts';
-import { checkDeviceRequest } from '../cdi/requests.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { parseDeviceRule } from '../../../common/docker/containers/devices.ts';
 import type { HostConfig } from '../config-types.ts';
+import { checkDeviceRequest } from './cdi/requests.ts';
 
 /**
  * Refuses isolation modes and device requests that this engine does not have: a container that asks

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { HostConfig } from '../config-types.ts';
 import type { OciMount } from './types.ts';
 

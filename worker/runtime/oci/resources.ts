@@ -1,4 +1,4 @@
-import { parseDeviceRule } from '../../../common/docker/devices.ts';
+import { parseDeviceRule } from '../../../common/docker/containers/devices.ts';
 import type { HostConfig } from '../config-types.ts';
 import type { OciDevice, OciDeviceRule, OciResources } from './types.ts';
 

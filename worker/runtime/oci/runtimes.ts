@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 
 /** The runtime of containers whose record names none. */
 export const RUNC = 'runc';

@@ -1,9 +1,12 @@
-import type { SeccompProfile, SeccompRule } from '../../../common/docker/seccomp-profile.ts';
+import type {
+  SeccompProfile,
+  SeccompRule,
+} from '../../../common/docker/containers/seccomp-profile.ts';
 
 /**
  * What a container may call unless told otherwise: the calls that Docker's default profile allows
  * (moby/profiles 0.3.0), no more and no fewer. A call that is not here is refused, those of future
- * kernels among them. `npm run defaults` compares the result with an engine of Docker.
+ * kernels among them. `npm run check -- defaults` compares the result with an engine of Docker.
  */
 export function defaultSeccompProfile(): SeccompProfile {
   return {

@@ -2,7 +2,7 @@ import type {
   OciSeccomp,
   SeccompProfile,
   SeccompRule,
-} from '../../../common/docker/seccomp-profile.ts';
+} from '../../../common/docker/containers/seccomp-profile.ts';
 
 export interface SeccompMachine {
   /** As Node names it: x64, arm64, … */

@@ -1,6 +1,6 @@
-import { parseSeccompProfile } from '../../../common/docker/seccomp-parser.ts';
-import type { OciSeccomp } from '../../../common/docker/seccomp-profile.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import { parseSeccompProfile } from '../../../common/docker/containers/seccomp-parser.ts';
+import type { OciSeccomp } from '../../../common/docker/containers/seccomp-profile.ts';
 import { defaultSeccompProfile } from './seccomp-default.ts';
 import { compileSeccomp, type SeccompMachine } from './seccomp-filter.ts';
 

@@ -1,5 +1,5 @@
-import type { OciSeccomp } from '../../../common/docker/seccomp-profile.ts';
-import { SwarmError } from '../../../common/errors.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
+import type { OciSeccomp } from '../../../common/docker/containers/seccomp-profile.ts';
 import type { HostConfig } from '../config-types.ts';
 import { type AppArmorState, appArmorProfile } from './apparmor.ts';
 import { capabilities } from './capabilities.ts';

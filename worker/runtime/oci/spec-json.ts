@@ -1,4 +1,4 @@
-import { stringifyJson } from '../../../common/docker/exact-json.ts';
+import { stringifyJson } from '../../../common/formats/json/exact.ts';
 import type { OciProcess, OciSpec } from './types.ts';
 
 /** 2^64 - 1, which no number of JavaScript is; what it makes of it is written with zeros at the end. */

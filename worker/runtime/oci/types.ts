@@ -1,4 +1,4 @@
-import type { OciSeccomp } from '../../../common/docker/seccomp-profile.ts';
+import type { OciSeccomp } from '../../../common/docker/containers/seccomp-profile.ts';
 
 /** The parts of the OCI runtime specification's config.json that are written here. */
 

@@ -1,9 +1,9 @@
 // Backs up a changed state along with the volumes, so that a recovered secret matches its database.
 
 import { createHash } from 'node:crypto';
-import { isDigest } from '../../../../common/build/context-manifest.ts';
-import { newId } from '../../../../common/ids.ts';
-import type { Random } from '../../../../common/random.ts';
+import { newId } from '../../../../common/base/ids.ts';
+import type { Random } from '../../../../common/base/random.ts';
+import { isDigest } from '../../../../common/docker/build/context-manifest.ts';
 import {
   BackupRun,
   type BackupTarget,
@@ -11,9 +11,9 @@ import {
   BackupRun_Type as Type,
 } from '../../../../proto/gen/swarm/backups.ts';
 import type { Meta } from '../../../../proto/gen/swarm/types.ts';
-import { nameOf } from '../../../model/specs.ts';
+import { nameOf } from '../../../model/specs/specs.ts';
+import { storesLineage } from '../../../model/volumes/copies/lineage.ts';
 import { copyState, stampOf } from '../../../model/volumes/copy-state.ts';
-import { storesLineage } from '../../../model/volumes/lineage.ts';
 import { isUnfinished } from '../../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../../store/types.ts';
 import { targetNamed } from '../targets/calls.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../../common/async/clock.ts';
-import type { Random } from '../../../../common/random.ts';
+import type { Random } from '../../../../common/base/random.ts';
 import {
   type Attempt,
   type Controller,
@@ -7,8 +7,8 @@ import {
   type Key,
   keysFor,
 } from '../../../controller/controller.ts';
+import { protectionsAffectedBy } from '../../../model/volumes/copies/snapshot-group.ts';
 import { isUnfinished } from '../../../model/volumes/restores.ts';
-import { protectionsAffectedBy } from '../../../model/volumes/snapshot-group.ts';
 import type { ReadTx, StoreChange } from '../../../store/types.ts';
 import { namesOf } from '../records.ts';
 import { advanceSchedule } from './schedule.ts';

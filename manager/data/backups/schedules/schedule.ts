@@ -1,15 +1,15 @@
 // Decides when a series starts a backup. The run and the cursor are one transaction, so a failover repeats none.
 
-import { scheduleOf } from '../../../../common/backups/backup-schedule.ts';
-import { isKnownTimeZone } from '../../../../common/cron/time-zone.ts';
-import { newId } from '../../../../common/ids.ts';
+import { newId } from '../../../../common/base/ids.ts';
+import type { Random } from '../../../../common/base/random.ts';
+import { scheduleOf } from '../../../../common/data/backups/backup-schedule.ts';
+import { isKnownTimeZone } from '../../../../common/formats/cron/time-zone.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
-import type { Random } from '../../../../common/random.ts';
 import type { BackupPolicy, ScheduleStatus } from '../../../../proto/gen/swarm/protection.ts';
 import type { Key } from '../../../controller/controller.ts';
-import { raiseRequiredLevel } from '../../../model/cluster-level.ts';
-import { nameOf } from '../../../model/specs.ts';
-import { PER_NODE_FEATURE_LEVEL } from '../../../model/volumes/per-node.ts';
+import { raiseRequiredLevel } from '../../../model/nodes/cluster-level.ts';
+import { nameOf } from '../../../model/specs/specs.ts';
+import { PER_NODE_FEATURE_LEVEL } from '../../../model/volumes/copies/per-node.ts';
 import type { WriteTx } from '../../../store/types.ts';
 import { planBackup } from '../backup-plan.ts';
 import { backsUpSameData } from '../queue.ts';

@@ -3,8 +3,8 @@ import { type BackupPolicy, ScheduleStatus } from '../../../../proto/gen/swarm/p
 import { requireObject } from '../../../admission/write.ts';
 import { type Key, keysFor } from '../../../controller/controller.ts';
 import { isSameMessage } from '../../../model/same-message.ts';
-import { nameOf } from '../../../model/specs.ts';
-import { policiesOf } from '../../../model/volumes/protection.ts';
+import { nameOf } from '../../../model/specs/specs.ts';
+import { policiesOf } from '../../../model/volumes/copies/protection.ts';
 import type { ReadTx, WriteTx } from '../../../store/types.ts';
 import { isForTarget } from '../targets/spec.ts';
 

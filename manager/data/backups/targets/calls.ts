@@ -1,19 +1,19 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
 import { within } from '../../../../common/async/deadline.ts';
-import { redactSecrets } from '../../../../common/backups/redact.ts';
 import {
   errorMessage,
   failedPrecondition,
   isSwarmError,
   SwarmError,
-} from '../../../../common/errors.ts';
+} from '../../../../common/base/errors.ts';
+import { redactSecrets } from '../../../../common/data/backups/redact.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
 import type { BackupTarget, BackupTargetSpec } from '../../../../proto/gen/swarm/backups.ts';
 import { required } from '../../../admission/required.ts';
 import type { ControlContext } from '../../../admission/write.ts';
-import { nameOf } from '../../../model/specs.ts';
+import { nameOf } from '../../../model/specs/specs.ts';
 import type { ReadTx } from '../../../store/types.ts';
-import { requirePort } from '../../operations/node-calls.ts';
+import { requirePort } from '../../node-calls.ts';
 import type { BackupExecutor } from '../executor.ts';
 
 export interface BackupContext extends ControlContext {

@@ -1,11 +1,11 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
 import { deadline } from '../../../../common/async/deadline.ts';
 import { Mutex, Semaphore } from '../../../../common/async/semaphore.ts';
-import { conflict, failedPrecondition, invalid } from '../../../../common/errors.ts';
-import { newId } from '../../../../common/ids.ts';
+import { conflict, failedPrecondition, invalid } from '../../../../common/base/errors.ts';
+import { newId } from '../../../../common/base/ids.ts';
+import { plural, truncatedList } from '../../../../common/base/text.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
-import { plural, truncatedList } from '../../../../common/text.ts';
 import {
   BackupTarget,
   BackupTargetResponse,
@@ -18,14 +18,14 @@ import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { checkFeatures } from '../../../admission/feature-gate.ts';
 import { required } from '../../../admission/required.ts';
 import { requireObject, writeObject, writeOnce } from '../../../admission/write.ts';
-import { nodeName } from '../../../model/node-name.ts';
-import { isDown } from '../../../model/nodes.ts';
-import { nameOf } from '../../../model/specs.ts';
+import { nodeName } from '../../../model/nodes/node-name.ts';
+import { isDown } from '../../../model/nodes/nodes.ts';
+import { nameOf } from '../../../model/specs/specs.ts';
+import { policiesOf } from '../../../model/volumes/copies/protection.ts';
 import { hasStamps } from '../../../model/volumes/copy-state.ts';
-import { policiesOf } from '../../../model/volumes/protection.ts';
 import { isUnfinishedRestore, requireNoRestore } from '../../../model/volumes/restores.ts';
 import type { ReadTx, Store } from '../../../store/types.ts';
-import { requirePort } from '../../operations/node-calls.ts';
+import { requirePort } from '../../node-calls.ts';
 import type { BackupExecutor } from '../executor.ts';
 import { unfinishedRuns } from '../records.ts';
 import {

@@ -1,8 +1,8 @@
 // Validates a target. No error quotes a value, since most are secret.
 
-import { normalizeAddress, parseAddress } from '../../../../common/backups/address.ts';
-import { validateBackupPolicy } from '../../../../common/backups/backup-schedule.ts';
-import { invalid } from '../../../../common/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
+import { normalizeAddress, parseAddress } from '../../../../common/data/backups/address.ts';
+import { validateBackupPolicy } from '../../../../common/data/backups/backup-schedule.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../common/limits/backup-runs.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { BackupTargetSpec, type TargetCredentials } from '../../../../proto/gen/swarm/backups.ts';

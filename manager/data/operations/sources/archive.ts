@@ -1,11 +1,11 @@
 import { deadline } from '../../../../common/async/deadline.ts';
-import { errorMessage } from '../../../../common/errors.ts';
+import { errorMessage } from '../../../../common/base/errors.ts';
 import type { RestoredVolumeResponse } from '../../../../proto/gen/swarm/control.ts';
 import type { VolumeOwner } from '../../../../proto/gen/swarm/objects.ts';
-import { requireIdle } from '../checks.ts';
-import type { Copy } from '../holds/holds.ts';
-import type { HoldVolumeComponents, LeasedHold } from '../holds/leased-hold.ts';
-import { leaseHold, waitComponents } from '../holds/leased-hold.ts';
+import { requireIdle } from '../../holds/checks.ts';
+import type { Copy } from '../../holds/holds.ts';
+import type { HoldVolumeComponents, LeasedHold } from '../../holds/leased-hold.ts';
+import { leaseHold, waitComponents } from '../../holds/leased-hold.ts';
 import type { Source, Step } from '../runner.ts';
 import { runOperation } from '../runner.ts';
 

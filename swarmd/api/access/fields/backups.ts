@@ -1,4 +1,4 @@
-import type { BackupTargetObject } from '../../../../common/docker/api-backups.ts';
+import type { BackupTargetObject } from '../../../../common/api/data/backups.ts';
 import { message } from './rules.ts';
 import { fieldsOf } from './table.ts';
 

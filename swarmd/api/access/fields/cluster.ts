@@ -1,13 +1,13 @@
 // The fields of the swarm, its nodes and its diagnostics.
-import type { Caller } from '../../../../common/access.ts';
-import type { AlertObject } from '../../../../common/alerts.ts';
-import type { DashboardLogin } from '../../../../common/dashboard.ts';
-import type { TraceVerdict } from '../../../../common/docker/api-diagnostics.ts';
-import type { DrainStatus } from '../../../../common/docker/api-maintenance.ts';
-import type { NodeObject, Swarm, SwarmInfo } from '../../../../common/docker/api-types.ts';
-import type { NodeReading } from '../../../../common/docker/usage.ts';
-import type { Diagnosis, Finding } from '../../../../common/findings.ts';
-import type { versionToApi } from '../../convert/system.ts';
+import type { Caller } from '../../../../common/api/access/roles.ts';
+import type { DrainStatus } from '../../../../common/api/cluster/maintenance.ts';
+import type { DashboardLogin } from '../../../../common/api/dashboard.ts';
+import type { NodeObject, Swarm, SwarmInfo } from '../../../../common/api/docker/objects.ts';
+import type { AlertObject } from '../../../../common/api/health/alerts.ts';
+import type { TraceVerdict } from '../../../../common/api/health/diagnostics.ts';
+import type { Diagnosis, Finding } from '../../../../common/api/health/findings.ts';
+import type { NodeReading } from '../../../../common/api/health/usage.ts';
+import type { versionToApi } from '../../convert/cluster/system.ts';
 import type { eventToApi } from '../../events/event.ts';
 import { stackOfTask } from './owning-stack.ts';
 import { execCommand, hide, message, omit, unless, urlCredentials } from './rules.ts';

@@ -1,5 +1,5 @@
 // The fields of the dashboard's state stream.
-import type { Rows, RowsMessage, StateMessage } from '../../../../common/dashboard.ts';
+import type { Rows, RowsMessage, StateMessage } from '../../../../common/api/dashboard.ts';
 import { CLUSTER_FIELDS } from './cluster.ts';
 import { ENGINE_FIELDS, volumeProtection } from './engine.ts';
 import { message } from './rules.ts';

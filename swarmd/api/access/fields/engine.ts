@@ -1,19 +1,16 @@
 // The fields of containers, images, networks and volumes.
-import type {
-  ClusterVolumes,
-  VolumeStatus,
-} from '../../../../common/docker/api-cluster-volumes.ts';
-import type { NetworkObject } from '../../../../common/docker/api-types.ts';
-import type { VolumeMoveObject } from '../../../../common/docker/api-volume-move.ts';
-import type { VolumeProtectionObject } from '../../../../common/docker/api-volume-policies.ts';
+import type { ClusterVolumes, VolumeStatus } from '../../../../common/api/data/cluster-volumes.ts';
+import type { VolumeMoveObject } from '../../../../common/api/data/volume-move.ts';
+import type { VolumeProtectionObject } from '../../../../common/api/data/volume-policies.ts';
+import type { NetworkObject } from '../../../../common/api/docker/objects.ts';
 import type { ContainerConfig, HostConfig } from '../../../../worker/index.ts';
-import type { containerSummary } from '../../convert/container-summary.ts';
+import type { containerSummary } from '../../convert/engine/container-summary.ts';
 import type {
   imageDetail,
   imageHistory,
   imageManifests,
   imageSummary,
-} from '../../convert/image.ts';
+} from '../../convert/engine/image.ts';
 import { stackOfContainer } from './owning-stack.ts';
 import { envValues, hide, message, unless } from './rules.ts';
 import { driver, env, healthcheck, mount, owner } from './specs.ts';

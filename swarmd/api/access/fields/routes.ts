@@ -3,7 +3,7 @@ import type {
   ApiCertificateRoot,
   ApiRoute,
   ApiRouteConfig,
-} from '../../../../common/docker/api-routes.ts';
+} from '../../../../common/api/routes.ts';
 import { hide, message, omit } from './rules.ts';
 import { fieldsOf, STACK } from './table.ts';
 

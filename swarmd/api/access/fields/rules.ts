@@ -1,9 +1,9 @@
 // The rules for fields that are not public.
-import { isAllowed, type Right } from '../../../../common/access.ts';
-import { HOOK_LABELS } from '../../../../common/backups/policy-labels.ts';
-import { HIDDEN, withoutHiddenValues } from '../../../../common/docker/hidden-values.ts';
-import { isHookLabel } from '../../../../common/docker/hooks.ts';
-import { withoutCheckOutput } from '../../../../common/docker/task-errors.ts';
+import { isAllowed, type Right } from '../../../../common/api/access/roles.ts';
+import { HOOK_LABELS } from '../../../../common/data/backups/policy-labels.ts';
+import { HIDDEN, withoutHiddenValues } from '../../../../common/workloads/hidden-values.ts';
+import { isHookLabel } from '../../../../common/workloads/options/hooks.ts';
+import { withoutCheckOutput } from '../../../../common/workloads/tasks/errors.ts';
 import type { Rule } from './table.ts';
 
 /** Keeps the keys of a map. */

@@ -1,6 +1,6 @@
 // The fields of a service spec, and parts that other tables share.
 // Values that may be credentials are for the owner's deployers.
-import type { ServiceSpec } from '../../../../common/docker/api-types.ts';
+import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
 import { envValues, hide, lifecycleHooks, snapshotHooks, unless } from './rules.ts';
 import { fieldsOf } from './table.ts';
 

@@ -1,5 +1,5 @@
 // The notation of the field tables, which say what a caller who is not an admin reads of a response.
-import type { Caller } from '../../../../common/access.ts';
+import type { Caller } from '../../../../common/api/access/roles.ts';
 import type { ReadTx } from '../../../../manager/index.ts';
 
 export interface Reader {

@@ -1,17 +1,17 @@
 // The fields of services, tasks, jobs, stacks, secrets and configs.
 
-import type { JobObject } from '../../../../common/docker/api-jobs.ts';
-import type { ServiceMetrics } from '../../../../common/docker/api-service-metrics.ts';
+import type { ServiceObject, TaskObject } from '../../../../common/api/docker/objects.ts';
+import type { StackMember } from '../../../../common/api/stacks/commands.ts';
+import type { StackLimitsObject } from '../../../../common/api/stacks/limits.ts';
 import type {
   RevisionSpec,
   ServicePlan,
   StackObject,
   StackPlan,
   StackRevision,
-} from '../../../../common/docker/api-stack.ts';
-import type { StackMember } from '../../../../common/docker/api-stack-commands.ts';
-import type { StackLimitsObject } from '../../../../common/docker/api-stack-limits.ts';
-import type { ServiceObject, TaskObject } from '../../../../common/docker/api-types.ts';
+} from '../../../../common/api/stacks/stack.ts';
+import type { JobObject } from '../../../../common/api/workloads/jobs.ts';
+import type { ServiceMetrics } from '../../../../common/api/workloads/service-metrics.ts';
 import type { attachedNetworkToApi } from '../../convert/network.ts';
 import type { configToApi, secretToApi } from '../../convert/secret.ts';
 import { stackOfStored, stackOfTask } from './owning-stack.ts';

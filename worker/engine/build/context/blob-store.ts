@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { open, opendir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CONTEXT_INCOMPLETE } from '../../../../common/build/build-inputs.ts';
-import { isDigest } from '../../../../common/build/context-manifest.ts';
-import { conflict, invalid } from '../../../../common/errors.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
-import { dateOf, quoted } from '../../../../common/tar/entry.ts';
-import type { TarMember } from '../../../../common/tar/reader.ts';
+import { conflict, invalid } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
+import { isDigest } from '../../../../common/docker/build/context-manifest.ts';
+import { CONTEXT_INCOMPLETE } from '../../../../common/docker/build/inputs.ts';
+import { dateOf, quoted } from '../../../../common/formats/tar/entry.ts';
+import type { TarMember } from '../../../../common/formats/tar/reader.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 4096;

@@ -6,22 +6,27 @@ import { finished } from 'node:stream/promises';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { TimeSlices } from '../../../../common/async/time-slices.ts';
 import {
-  type CachedContext,
-  CONTEXT_INCOMPLETE,
-  PAGE_LIST,
-} from '../../../../common/build/build-inputs.ts';
+  conflict,
+  failedPrecondition,
+  invalid,
+  isSwarmError,
+} from '../../../../common/base/errors.ts';
 import {
   addEntry,
   type ContextEntry,
   type ContextManifest,
   decodePage,
   isDigest,
-} from '../../../../common/build/context-manifest.ts';
-import { conflict, failedPrecondition, invalid, isSwarmError } from '../../../../common/errors.ts';
+} from '../../../../common/docker/build/context-manifest.ts';
+import {
+  type CachedContext,
+  CONTEXT_INCOMPLETE,
+  PAGE_LIST,
+} from '../../../../common/docker/build/inputs.ts';
+import type { TarMember } from '../../../../common/formats/tar/reader.ts';
 import { CONTEXT_LIMITS } from '../../../../common/limits/image.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
-import type { TarMember } from '../../../../common/tar/reader.ts';
-import { tarEntries } from '../../../runtime/image/tar-entries.ts';
+import { tarEntries } from '../../../runtime/image/archive/tar-entries.ts';
 import { removePath } from '../remove-path.ts';
 import { BlobStore, onDisk } from './blob-store.ts';
 import { updateTree } from './update-tree.ts';

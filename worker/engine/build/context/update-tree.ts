@@ -5,11 +5,11 @@ import {
   type ContextEntry,
   type ContextManifest,
   encodeEntry,
-} from '../../../../common/build/context-manifest.ts';
-import { bytesOf, encodeUtf8, mtimeOf } from '../../../../common/tar/entry.ts';
-import { endMarker, packEntry } from '../../../../common/tar/writer.ts';
-import { RootedFs } from '../../../runtime/rooted-fs.ts';
-import { writeTree } from '../../archive/write.ts';
+} from '../../../../common/docker/build/context-manifest.ts';
+import { bytesOf, encodeUtf8, mtimeOf } from '../../../../common/formats/tar/entry.ts';
+import { endMarker, packEntry } from '../../../../common/formats/tar/writer.ts';
+import { RootedFs } from '../../../runtime/system/rooted-fs.ts';
+import { writeTree } from '../../files/write-archive.ts';
 import type { BlobStore } from './blob-store.ts';
 
 /** Turns `dir`, which has the files of `before`, into those of `after`. A failure leaves it in between. */

@@ -1,5 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { statFields } from '../../../../common/process/process-stat.ts';
+import { statFields } from '../../../../common/system/process/process-stat.ts';
 
 export interface Activity {
   /** Read and written so far, on files, pipes and sockets. */

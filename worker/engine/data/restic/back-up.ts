@@ -1,7 +1,7 @@
-import type { BackupJob } from '../../../../common/backups/jobs.ts';
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
-import type { StoredBackup } from '../../../../common/backups/stored-backup.ts';
-import { dataVersionOf } from '../../../../common/lineage.ts';
+import type { BackupJob } from '../../../../common/data/backups/jobs.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
+import type { StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
+import { dataVersionOf } from '../../../../common/data/lineage.ts';
 import type { VolumeSnapshots } from '../snapshot/snapshots.ts';
 import { newAttempt } from './catalog.ts';
 import { BACKUP_NAMES, writeManifest } from './manifest.ts';

@@ -1,4 +1,4 @@
-import { invalid } from '../../../../common/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import type { RepositoryAccess } from './access.ts';
 
 export interface BackendSettings {

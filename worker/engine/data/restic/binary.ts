@@ -3,8 +3,8 @@ import { access, constants } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { errorMessage, failedPrecondition } from '../../../../common/errors.ts';
-import { isTooOld, REQUIRED_PROGRAMS } from '../../../../common/required-programs.ts';
+import { errorMessage, failedPrecondition } from '../../../../common/base/errors.ts';
+import { isTooOld, REQUIRED_PROGRAMS } from '../../../../common/system/required-programs.ts';
 
 const OLDEST = REQUIRED_PROGRAMS.restic.minimum;
 const REMEDY = `Install the swarm-ts package, which includes restic, or put restic ${OLDEST} or later in swarmd's PATH.`;

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { safeVersion } from '../../../../common/backups/safe-version.ts';
-import type { BackupTags, StoredBackup } from '../../../../common/backups/stored-backup.ts';
-import { groupBy } from '../../../../common/group-by.ts';
-import { safeCount } from '../../../../common/safe-count.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
+import { safeCount } from '../../../../common/base/safe-count.ts';
+import { safeVersion } from '../../../../common/data/backups/safe-version.ts';
+import type { BackupTags, StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
 import { DataVersion } from '../../../../proto/gen/swarm/volumes.ts';
 
 /** The version of the tags and of the layout of the files. Other versions are left alone. */

@@ -1,6 +1,6 @@
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
-import { invalid } from '../../../../common/errors.ts';
-import { safeCount } from '../../../../common/safe-count.ts';
+import { invalid } from '../../../../common/base/errors.ts';
+import { safeCount } from '../../../../common/base/safe-count.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
 import { formatTags, type ResticSummary, type SnapshotTags } from './catalog.ts';
 import type { Command } from './runner.ts';
 

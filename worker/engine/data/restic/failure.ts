@@ -1,6 +1,6 @@
-import { abbreviate } from '../../../../common/abbreviate.ts';
-import { redactSecrets } from '../../../../common/backups/redact.ts';
-import { type ErrorCode, SwarmError } from '../../../../common/errors.ts';
+import { abbreviate } from '../../../../common/base/abbreviate.ts';
+import { type ErrorCode, SwarmError } from '../../../../common/base/errors.ts';
+import { redactSecrets } from '../../../../common/data/backups/redact.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
 import type { RepositoryAccess } from './access.ts';
 

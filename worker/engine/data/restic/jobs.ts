@@ -1,6 +1,6 @@
-import type { BackupJob, RestoreJob } from '../../../../common/backups/jobs.ts';
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
-import type { StoredBackup } from '../../../../common/backups/stored-backup.ts';
+import type { BackupJob, RestoreJob } from '../../../../common/data/backups/jobs.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
+import type { StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
 import type { VolumeSnapshots } from '../snapshot/snapshots.ts';
 import { EpochFence } from '../transfer/epoch-fence.ts';
 import type { RepositoryAccess } from './access.ts';

@@ -1,10 +1,10 @@
 import { lstat, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { ignoreMissing } from '../../../../common/base/system-errors.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
-import { mapOf, object, string } from '../../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../../common/storage/stored-format.ts';
-import { ignoreMissing } from '../../../../common/system-errors.ts';
+import { mapOf, object, string } from '../../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
 import { dataPath } from '../transfer/staged-index.ts';
 
 export interface Manifest {

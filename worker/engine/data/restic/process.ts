@@ -6,10 +6,10 @@ import { unlessAborted } from '../../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import { readJsonLines } from '../../../../common/async/json-lines.ts';
-import { parseDurationNs } from '../../../../common/docker/duration.ts';
+import { ignoringErrors } from '../../../../common/base/system-errors.ts';
+import { parseDurationNs } from '../../../../common/formats/duration.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
-import { atNormalPriority } from '../../../../common/process/priority.ts';
-import { ignoringErrors } from '../../../../common/system-errors.ts';
+import { atNormalPriority } from '../../../../common/system/process/priority.ts';
 import type { RepositoryAccess } from './access.ts';
 import { activityOf, StallDetector } from './activity.ts';
 import {

@@ -1,4 +1,4 @@
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
 
 type Report = JobOptions['onProgress'];
 

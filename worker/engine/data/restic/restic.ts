@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { KeyedLock } from '../../../../common/async/keyed-lock.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
-import type { RepositoryKind } from '../../../../common/backups/jobs.ts';
+import type { RepositoryKind } from '../../../../common/data/backups/jobs.ts';
 import { clusterAccess, type RepositoryAccess } from './access.ts';
 import type { PreparedTarget } from './prepare.ts';
 import type { Repository } from './repository.ts';

@@ -1,7 +1,7 @@
-import type { Expiry } from '../../../../common/backups/jobs.ts';
-import { groupBy } from '../../../../common/group-by.ts';
-import type { CopyVersion } from '../../../../common/lineage.ts';
-import { descends, isAsFull, wasEmptiedSince } from '../../../../common/lineage.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
+import type { Expiry } from '../../../../common/data/backups/jobs.ts';
+import type { CopyVersion } from '../../../../common/data/lineage.ts';
+import { descends, isAsFull, wasEmptiedSince } from '../../../../common/data/lineage.ts';
 import type { Retention } from '../../../../proto/gen/swarm/protection.ts';
 import { type KeptCopy, KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { type CatalogEntry, isComplete, usableGroups } from './catalog.ts';

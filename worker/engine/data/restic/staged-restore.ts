@@ -1,12 +1,12 @@
 import { open, statfs, utimes } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { onAbort } from '../../../../common/async/abort.ts';
-import type { RestoredVolume, RestoreJob } from '../../../../common/backups/jobs.ts';
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { failedPrecondition, SwarmError } from '../../../../common/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../../common/base/errors.ts';
+import type { RestoredVolume, RestoreJob } from '../../../../common/data/backups/jobs.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
 import type { Lineage } from '../../../../proto/gen/swarm/volumes.ts';
-import { syncFilesystemAsync } from '../../../runtime/file-syscalls.ts';
+import { syncFilesystemAsync } from '../../../runtime/system/file-syscalls.ts';
 import type { Volumes } from '../../volume/volumes.ts';
 import type { StagedCopy } from '../install.ts';
 import { checkInstallable, hasFiles, install, whileAllUnused } from '../install.ts';

@@ -1,7 +1,7 @@
 import { constants, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoringErrors } from '../../../../common/system-errors.ts';
-import { readOrEmptySync } from '../../../runtime/optional-files.ts';
+import { ignoringErrors } from '../../../../common/base/system-errors.ts';
+import { readOrEmptySync } from '../../../runtime/system/optional-files.ts';
 
 /** An asynchronous write sets the ctime when it is submitted, and may be in flight this much longer. */
 export const ASYNC_WRITE_MS = 120_000;

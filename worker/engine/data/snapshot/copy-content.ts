@@ -1,5 +1,5 @@
 import { fstatSync, ftruncateSync } from 'node:fs';
-import { cloneRange, punchHole, seek } from '../../../runtime/file-syscalls.ts';
+import { cloneRange, punchHole, seek } from '../../../runtime/system/file-syscalls.ts';
 import { dataExtents, readInto, writeAll } from '../transfer/blocks.ts';
 
 /** A clone locks the source against writes, and no thaw ends that, so each call must be short. */

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { readJsonLines } from '../../../../common/async/json-lines.ts';
-import type { JobOptions } from '../../../../common/backups/snapshot.ts';
+import type { JobOptions } from '../../../../common/data/backups/snapshot.ts';
 import { interrupted } from '../transfer/frames.ts';
 import { runOperation } from '../transfer/transfer-process.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';

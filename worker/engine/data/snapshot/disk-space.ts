@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
 import {
   BACKGROUND_HEADROOM,
   checkSpace,

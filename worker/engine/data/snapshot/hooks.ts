@@ -1,12 +1,12 @@
 import { allOf } from '../../../../common/async/undo.ts';
-import type { SnapshotHook, SnapshotRequest } from '../../../../common/backups/snapshot.ts';
-import { formatDuration } from '../../../../common/docker/duration.ts';
-import { errorMessage, SwarmError } from '../../../../common/errors.ts';
-import type { Logger } from '../../../../common/logger.ts';
-import type { ContainerEntry } from '../../container/container.ts';
-import { volumesOf } from '../../container/record.ts';
-import type { ContainerTable } from '../../container/table.ts';
+import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
+import type { SnapshotHook, SnapshotRequest } from '../../../../common/data/backups/snapshot.ts';
+import { formatDuration } from '../../../../common/formats/duration.ts';
+import type { Logger } from '../../../../common/log/logger.ts';
 import type { Execs } from '../../exec/execs.ts';
+import { volumesOf } from '../../record/record.ts';
+import type { ContainerEntry } from '../../state/container.ts';
+import type { ContainerTable } from '../../state/table.ts';
 import type { HookCall, Journal } from './journal.ts';
 
 const SERVICE_LABEL = 'com.docker.swarm.service.name';

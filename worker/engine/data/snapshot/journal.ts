@@ -1,9 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../../../../common/errors.ts';
-import { listOf, number, object, optional, string } from '../../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../../common/storage/stored-format.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import {
+  listOf,
+  number,
+  object,
+  optional,
+  string,
+} from '../../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
 
 export interface HookCall {
   readonly containerId: string;

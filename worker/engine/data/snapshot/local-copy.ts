@@ -1,12 +1,12 @@
 import { closeSync, constants, createReadStream, openSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { syncDirectory } from '../../../../common/storage/atomic-file.ts';
-import { parentOf } from '../../../../common/tar/entry.ts';
-import { setMtime, statChild, writeBack } from '../../../runtime/file-syscalls.ts';
-import { using } from '../../../runtime/held-file.ts';
-import { applyEntry, describe, type OpenEntry } from '../../tree/entry.ts';
-import { type SkipChild, walk } from '../../tree/walk.ts';
-import { armStamp, isSettled, tracksWrites } from '../transfer/file-stamp.ts';
+import { parentOf } from '../../../../common/formats/tar/entry.ts';
+import { syncDirectory } from '../../../../common/system/storage/atomic-file.ts';
+import { setMtime, statChild, writeBack } from '../../../runtime/system/file-syscalls.ts';
+import { using } from '../../../runtime/system/held-file.ts';
+import { applyEntry, describe, type OpenEntry } from '../../files/tree/entry.ts';
+import { type SkipChild, walk } from '../../files/tree/walk.ts';
+import { armStamp, isSettled, tracksWrites } from '../transfer/send/file-stamp.ts';
 import {
   dataPath,
   type IndexRow,

@@ -1,16 +1,16 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
-import { heartbeat } from '../../../../common/backups/heartbeat.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
+import { heartbeat } from '../../../../common/data/backups/heartbeat.ts';
 import type {
   JobOptions,
   SnapshotRequest,
   SnapshotResult,
   SnapshotSource,
   SnapshotVolume,
-} from '../../../../common/backups/snapshot.ts';
-import { SwarmError } from '../../../../common/errors.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
-import { thawCgroup } from '../../../runtime/cgroup.ts';
+} from '../../../../common/data/backups/snapshot.ts';
+import { thawCgroup } from '../../../runtime/system/cgroup.ts';
 import { checkActive } from '../../volume/stamp-rules.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import { runAfter } from './hooks.ts';

@@ -1,12 +1,12 @@
 import type { Clock } from '../../../../common/async/clock.ts';
 import { allOf } from '../../../../common/async/undo.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
 import {
   type JobOptions,
   PAUSE_EXCEEDED,
   type SnapshotRequest,
-} from '../../../../common/backups/snapshot.ts';
-import { formatDuration } from '../../../../common/docker/duration.ts';
-import { SwarmError } from '../../../../common/errors.ts';
+} from '../../../../common/data/backups/snapshot.ts';
+import { formatDuration } from '../../../../common/formats/duration.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import type { CopyOptions, PassRequest } from './copy-operation.ts';
 import { CopyProcess } from './copy-process.ts';

@@ -1,7 +1,7 @@
 // The watchdog process freezes and thaws a snapshot's writers. The daemon never freezes them itself,
 // so no moment at which it dies or stalls can leave them frozen.
 import { writeFileSync } from 'node:fs';
-import { type Freezer, freezerState, setFrozen } from '../../../runtime/freezer.ts';
+import { type Freezer, freezerState, setFrozen } from '../../../runtime/system/freezer.ts';
 
 export interface FreezeOrder {
   readonly freezers: readonly Freezer[];

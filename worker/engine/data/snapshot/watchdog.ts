@@ -2,8 +2,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { extname } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { deferred } from '../../../../common/async/deferred.ts';
-import { SwarmError } from '../../../../common/errors.ts';
-import { setFrozen } from '../../../runtime/freezer.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { setFrozen } from '../../../runtime/system/freezer.ts';
 import type { FreezeOrder, PauseEnd, WatchdogMessage } from './watchdog-main.ts';
 
 /** Beside this module in the sources, in dist/ and in the bundle. */

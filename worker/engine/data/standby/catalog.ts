@@ -1,8 +1,8 @@
 import { Mutex } from '../../../../common/async/semaphore.ts';
-import type { SnapshotVolume } from '../../../../common/backups/snapshot.ts';
-import { SwarmError } from '../../../../common/errors.ts';
-import { decodeChecked, encodeChecked } from '../../../../common/storage/checksum.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import type { SnapshotVolume } from '../../../../common/data/backups/snapshot.ts';
+import { decodeChecked, encodeChecked } from '../../../../common/system/storage/checksum.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import {
   listOf,
   mapOf,
@@ -10,8 +10,8 @@ import {
   object,
   optional,
   string,
-} from '../../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../../common/storage/stored-format.ts';
+} from '../../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
 import { STAMP_SHAPE } from '../../volume/stamp-files.ts';
 
 export interface OfferedVolume extends SnapshotVolume {

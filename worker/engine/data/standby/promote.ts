@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
-import { keptName } from '../../../../common/backups/kept-name.ts';
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { keptName } from '../../../../common/data/backups/kept-name.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import type { StagedCopy } from '../install.ts';
 import { hasFiles, install, whileAllUnused } from '../install.ts';

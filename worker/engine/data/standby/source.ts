@@ -6,7 +6,7 @@ import type {
   JobOptions,
   SnapshotRequest,
   SnapshotResult,
-} from '../../../../common/backups/snapshot.ts';
+} from '../../../../common/data/backups/snapshot.ts';
 import type { VolumeSnapshots } from '../snapshot/snapshots.ts';
 import { interrupted } from '../transfer/frames.ts';
 import { dataPath, type IndexRow, indexPath } from '../transfer/staged-index.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { rename, writeFile } from 'node:fs/promises';
-import { dataVersionOf } from '../../../../common/lineage.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
+import { dataVersionOf } from '../../../../common/data/lineage.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import {
   type DataVersion,
   KeptCopy_Reason as Reason,

@@ -1,10 +1,10 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { keptName } from '../../../../common/backups/kept-name.ts';
-import type { Logger } from '../../../../common/logger.ts';
-import { syncDirectory } from '../../../../common/storage/atomic-file.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
+import { keptName } from '../../../../common/data/backups/kept-name.ts';
+import type { Logger } from '../../../../common/log/logger.ts';
+import { syncDirectory } from '../../../../common/system/storage/atomic-file.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import {
   type KeptCopy_Reason,
   VolumeStamp_State as State,

@@ -1,10 +1,10 @@
 import { statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { SnapshotSource } from '../../../../common/backups/snapshot.ts';
-import { invalid } from '../../../../common/errors.ts';
-import { isShrinking } from '../../../../common/lineage.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
+import type { SnapshotSource } from '../../../../common/data/backups/snapshot.ts';
+import { isShrinking } from '../../../../common/data/lineage.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import type { KeptCopy_Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
 import { checkSuccessor, standbyReason } from '../install-rules.ts';

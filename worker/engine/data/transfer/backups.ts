@@ -1,7 +1,7 @@
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { keptName } from '../../../../common/backups/kept-name.ts';
-import { STACK_LABEL } from '../../../../common/docker/api-stack.ts';
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { keptName } from '../../../../common/data/backups/kept-name.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
 import type { Volumes } from '../../volume/volumes.ts';

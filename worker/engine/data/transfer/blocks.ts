@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readSync, writeSync } from 'node:fs';
-import type { Extent } from '../../../../common/tar/sparse-map.ts';
-import { seek } from '../../../runtime/file-syscalls.ts';
+import type { Extent } from '../../../../common/formats/tar/sparse-map.ts';
+import { seek } from '../../../runtime/system/file-syscalls.ts';
 
 /** The unit in which file content is compared and sent. */
 export const BLOCK_BYTES = 1024 * 1024;

@@ -1,4 +1,4 @@
-import { conflict } from '../../../../common/errors.ts';
+import { conflict } from '../../../../common/base/errors.ts';
 
 const EPOCHS_MAX = 10_000;
 

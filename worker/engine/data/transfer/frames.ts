@@ -1,13 +1,13 @@
 // The stream of changes from a volume to its staged copy. Nodes of different releases exchange it.
 
 import { ByteReader } from '../../../../common/async/byte-reader.ts';
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import type { Entry } from '../../../../common/formats/tar/entry.ts';
+import type { Extent } from '../../../../common/formats/tar/sparse-map.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
-import type { Entry } from '../../../../common/tar/entry.ts';
-import type { Extent } from '../../../../common/tar/sparse-map.ts';
 import type { VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
-import type { Reply } from '../../fs-helper/reply.ts';
+import type { Reply } from '../../files/helper/reply.ts';
 import type { TreeSize } from './tree-summary.ts';
 
 /** What a copy takes along from its source, beside the files. */

@@ -1,6 +1,6 @@
 // Finds the pages that differ within a block. Databases change single pages all over a file.
 import { createHash } from 'node:crypto';
-import type { Extent } from '../../../../common/tar/sparse-map.ts';
+import type { Extent } from '../../../../common/formats/tar/sparse-map.ts';
 import { hashOf, PAGE_BYTES, readBlock } from './blocks.ts';
 import type { FrameOf, ProbeAnswer } from './frames.ts';
 

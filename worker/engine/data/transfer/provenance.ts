@@ -1,8 +1,14 @@
 import { join } from 'node:path';
-import { SwarmError } from '../../../../common/errors.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
-import { listOf, mapOf, object, optional, string } from '../../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../../common/storage/stored-format.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
+import {
+  listOf,
+  mapOf,
+  object,
+  optional,
+  string,
+} from '../../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
 import type { Lineage } from '../../../../proto/gen/swarm/volumes.ts';
 import { LINEAGE_SHAPE, STAMP_SHAPE } from '../../volume/stamp-files.ts';
 import type { Origin } from './frames.ts';

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { unlessAborted } from '../../../../common/async/abort.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import { provenancePath } from './provenance.ts';
 import { indexPath } from './staged-index.ts';
 import type { OperationIo, RunOperation } from './transfer-process.ts';

@@ -1,6 +1,6 @@
 import type { StatsFs } from 'node:fs';
-import { binarySize } from '../../../../common/docker/units.ts';
-import { SwarmError } from '../../../../common/errors.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { binarySize } from '../../../../common/formats/units.ts';
 import type { TreeSize } from './tree-summary.ts';
 
 const MIB = 1024 * 1024;

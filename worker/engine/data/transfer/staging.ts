@@ -5,11 +5,11 @@ import { onAbort } from '../../../../common/async/abort.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
 import { TriggerLoop } from '../../../../common/async/trigger-loop.ts';
+import { ignoreMissing } from '../../../../common/base/system-errors.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
-import type { Logger } from '../../../../common/logger.ts';
-import { ignoreMissing } from '../../../../common/system-errors.ts';
-import { HeldFile, unlessMissing } from '../../../runtime/held-file.ts';
-import { removeTree } from '../../tree/remove-tree.ts';
+import type { Logger } from '../../../../common/log/logger.ts';
+import { HeldFile, unlessMissing } from '../../../runtime/system/held-file.ts';
+import { removeTree } from '../../files/tree/remove-tree.ts';
 import { interrupted } from './frames.ts';
 import { dataPath } from './staged-index.ts';
 

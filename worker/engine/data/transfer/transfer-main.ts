@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
-import { dieWithParent } from '../../../runtime/libc.ts';
-import { errorReply, type Reply } from '../../fs-helper/reply.ts';
-import { OPERATIONS, type OperationName } from './operations.ts';
+import { dieWithParent } from '../../../runtime/system/libc.ts';
+import { errorReply, type Reply } from '../../files/helper/reply.ts';
+import { OPERATIONS, type OperationName } from '../process-operations.ts';
 
 // The transfer process: performs one operation on a volume's files, off the daemon's event loop.
 writeFileSync('/proc/self/comm', 'swarmd-volume');

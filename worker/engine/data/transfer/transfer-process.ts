@@ -1,8 +1,8 @@
 import { extname } from 'node:path';
 import { unlessAborted } from '../../../../common/async/abort.ts';
-import { HelperProcess } from '../../fs-helper/helper-process.ts';
-import { resultOf } from '../../fs-helper/reply.ts';
-import type { ArgumentsOf, OperationName, ResultOf } from './operations.ts';
+import { HelperProcess } from '../../files/helper/helper-process.ts';
+import { resultOf } from '../../files/helper/reply.ts';
+import type { ArgumentsOf, OperationName, ResultOf } from '../process-operations.ts';
 
 /** Beside this module in the sources, in dist/ and in the bundle. */
 const PROGRAM = new URL(`./transfer-main${extname(import.meta.url)}`, import.meta.url);

@@ -1,12 +1,12 @@
 import { rm, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { keptName } from '../../../../common/backups/kept-name.ts';
-import { conflict, SwarmError } from '../../../../common/errors.ts';
+import { conflict, SwarmError } from '../../../../common/base/errors.ts';
+import { keptName } from '../../../../common/data/backups/kept-name.ts';
+import { withMeasured } from '../../../../common/data/lineage.ts';
+import { isStale } from '../../../../common/data/volume-stamp.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
-import { withMeasured } from '../../../../common/lineage.ts';
-import { machineFiles } from '../../../../common/storage/files.ts';
-import { isStale } from '../../../../common/volume-stamp.ts';
+import { machineFiles } from '../../../../common/system/storage/files.ts';
 import type { VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkReplaceable, checkSendable, type TargetContent } from '../../volume/stamp-rules.ts';
 import type { Volumes } from '../../volume/volumes.ts';

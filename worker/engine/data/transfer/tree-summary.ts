@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
-import type { OpenEntry } from '../../tree/entry.ts';
-import { walk } from '../../tree/walk.ts';
+import type { OpenEntry } from '../../files/tree/entry.ts';
+import { walk } from '../../files/tree/walk.ts';
 
 /** Changes with every modification of a file, because users cannot set the ctime. */
 export function stampOf({

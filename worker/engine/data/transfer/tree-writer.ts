@@ -1,11 +1,11 @@
 import { closeSync, constants, fsyncSync, linkSync, lstatSync, mkdirSync, openSync } from 'node:fs';
-import { SwarmError } from '../../../../common/errors.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
-import { bytesOf, type Entry, parentOf, quoted } from '../../../../common/tar/entry.ts';
-import { syncFilesystem } from '../../../runtime/file-syscalls.ts';
-import { HeldFile, unlessMissing, using } from '../../../runtime/held-file.ts';
-import { makeFile } from '../../tree/make-file.ts';
-import { removeTree } from '../../tree/remove-tree.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
+import { bytesOf, type Entry, parentOf, quoted } from '../../../../common/formats/tar/entry.ts';
+import { syncFilesystem } from '../../../runtime/system/file-syscalls.ts';
+import { HeldFile, unlessMissing, using } from '../../../runtime/system/held-file.ts';
+import { makeFile } from '../../files/tree/make-file.ts';
+import { removeTree } from '../../files/tree/remove-tree.ts';
 
 /** Changes a private directory by untrusted paths: it follows no symlink, and refuses "..". */
 export class TreeWriter {

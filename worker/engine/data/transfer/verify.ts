@@ -1,10 +1,10 @@
 import { constants, fstatSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../../common/errors.ts';
-import { type Entry, NS_PER_SECOND, quoted } from '../../../../common/tar/entry.ts';
-import { dropCache } from '../../../runtime/file-syscalls.ts';
-import { using } from '../../../runtime/held-file.ts';
-import { describe, openEntry } from '../../tree/entry.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
+import { type Entry, NS_PER_SECOND, quoted } from '../../../../common/formats/tar/entry.ts';
+import { dropCache } from '../../../runtime/system/file-syscalls.ts';
+import { using } from '../../../runtime/system/held-file.ts';
+import { describe, openEntry } from '../../files/tree/entry.ts';
 import { hashOf, readBlock } from './blocks.ts';
 import type { TreeWriter } from './tree-writer.ts';
 

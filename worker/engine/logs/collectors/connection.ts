@@ -10,13 +10,13 @@ import { type BackoffPolicy, backoffMs } from '../../../../common/async/backoff.
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import { nextTurn } from '../../../../common/async/yield-turn.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
 import type {
   CollectorSettings,
   HostAddress,
   TlsSettings,
 } from '../../../../common/docker/logs/collector-options.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
-import { trustedRoots } from '../../../runtime/image/system-ca.ts';
+import { trustedRoots } from '../../../runtime/image/registry/system-ca.ts';
 import { UnixDatagramSocket } from '../../../runtime/io/unix-datagram.ts';
 import { acknowledgements } from './fluentd.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
+import type { Random } from '../../../../common/base/random.ts';
 import type { CollectorSettings } from '../../../../common/docker/logs/collector-options.ts';
-import type { Random } from '../../../../common/random.ts';
 import type { LogLine, LogStream } from '../../../runtime/io/log-format.ts';
 import { packetBytesMax } from './connection.ts';
 import { fluentdEncoder } from './fluentd.ts';

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { decodeMultiStream, Encoder, ExtData } from '@msgpack/msgpack';
+import type { Random } from '../../../../common/base/random.ts';
 import type { FluentdSettings } from '../../../../common/docker/logs/collector-options.ts';
-import type { Random } from '../../../../common/random.ts';
 import { type Message, type MessageEncoder, nanosOf, type Sender } from './message.ts';
 
 const EVENT_TIME_TYPE = 0;

@@ -1,6 +1,6 @@
 import { deflateSync, gzipSync } from 'node:zlib';
+import type { Random } from '../../../../common/base/random.ts';
 import type { GelfSettings } from '../../../../common/docker/logs/collector-options.ts';
-import type { Random } from '../../../../common/random.ts';
 import { type MessageEncoder, type Sender, severityOf } from './message.ts';
 
 const DATAGRAM_BYTES = 1420;

@@ -2,9 +2,9 @@ import { unlessAborted } from '../../../../common/async/abort.ts';
 import { type BackoffPolicy, backoffMs } from '../../../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
+import { errorMessage } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
 import type { CollectorSettings } from '../../../../common/docker/logs/collector-options.ts';
-import { errorMessage } from '../../../../common/errors.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
 import { connectCollector, type Send } from './connection.ts';
 
 const RETRY: BackoffPolicy = { initialMs: 100, maxMs: 5_000 };

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
-import { errorReply } from '../../fs-helper/reply.ts';
+import { errorReply } from '../../files/helper/reply.ts';
 import { type GrepRequest, matchingRecords } from './match.ts';
 
 // The grep process: matches blocks of log records for `GrepPool`, and ends with its IPC channel.

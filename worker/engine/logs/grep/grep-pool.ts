@@ -4,10 +4,10 @@ import { waitFor } from '../../../../common/async/abort.ts';
 import type { Clock, Timer } from '../../../../common/async/clock.ts';
 import { within } from '../../../../common/async/deadline.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
-import { invalid } from '../../../../common/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import { TASK_LOG_LIMITS } from '../../../../common/limits/task-logs.ts';
-import { atNormalPriority } from '../../../../common/process/priority.ts';
-import { type Reply, resultOf } from '../../fs-helper/reply.ts';
+import { atNormalPriority } from '../../../../common/system/process/priority.ts';
+import { type Reply, resultOf } from '../../files/helper/reply.ts';
 import type { GrepRequest } from './match.ts';
 
 /** Beside this module in the sources, in dist/ and in the bundle. */

@@ -1,6 +1,6 @@
 import type { ExitReason } from '../../../../common/docker/logs/annotations.ts';
 import { membershipOf, type TaskIdentity } from '../../../../common/docker/logs/log-selector.ts';
-import { SIDECAR_LABEL } from '../../../../common/docker/sidecars.ts';
+import { SIDECAR_LABEL } from '../../../../common/workloads/options/sidecars.ts';
 import type { Container } from '../../types.ts';
 import type { TaskExit, TaskLogFacts } from './types.ts';
 

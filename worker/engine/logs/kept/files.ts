@@ -4,9 +4,9 @@ import { createReadStream, createWriteStream } from 'node:fs';
 import { link, mkdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { SwarmError } from '../../../../common/base/errors.ts';
 import { EXIT_REASONS } from '../../../../common/docker/logs/annotations.ts';
-import { SwarmError } from '../../../../common/errors.ts';
-import { writeFileAtomic } from '../../../../common/storage/atomic-file.ts';
+import { writeFileAtomic } from '../../../../common/system/storage/atomic-file.ts';
 import {
   boolean,
   listOf,
@@ -16,8 +16,8 @@ import {
   oneOf,
   optional,
   string,
-} from '../../../../common/storage/shape.ts';
-import { StoredFormat } from '../../../../common/storage/stored-format.ts';
+} from '../../../../common/system/storage/shape.ts';
+import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
 import {
   isCompressed,
   isTruncated,

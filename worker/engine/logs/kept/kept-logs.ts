@@ -2,9 +2,9 @@ import { readdir, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { Mutex } from '../../../../common/async/semaphore.ts';
-import { errorMessage, isSwarmError } from '../../../../common/errors.ts';
-import type { Logger } from '../../../../common/logger.ts';
-import { errorCode } from '../../../../common/system-errors.ts';
+import { errorMessage, isSwarmError } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
+import type { Logger } from '../../../../common/log/logger.ts';
 import type { LogPaths } from '../../../runtime/io/log-rotation.ts';
 import {
   EXPIRIES_FORMAT,

@@ -1,12 +1,12 @@
 // Decides which kept logs expire.
 
-import { groupBy } from '../../../../common/group-by.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
 import { TASK_LOG_LIMITS } from '../../../../common/limits/task-logs.ts';
 import {
   type FsStats,
   hasFreeBlocks,
   hasFreeInodes,
-} from '../../../../common/storage/free-space.ts';
+} from '../../../../common/system/storage/free-space.ts';
 import type { KeptLog, LogExpiry, LogRetention } from './types.ts';
 
 const MIB = 1024 * 1024;

@@ -1,13 +1,13 @@
-import { SwarmError } from '../../../../../common/errors.ts';
+import { SwarmError } from '../../../../../common/base/errors.ts';
 import { VolumeMove_Phase as Phase } from '../../../../../proto/gen/swarm/objects.ts';
 import { resolveLiveNode } from '../../../../model/resolve.ts';
 import { claimId } from '../../../../model/volumes/claims.ts';
+import { standbyOf } from '../../../../model/volumes/copies/standby.ts';
 import { copyState } from '../../../../model/volumes/copy-state.ts';
 import { byLastWrite, isActive } from '../../../../model/volumes/moves.ts';
 import { resolveClaim, separatorOf } from '../../../../model/volumes/resolve-claim.ts';
-import { standbyOf } from '../../../../model/volumes/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
-import type { Copy } from '../../holds/holds.ts';
+import type { Copy } from '../../../holds/holds.ts';
 
 /**
  * Where the volume `NAME` or `NODE/NAME` is now, for a move to `toNodeId`. A request that is repeated

@@ -5,12 +5,12 @@ import {
   type VolumeMove,
 } from '../../../../../proto/gen/swarm/objects.ts';
 import { keysFor } from '../../../../controller/controller.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
 import { isActive, phaseName } from '../../../../model/volumes/moves.ts';
+import { nodeDown } from '../../../node-calls.ts';
+import { Session } from '../../../session.ts';
 import type { StoredOperations } from '../../controller.ts';
 import { OperationController } from '../../controller.ts';
-import { nodeDown } from '../../node-calls.ts';
-import { Session } from '../../session.ts';
 import type { MoveComponents } from './source.ts';
 import { MoveSource, transfersOf } from './source.ts';
 import { finishCleanup } from './steps.ts';

@@ -1,8 +1,8 @@
-import { SwarmError } from '../../../../../common/errors.ts';
-import { newId } from '../../../../../common/ids.ts';
+import { SwarmError } from '../../../../../common/base/errors.ts';
+import { newId } from '../../../../../common/base/ids.ts';
+import type { Random } from '../../../../../common/base/random.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../../../common/limits/volume-move.ts';
-import type { Random } from '../../../../../common/random.ts';
 import type {
   CancelVolumeMoveRequest,
   MoveVolumeRequest,
@@ -11,7 +11,7 @@ import type {
 import { VolumeMove_Phase as Phase, VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
 import { admitFeatures } from '../../../../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeObject } from '../../../../admission/write.ts';
-import { nodeName } from '../../../../model/node-name.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { hasStamps } from '../../../../model/volumes/copy-state.ts';
 import { byLastWrite, isActive } from '../../../../model/volumes/moves.ts';
 import type { WriteTx } from '../../../../store/types.ts';

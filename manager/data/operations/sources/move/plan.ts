@@ -1,12 +1,12 @@
-import { isVolumeName } from '../../../../../common/docker/volume-name.ts';
-import { failedPrecondition, SwarmError } from '../../../../../common/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../../../common/base/errors.ts';
+import { isBindName } from '../../../../../common/data/volume-stamp.ts';
+import { isVolumeName } from '../../../../../common/docker/containers/volume-name.ts';
 import { ENGINE_LIMITS } from '../../../../../common/limits/engine.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../../../common/limits/volume-move.ts';
-import { isBindName } from '../../../../../common/volume-stamp.ts';
 import type { MoveVolumeRequest } from '../../../../../proto/gen/swarm/control.ts';
-import { isGlobal } from '../../../../model/modes.ts';
-import { nodeName } from '../../../../model/node-name.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isGlobal } from '../../../../model/specs/modes.ts';
 import { claimId } from '../../../../model/volumes/claims.ts';
 import { copyState, hasStamps, isRewound } from '../../../../model/volumes/copy-state.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
@@ -14,9 +14,9 @@ import { localVolumesOf } from '../../../../model/volumes/local-volumes.ts';
 import { unusableCopy } from '../../../../model/volumes/obstacles.ts';
 import { type SlotGroup, slotGroup, volumesOfSlot } from '../../../../model/volumes/slot-group.ts';
 import type { ReadTx } from '../../../../store/types.ts';
-import { requireIdle, requireUp } from '../../checks.ts';
-import { type Copy, copyName, slotsUsing, tasksMounting } from '../../holds/holds.ts';
-import { checkTarget } from './target-fit.ts';
+import { requireIdle, requireUp } from '../../../holds/checks.ts';
+import { type Copy, copyName, slotsUsing, tasksMounting } from '../../../holds/holds.ts';
+import { checkTarget } from '../../../target-fit.ts';
 
 export const BIND_HINT =
   'Scale its service to 0, copy the files, run "swarmctl volume release", and constrain the service to the new node.';

@@ -1,5 +1,5 @@
 import type { Semaphore } from '../../../../../common/async/semaphore.ts';
-import { SwarmError } from '../../../../../common/errors.ts';
+import { SwarmError } from '../../../../../common/base/errors.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../../../common/limits/volume-move.ts';
 import {
   VolumeMove_Phase as Phase,
@@ -7,14 +7,14 @@ import {
   VolumeMoveProgress,
 } from '../../../../../proto/gen/swarm/objects.ts';
 import type { ControllerComponents } from '../../../../controller/controller.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { mayShrink } from '../../../../model/volumes/lineage.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { mayShrink } from '../../../../model/volumes/copies/lineage.ts';
 import { transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx } from '../../../../store/types.ts';
-import type { Copy } from '../../holds/holds.ts';
-import { requirePort } from '../../node-calls.ts';
+import type { Copy } from '../../../holds/holds.ts';
+import { requirePort } from '../../../node-calls.ts';
+import type { Session } from '../../../session.ts';
 import type { Source, Step } from '../../runner.ts';
-import type { Session } from '../../session.ts';
 import type { CopyProgress, Transfer, VolumeCopier } from './copier.ts';
 import { abandonMove, copiesOn, isSealed, stopTasks, switchOwner } from './steps.ts';
 

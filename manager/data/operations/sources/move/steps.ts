@@ -1,11 +1,11 @@
-import { SwarmError } from '../../../../../common/errors.ts';
+import { SwarmError } from '../../../../../common/base/errors.ts';
 import {
   VolumeMove_Phase as Phase,
   type VolumeClaim,
   type VolumeMove,
 } from '../../../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
-import { nodeName } from '../../../../model/node-name.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
 import {
   claimId,
   claimVolume,
@@ -16,9 +16,9 @@ import {
 } from '../../../../model/volumes/claims.ts';
 import { transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
-import { type Copy, createHold, holdOf, releaseHold } from '../../holds/holds.ts';
+import { type Copy, createHold, holdOf, releaseHold } from '../../../holds/holds.ts';
+import { checkTarget } from '../../../target-fit.ts';
 import { type MoveGroup, moveGroup } from './plan.ts';
-import { checkTarget } from './target-fit.ts';
 
 /** The transactions of a move that change more than its phase. Each leaves exactly one copy as the owner. */
 

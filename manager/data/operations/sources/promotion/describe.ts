@@ -1,12 +1,12 @@
 // Promotions as the API returns them.
 
-import type { VolumePromotion } from '../../../../../common/docker/api-volume-promotion.ts';
-import { SwarmError } from '../../../../../common/errors.ts';
+import type { VolumePromotion } from '../../../../../common/api/data/volume-promotion.ts';
+import { SwarmError } from '../../../../../common/base/errors.ts';
 import { StandbyPromotion_Phase as Phase } from '../../../../../proto/gen/swarm/protection.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
 import { ownerName } from '../../../../model/volumes/claims.ts';
-import { runningPromotion, standbyOf } from '../../../../model/volumes/standby.ts';
+import { runningPromotion, standbyOf } from '../../../../model/volumes/copies/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { takenAtMs } from '../../../standby/status.ts';
 import {

@@ -1,24 +1,28 @@
 // What a promotion would do, and whether the store allows it.
 
-import { abbreviate } from '../../../../../common/abbreviate.ts';
-import { failedPrecondition, SwarmError } from '../../../../../common/errors.ts';
+import { abbreviate } from '../../../../../common/base/abbreviate.ts';
+import { failedPrecondition, SwarmError } from '../../../../../common/base/errors.ts';
 import type { VolumeOwner } from '../../../../../proto/gen/swarm/objects.ts';
 import type { StandbyCopy } from '../../../../../proto/gen/swarm/protection.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
 import { includesOwner, ownerName, usesOf } from '../../../../model/volumes/claims.ts';
+import {
+  fullVolumesOf,
+  importCommand,
+  isEmptiedSince,
+} from '../../../../model/volumes/copies/lineage.ts';
+import { standbyOf } from '../../../../model/volumes/copies/standby.ts';
+import { homeOf } from '../../../../model/volumes/copies/standby-home.ts';
 import { slotOf } from '../../../../model/volumes/holds.ts';
-import { fullVolumesOf, importCommand, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { describeData } from '../../../../model/volumes/obstacles.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
-import { standbyOf } from '../../../../model/volumes/standby.ts';
-import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import { requireIdle } from '../../../holds/checks.ts';
+import { heldError, holdOf, slotsUsing, tasksMounting } from '../../../holds/holds.ts';
 import { relativesOf } from '../../../standby/group.ts';
 import { takenAtMs } from '../../../standby/status.ts';
 import { unfitness } from '../../../standby/target.ts';
-import { requireIdle } from '../../checks.ts';
-import { heldError, holdOf, slotsUsing, tasksMounting } from '../../holds/holds.ts';
 
 const NAME_SHOWN = 200;
 

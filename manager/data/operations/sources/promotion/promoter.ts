@@ -4,15 +4,15 @@ import {
 } from '../../../../../proto/gen/swarm/protection.ts';
 import type { Key } from '../../../../controller/controller.ts';
 import { keysFor } from '../../../../controller/controller.ts';
-import { isDown } from '../../../../model/nodes.ts';
-import { runningPromotion, standbyOf } from '../../../../model/volumes/standby.ts';
-import { hasReported, homeOf } from '../../../../model/volumes/standby-home.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
+import { runningPromotion, standbyOf } from '../../../../model/volumes/copies/standby.ts';
+import { hasReported, homeOf } from '../../../../model/volumes/copies/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import { nodeDown } from '../../../node-calls.ts';
+import { Session } from '../../../session.ts';
 import type { StandbyComponents } from '../../../standby/components.ts';
 import type { Verdict } from '../../controller.ts';
 import { OperationController } from '../../controller.ts';
-import { nodeDown } from '../../node-calls.ts';
-import { Session } from '../../session.ts';
 import { StandbySource } from './source.ts';
 import { isReported, partsOf, updateParts } from './steps.ts';
 

@@ -1,17 +1,17 @@
-import { groupBy } from '../../../../../common/group-by.ts';
+import { groupBy } from '../../../../../common/base/group-by.ts';
 import {
   StandbyPromotion_Phase as Phase,
   type StandbyPromotion,
 } from '../../../../../proto/gen/swarm/protection.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import type { Copy } from '../../../holds/holds.ts';
+import { isRetryable, requirePort } from '../../../node-calls.ts';
+import type { Session } from '../../../session.ts';
 import type { StandbyComponents } from '../../../standby/components.ts';
 import { listStandbys } from '../../../standby/components.ts';
 import type { StoredStandby } from '../../../standby/copier.ts';
-import type { Copy } from '../../holds/holds.ts';
-import { isRetryable, requirePort } from '../../node-calls.ts';
 import type { Source, Step } from '../../runner.ts';
-import type { Session } from '../../session.ts';
 import {
   abandonPromotion,
   commitPromotion,

@@ -1,23 +1,27 @@
 // The transactions of a promotion. Each volume's record has its own copy, home and generation.
 
-import { failedPrecondition } from '../../../../../common/errors.ts';
+import { failedPrecondition } from '../../../../../common/base/errors.ts';
 import {
   StandbyPromotion_Phase as Phase,
   StandbyPromotion,
 } from '../../../../../proto/gen/swarm/protection.ts';
 import { VolumeStamp_State as State } from '../../../../../proto/gen/swarm/volumes.ts';
-import { nodeName } from '../../../../model/node-name.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { claimId, claimVolume, restamp, updateClaim } from '../../../../model/volumes/claims.ts';
+import { storesLineage } from '../../../../model/volumes/copies/lineage.ts';
+import {
+  runningPromotion,
+  standbyOf,
+  updateStandby,
+} from '../../../../model/volumes/copies/standby.ts';
+import { homeOf } from '../../../../model/volumes/copies/standby-home.ts';
 import { copyState, highestGeneration, stampOf } from '../../../../model/volumes/copy-state.ts';
-import { storesLineage } from '../../../../model/volumes/lineage.ts';
 import { reconcileData } from '../../../../model/volumes/reconcile-copy.ts';
-import { runningPromotion, standbyOf, updateStandby } from '../../../../model/volumes/standby.ts';
-import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
+import { fenceTasks } from '../../../holds/fence.ts';
+import { createHold, releaseHold } from '../../../holds/holds.ts';
 import type { StoredStandby } from '../../../standby/copier.ts';
 import { copyFrom, NO_ERROR, takenAtMs } from '../../../standby/status.ts';
-import { fenceTasks } from '../../fence.ts';
-import { createHold, releaseHold } from '../../holds/holds.ts';
 import { requireLostHome, requireVacant } from './plan.ts';
 
 /** The lost home may have a generation that it never reported, from a restore. */

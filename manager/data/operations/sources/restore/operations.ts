@@ -1,9 +1,9 @@
-import { conflict } from '../../../../../common/errors.ts';
+import { conflict } from '../../../../../common/base/errors.ts';
 import type { BackupRunRef, StartRestoreRequest } from '../../../../../proto/gen/swarm/backups.ts';
 import { restrictedCaller } from '../../../../admission/origin.ts';
 import { required } from '../../../../admission/required.ts';
 import { requireObject } from '../../../../admission/write.ts';
-import { nameOf } from '../../../../model/specs.ts';
+import { nameOf } from '../../../../model/specs/specs.ts';
 import { chooseTarget, startRun } from '../../../backups/operations.ts';
 import { requireNoRemoval } from '../../../backups/removal-plan.ts';
 import { isExpiring } from '../../../backups/retention.ts';

@@ -1,28 +1,28 @@
 // Restores one node's copy of a per-node volume, and leaves the others alone.
 
-import type { StoredBackup } from '../../../../../common/backups/stored-backup.ts';
-import { failedPrecondition, invalid } from '../../../../../common/errors.ts';
-import { truncatedList } from '../../../../../common/text.ts';
+import { failedPrecondition, invalid } from '../../../../../common/base/errors.ts';
+import { truncatedList } from '../../../../../common/base/text.ts';
+import type { StoredBackup } from '../../../../../common/data/backups/stored-backup.ts';
 import type { BackupRun } from '../../../../../proto/gen/swarm/backups.ts';
 import type { Node, VolumeClaim } from '../../../../../proto/gen/swarm/objects.ts';
-import { supportsLevel } from '../../../../model/cluster-level.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { isActive } from '../../../../model/nodes.ts';
+import { supportsLevel } from '../../../../model/nodes/cluster-level.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isActive } from '../../../../model/nodes/nodes.ts';
 import { claimId } from '../../../../model/volumes/claims.ts';
-import { hasStamps } from '../../../../model/volumes/copy-state.ts';
-import { awaitedCopies, isLostData, lostNodeId } from '../../../../model/volumes/lost-data.ts';
 import {
   globalUsers,
   isPerNodeVolume,
   mountsOnNode,
   nodeCopies,
   PER_NODE_FEATURE_LEVEL,
-} from '../../../../model/volumes/per-node.ts';
-import { dataIdsOf } from '../../../../model/volumes/provenance.ts';
+} from '../../../../model/volumes/copies/per-node.ts';
+import { dataIdsOf } from '../../../../model/volumes/copies/provenance.ts';
+import { hasStamps } from '../../../../model/volumes/copy-state.ts';
+import { awaitedCopies, isLostData, lostNodeId } from '../../../../model/volumes/lost-data.ts';
 import { isUnfinishedRestore } from '../../../../model/volumes/restores.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { namesOf } from '../../../backups/records.ts';
-import { requireUp } from '../../checks.ts';
+import { requireUp } from '../../../holds/checks.ts';
 
 const NAMES_SHOWN = 10;
 

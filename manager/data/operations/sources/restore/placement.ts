@@ -1,7 +1,7 @@
 // Chooses the node of a restore.
 
-import { failedPrecondition } from '../../../../../common/errors.ts';
-import { isBindName } from '../../../../../common/volume-stamp.ts';
+import { failedPrecondition } from '../../../../../common/base/errors.ts';
+import { isBindName } from '../../../../../common/data/volume-stamp.ts';
 import {
   type BackupRun,
   type RunVolume,
@@ -10,10 +10,11 @@ import {
 import type { Node, VolumeClaim, VolumeOwner } from '../../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../../../proto/gen/swarm/types.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { isActive, isDown } from '../../../../model/nodes.ts';
-import { isRunnable } from '../../../../model/tasks.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isActive, isDown } from '../../../../model/nodes/nodes.ts';
+import { isRunnable } from '../../../../model/tasks/tasks.ts';
 import { ownedCopy, ownerName, taskVolumes, usesOf } from '../../../../model/volumes/claims.ts';
+import { homeCopies } from '../../../../model/volumes/copies/snapshot-group.ts';
 import { copyState, hasStamps, isOnLostNode } from '../../../../model/volumes/copy-state.ts';
 import {
   firstTask,
@@ -24,12 +25,11 @@ import {
 } from '../../../../model/volumes/local-volumes.ts';
 import { isLostData } from '../../../../model/volumes/lost-data.ts';
 import { isUnfinishedRestore, restoreOf } from '../../../../model/volumes/restores.ts';
-import { homeCopies } from '../../../../model/volumes/snapshot-group.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { namesOf, unfinishedRuns } from '../../../backups/records.ts';
-import { requireUp } from '../../checks.ts';
-import { slotsUsing } from '../../holds/holds.ts';
-import { misfitOn } from '../move/target-fit.ts';
+import { requireUp } from '../../../holds/checks.ts';
+import { slotsUsing } from '../../../holds/holds.ts';
+import { misfitOn } from '../../../target-fit.ts';
 import { chooseCopyNode, fitsCopy } from './per-node.ts';
 
 /** A slot that is going to mount a restored volume. */

@@ -1,36 +1,45 @@
 // Turns a request for a restore into a run.
 
-import type { Caller } from '../../../../../common/access.ts';
-import { latestCompleteGroup } from '../../../../../common/backups/groups.ts';
-import type { StoredBackup } from '../../../../../common/backups/stored-backup.ts';
-import { humanSize } from '../../../../../common/docker/units.ts';
-import { isVolumeName } from '../../../../../common/docker/volume-name.ts';
-import { conflict, failedPrecondition, invalid, SwarmError } from '../../../../../common/errors.ts';
+import type { Caller } from '../../../../../common/api/access/roles.ts';
+import {
+  conflict,
+  failedPrecondition,
+  invalid,
+  SwarmError,
+} from '../../../../../common/base/errors.ts';
+import { safeCount } from '../../../../../common/base/safe-count.ts';
+import { latestCompleteGroup } from '../../../../../common/data/backups/groups.ts';
+import type { StoredBackup } from '../../../../../common/data/backups/stored-backup.ts';
+import { dataVersionOf, grewOutOf } from '../../../../../common/data/lineage.ts';
+import { belongsTo } from '../../../../../common/data/volume-origin.ts';
+import { isVolumeName } from '../../../../../common/docker/containers/volume-name.ts';
+import { humanSize } from '../../../../../common/formats/units.ts';
 import { BACKUP_LIMITS } from '../../../../../common/limits/backups.ts';
 import { ENGINE_LIMITS } from '../../../../../common/limits/engine.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
-import { dataVersionOf, grewOutOf } from '../../../../../common/lineage.ts';
-import { safeCount } from '../../../../../common/safe-count.ts';
-import { belongsTo } from '../../../../../common/volume-origin.ts';
 import {
   BackupRun,
   type StartRestoreRequest,
   BackupRun_Type as Type,
 } from '../../../../../proto/gen/swarm/backups.ts';
-import { nodeName } from '../../../../model/node-name.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
+import { fullBackupOf, isEmptiedSince } from '../../../../model/volumes/copies/lineage.ts';
+import {
+  homeCopies,
+  isPlain,
+  snapshotGroup,
+} from '../../../../model/volumes/copies/snapshot-group.ts';
+import { standbyOf } from '../../../../model/volumes/copies/standby.ts';
+import { homeOf } from '../../../../model/volumes/copies/standby-home.ts';
 import { narrow, stampOf } from '../../../../model/volumes/copy-state.ts';
-import { fullBackupOf, isEmptiedSince } from '../../../../model/volumes/lineage.ts';
 import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
-import { homeCopies, isPlain, snapshotGroup } from '../../../../model/volumes/snapshot-group.ts';
-import { standbyOf } from '../../../../model/volumes/standby.ts';
-import { homeOf } from '../../../../model/volumes/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
-import { requireIdle } from '../../checks.ts';
+import { requireIdle } from '../../../holds/checks.ts';
 import { atOneCopy, backupsOfNode, restoresPerNode } from './per-node.ts';
 import { chooseNode } from './placement.ts';
 

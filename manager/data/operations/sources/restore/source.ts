@@ -1,19 +1,19 @@
-import type { JobOptions } from '../../../../../common/backups/snapshot.ts';
-import { isSwarmError, type SwarmError } from '../../../../../common/errors.ts';
+import { isSwarmError, type SwarmError } from '../../../../../common/base/errors.ts';
+import type { JobOptions } from '../../../../../common/data/backups/snapshot.ts';
 import {
   type BackupRun,
   type BackupTargetSpec,
   BackupRun_Phase as Phase,
 } from '../../../../../proto/gen/swarm/backups.ts';
-import { isDown } from '../../../../model/nodes.ts';
+import { isDown } from '../../../../model/nodes/nodes.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { damageIn, recordDamage } from '../../../backups/damage.ts';
 import { copiesOfRun } from '../../../backups/records.ts';
 import type { RunSession } from '../../../backups/run-session.ts';
-import type { Copy } from '../../holds/holds.ts';
-import { isRetryable, nodeDown } from '../../node-calls.ts';
+import type { Copy } from '../../../holds/holds.ts';
+import { waitUntilReported } from '../../../holds/waits.ts';
+import { isRetryable, nodeDown } from '../../../node-calls.ts';
 import type { Source, Step } from '../../runner.ts';
-import { waitUntilReported } from '../../waits.ts';
 import {
   areStampsSettled,
   beginInstall,

@@ -1,7 +1,7 @@
 // The transactions of a restore.
 
-import { keptName } from '../../../../../common/backups/kept-name.ts';
-import { conflict } from '../../../../../common/errors.ts';
+import { conflict } from '../../../../../common/base/errors.ts';
+import { keptName } from '../../../../../common/data/backups/kept-name.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,
@@ -9,14 +9,14 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import type { VolumeClaim } from '../../../../../proto/gen/swarm/objects.ts';
 import { requireObject } from '../../../../admission/write.ts';
-import { nodeName } from '../../../../model/node-name.ts';
+import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { indexMounts } from '../../../../model/volumes/access.ts';
 import { claimId, restamp } from '../../../../model/volumes/claims.ts';
+import { overruleUnheardNodes } from '../../../../model/volumes/copies/lineage.ts';
+import { dataIdsOf, recordProvenance } from '../../../../model/volumes/copies/provenance.ts';
+import { keepStandbys, replacingHome } from '../../../../model/volumes/copies/replaced-home.ts';
 import { narrow, pinnedUsers, stampOf } from '../../../../model/volumes/copy-state.ts';
-import { overruleUnheardNodes } from '../../../../model/volumes/lineage.ts';
 import { isAwaited } from '../../../../model/volumes/lost-data.ts';
-import { dataIdsOf, recordProvenance } from '../../../../model/volumes/provenance.ts';
-import { keepStandbys, replacingHome } from '../../../../model/volumes/replaced-home.ts';
 import { claimName } from '../../../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
@@ -24,11 +24,11 @@ import { stackOfCopy } from '../../../backups/access.ts';
 import type { RestoreJob } from '../../../backups/executor.ts';
 import { mayStart } from '../../../backups/queue.ts';
 import { copiesOfRun, endRun, namesOf } from '../../../backups/records.ts';
+import { requireUp } from '../../../holds/checks.ts';
+import { fenceTasks } from '../../../holds/fence.ts';
+import { createHold, releaseHold } from '../../../holds/holds.ts';
 import { makeCurrent } from '../../../records/adopt.ts';
 import { markRestored } from '../../../records/restored-volumes.ts';
-import { requireUp } from '../../checks.ts';
-import { fenceTasks } from '../../fence.ts';
-import { createHold, releaseHold } from '../../holds/holds.ts';
 import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
 
 export function restoreJob(run: BackupRun): RestoreJob {

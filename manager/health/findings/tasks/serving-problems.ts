@@ -1,0 +1,45 @@
+import { listeningText } from '../../../../common/workloads/tasks/listening.ts';
+import type { Service } from '../../../../proto/gen/swarm/objects.ts';
+import { listenStatusOf } from '../../../model/listen-wait.ts';
+import { type Fault, faultText, type Serving, servingOf } from '../../../model/serving.ts';
+import type { Context } from '../context.ts';
+import { serviceRef } from '../describe.ts';
+import { overlayAdvice } from '../nodes/overlay-findings.ts';
+import { closedRoutedPort, portAdvice } from './port-advice.ts';
+import type { SlotProblem } from './slot-problem.ts';
+
+/** The tasks that run, and do not answer on a published or routed port. */
+export function servingProblems(
+  context: Context,
+  service: Service,
+  serving: Serving = servingOf(context.tx, service),
+): SlotProblem[] {
+  return serving.faults.map((fault) => {
+    const { kind, task } = fault;
+    const status = (kind === 'not-listening' || kind === 'port-closed') && listenStatusOf(task);
+    return {
+      ...fault,
+      severity: serving.tasks.has(task) && !closedRoutedPort(task) ? 'warning' : 'error',
+      since: status ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
+      text: `running, but ${faultText(fault)}${status ? `; ${listeningText(status)}` : ''}`,
+      details: [],
+      advice: adviceFor(context, fault, service),
+    };
+  });
+}
+
+function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): string {
+  const { name } = serviceRef(service);
+  switch (kind) {
+    case 'not-listening':
+      return portAdvice(task, service);
+    case 'port-closed':
+      return `Restart the tasks: "swarmctl service update --force ${name}". With a health check, that is automatic.`;
+    case 'task-paused':
+      return `Replace the tasks with "swarmctl service update --force ${name}", or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
+    case 'overlay-unreachable':
+      return overlayAdvice(tx);
+    case 'conntrack-full':
+      return 'Raise the sysctl net.netfilter.nf_conntrack_max on that node.';
+  }
+}

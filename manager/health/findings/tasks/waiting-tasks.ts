@@ -1,0 +1,135 @@
+import { isRouted } from '../../../../common/edge/routed-ports.ts';
+import type { Task } from '../../../../proto/gen/swarm/objects.ts';
+import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { enlargeAdvice, findNetwork, isIngress } from '../../../model/networks/networks.ts';
+import { jobObstacle } from '../../../model/services/job-exclusion.ts';
+import { reasonOf } from '../../../model/tasks/reason.ts';
+import { exhaustedNetworkOf } from '../../../model/tasks/task-addresses.ts';
+import { stateOf } from '../../../model/tasks/tasks.ts';
+import { SLOW_LISTEN_MS, SLOW_START_MS } from '../../../model/thresholds.ts';
+import { holdAgainst } from '../../../model/volumes/holds.ts';
+import { awaitingRestore, restoresOfTask } from '../../../model/volumes/restores.ts';
+import { volumeAffinity } from '../../../workloads/scheduler/volume-affinity.ts';
+import type { Context } from '../context.ts';
+import { createdAt, splitRemedy, stateName } from '../describe.ts';
+import { withRelease } from '../last-resort.ts';
+import { AWAITING_RESPONSE } from '../routes/bad-responses.ts';
+import { awaitedPortAdvice } from './port-advice.ts';
+import type { SlotProblem } from './slot-problem.ts';
+
+/** A task that the allocator or the scheduler has refused. */
+export function unplacedProblem(context: Context, task: Task): SlotProblem {
+  const { tx } = context;
+  const error = task.status?.err ?? '';
+  const base = { severity: 'error', task, since: createdAt(task), details: [] } as const;
+  const full = exhaustedNetworkOf(task);
+  if (full || stateOf(task) !== TaskState.PENDING) {
+    const network = full && findNetwork(tx, full);
+    return {
+      ...base,
+      kind: 'unallocated',
+      text: `cannot get a network address: ${error}`,
+      advice:
+        network && isIngress(network)
+          ? enlargeAdvice(network)
+          : 'Free addresses on the network, or use one with a larger subnet.',
+    };
+  }
+  const restore = restoresOfTask(tx, task).find(({ copies }) => copies.length === 0);
+  if (restore) {
+    const { problem, advice } = splitRemedy(awaitingRestore(restore));
+    const wait = { ...base, text: `must wait: ${problem}`, advice };
+    return restore.run.error
+      ? { ...wait, kind: 'volume-unavailable' }
+      : { ...wait, kind: 'volume-held', severity: 'warning' };
+  }
+  const { obstacle, pins } = volumeAffinity(tx, task);
+  const [pin] = pins;
+  const hold = holdAgainst(tx, task, pin?.nodeId ?? task.nodeId);
+  if (hold) {
+    return {
+      ...base,
+      kind: 'volume-held',
+      severity: 'warning',
+      text: `must wait: volume ${hold.volume} is held for ${hold.reason}`,
+      advice: 'The wait ends by itself when that is over.',
+    };
+  }
+  if (obstacle && obstacle === jobObstacle(tx, task)) {
+    const { problem, advice } = splitRemedy(obstacle);
+    const text = `must wait: ${problem}`;
+    return { ...base, kind: 'volume-held', severity: 'warning', text, advice };
+  }
+  if (obstacle || (pin && ![TaskReason.NO_NODE, TaskReason.NO_ADDRESS].includes(reasonOf(task)))) {
+    const { problem, advice } = splitRemedy(obstacle ?? error);
+    const text = `must wait: ${problem}`;
+    return {
+      ...base,
+      kind: 'volume-unavailable',
+      text,
+      advice: withRelease(context, task, advice),
+    };
+  }
+  // The details and the advice are computed once for all such tasks of a service.
+  const problem = { ...base, kind: 'unschedulable', advice: '' } as const;
+  const replaced = task.replaces ? tx.get('task', task.replaces) : undefined;
+  return replaced && stateOf(replaced) === TaskState.RUNNING
+    ? { ...problem, severity: 'warning', text: `cannot move, and will keep running: ${error}` }
+    : { ...problem, text: `cannot be scheduled: ${error}` };
+}
+
+export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
+  const since = createdAt(task);
+  const isSlow = now - since >= SLOW_START_MS;
+  const { text, advice } = startPhase(task);
+  const message = task.status?.message ?? '';
+  const service = tx.get('service', task.serviceId);
+  if (service && reasonOf(task) === TaskReason.AWAITING_PORT) {
+    return {
+      kind: 'awaiting-port',
+      severity: now - since >= SLOW_LISTEN_MS ? 'warning' : 'info',
+      task,
+      since,
+      text: `not running yet: ${message}`,
+      details: [],
+      advice: awaitedPortAdvice(task, service),
+    };
+  }
+  const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
+  return {
+    kind: isSlow ? 'slow-start' : 'starting',
+    severity: isSlow ? 'warning' : 'info',
+    task,
+    since,
+    text: `not running yet: ${text}`,
+    details: hasProgress ? [message] : [],
+    advice: isSlow ? advice : '',
+    culprit: stateOf(task) === TaskState.STARTING ? 'application' : 'platform',
+  };
+}
+
+function startPhase(task: Task): { text: string; advice: string } {
+  const state = stateOf(task);
+  if (state === TaskState.PREPARING) {
+    return {
+      text: 'pulling the image and creating the container',
+      advice: 'If this makes no progress, check that the node reaches the registry.',
+    };
+  }
+  if (reasonOf(task) === TaskReason.AWAITING_RESPONSE) return AWAITING_RESPONSE;
+  if (state === TaskState.STARTING) {
+    const spec = task.endpoint?.spec;
+    const container = task.status?.container?.containerId.slice(0, 12);
+    return {
+      text:
+        spec?.ports.length || isRouted(spec)
+          ? `waiting for the health check to pass, or for a ${isRouted(spec) ? 'routed' : 'published'} port to open`
+          : 'waiting for the health check to pass',
+      advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
+    };
+  }
+  if (task.desiredState === TaskState.READY) {
+    return { text: 'waiting for the previous task to stop, or for the restart delay', advice: '' };
+  }
+  return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
+}

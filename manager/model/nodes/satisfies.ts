@@ -1,0 +1,21 @@
+import type { Node } from '../../../proto/gen/swarm/objects.ts';
+import { type Constraint, matches, parseConstraints } from './constraint.ts';
+
+/** The same constraints are asked about for each node or task. */
+const parsedLists = new WeakMap<readonly string[], readonly Constraint[] | undefined>();
+
+/** True when the node satisfies all of `constraints`. One that cannot be read matches no node. */
+export function satisfies(node: Node, constraints: readonly string[]): boolean {
+  if (constraints.length === 0) return true;
+  if (!parsedLists.has(constraints)) parsedLists.set(constraints, parse(constraints));
+  const parsed = parsedLists.get(constraints);
+  return parsed !== undefined && matches(parsed, node);
+}
+
+function parse(constraints: readonly string[]): readonly Constraint[] | undefined {
+  try {
+    return parseConstraints(constraints);
+  } catch {
+    return undefined;
+  }
+}

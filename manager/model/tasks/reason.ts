@@ -1,0 +1,67 @@
+// Why a task waits or has ended, as a code.
+
+import type { Culprit } from '../../../common/api/health/findings.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { legacyReason, legacySubject } from './legacy-reason.ts';
+import { endedByItself } from './tasks.ts';
+
+const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
+  [TaskReason.UNRECOGNIZED]: 'spec',
+  [TaskReason.OTHER]: 'spec',
+  [TaskReason.NO_NODE]: 'spec',
+  [TaskReason.NO_ADDRESS]: 'spec',
+  [TaskReason.AWAITING_PORT]: 'application',
+  [TaskReason.AWAITING_DEPENDENCY]: 'platform',
+  [TaskReason.FINISHING_REQUESTS]: 'application',
+  [TaskReason.AWAITING_RESPONSE]: 'application',
+  [TaskReason.BAD_RESPONSES]: 'application',
+  [TaskReason.EXITED]: 'application',
+  [TaskReason.OOM_KILLED]: 'application',
+  [TaskReason.UNHEALTHY]: 'application',
+  [TaskReason.HOOK_FAILED]: 'application',
+  [TaskReason.LISTEN_TIMEOUT]: 'application',
+  [TaskReason.SEED_CONFLICT]: 'application',
+  [TaskReason.BAD_COMMAND]: 'spec',
+  [TaskReason.MOUNT_FAILED]: 'spec',
+  [TaskReason.PORT_IN_USE]: 'spec',
+  [TaskReason.IMAGE_UNAVAILABLE]: 'spec',
+  [TaskReason.CANARY_VOLUME]: 'spec',
+  [TaskReason.UNSUPPORTED_PLATFORM]: 'spec',
+  [TaskReason.HOST_REBOOTED]: 'platform',
+  [TaskReason.RUNTIME_FAILED]: 'platform',
+  [TaskReason.DISK_FULL]: 'platform',
+  [TaskReason.REGISTRY_UNREACHABLE]: 'platform',
+  [TaskReason.NETWORK_FAILED]: 'platform',
+  [TaskReason.DATA_UNAVAILABLE]: 'platform',
+  [TaskReason.NODE_LOST]: 'platform',
+  [TaskReason.MISPLACED]: 'platform',
+  [TaskReason.MISPLACED_PLATFORM]: 'platform',
+  [TaskReason.HEALTH_UNKNOWN]: 'platform',
+};
+
+export function reasonOf({ status }: Task): TaskReason {
+  return status ? (status.reason ?? legacyReason(status).reason) : TaskReason.OTHER;
+}
+
+/** The sidecar that the reason is about; empty for the main container. */
+export function sidecarOf({ status }: Task): string {
+  if (!status) return '';
+  return status.reason === undefined ? legacyReason(status).sidecar : (status.sidecar ?? '');
+}
+
+/** The name of the full network or of the awaited service; empty for other reasons. */
+export function subjectOf({ status }: Task): string {
+  if (!status) return '';
+  return status.reason === undefined ? legacySubject(status) : (status.subject ?? '');
+}
+
+export function culpritOf(task: Task): Culprit {
+  // A later release may report a code that this one lacks.
+  return CULPRITS[reasonOf(task)] ?? 'spec';
+}
+
+/** Only such an end uses a restart attempt, or counts against a release. */
+export function isOwnFailure(task: Task): boolean {
+  return endedByItself(task) && culpritOf(task) !== 'platform';
+}

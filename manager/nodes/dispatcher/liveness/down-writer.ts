@@ -1,0 +1,57 @@
+import { setMaxListeners } from 'node:events';
+import type { Clock } from '../../../../common/async/clock.ts';
+import { errorMessage } from '../../../../common/base/errors.ts';
+import type { Logger } from '../../../../common/log/logger.ts';
+import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import type { Store } from '../../../store/types.ts';
+import { stoppedError } from '../constants.ts';
+import { orphanAttachments, setNodeState } from '../reports/node-records.ts';
+import { retryWrite } from './retry-write.ts';
+
+export interface DownWriterComponents {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly hasSession: (nodeId: string) => boolean;
+}
+
+/**
+ * Stores that a node is down or has left. It retries until `stop`, because nothing else watches a
+ * node that has neither a session nor a grace period.
+ */
+export class DownWriter {
+  readonly #components: DownWriterComponents;
+  readonly #stopping = new AbortController();
+
+  constructor(components: DownWriterComponents) {
+    this.#components = components;
+    // Each write that waits for its retry adds a listener.
+    setMaxListeners(0, this.#stopping.signal);
+  }
+
+  /** Does nothing if the node has registered again. */
+  markDown(nodeId: string, message: string): Promise<void> {
+    const { store, hasSession } = this.#components;
+    return this.#retry(nodeId, (now) =>
+      store.update((tx) => {
+        if (!hasSession(nodeId)) setNodeState(tx, nodeId, NodeState.DOWN, message, now);
+      }),
+    );
+  }
+
+  orphanAttachments(nodeId: string): Promise<void> {
+    return this.#retry(nodeId, (now) => orphanAttachments(this.#components.store, nodeId, now));
+  }
+
+  stop(): void {
+    this.#stopping.abort(stoppedError());
+  }
+
+  #retry(nodeId: string, writeAt: (now: Date) => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#components;
+    const write = () => writeAt(new Date(clock.now()));
+    const onFailure = (error: unknown) =>
+      logger.warn({ nodeId, err: errorMessage(error) }, 'failed to mark node down, retrying');
+    return retryWrite(clock, { write, onFailure }, this.#stopping.signal);
+  }
+}

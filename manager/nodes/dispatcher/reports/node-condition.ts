@@ -1,0 +1,124 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../../../common/async/clock.ts';
+import { abbreviate } from '../../../../common/base/abbreviate.ts';
+import { boundedFailures } from '../../../../common/edge/routes/failing-routes.ts';
+import { boundedRefusals } from '../../../../common/edge/routes/refusals.ts';
+import { PROXY_ERROR_LENGTH_MAX } from '../../../../common/edge/routes/route.ts';
+import { type HeartbeatRequest, HostShutdown } from '../../../../proto/gen/swarm/dispatcher.ts';
+import type { Node } from '../../../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { CONNTRACK_FULL, isConntrackFull } from '../../../model/nodes/nodes.ts';
+import { judgesResponses } from '../../../model/routes/response-check.ts';
+import type { ReadTx, Store } from '../../../store/types.ts';
+import type { Session } from '../session.ts';
+import { withDataPathReport, withVxlanSenders } from './data-path-condition.ts';
+import { withDiskState } from './disk-condition.ts';
+import { setNodeState } from './node-records.ts';
+import { withMtuBlackHoles, withUnreachablePeers } from './overlay-condition.ts';
+
+/** Between two writes for one session: a node may beat as often as it likes. */
+const MIN_INTERVAL_MS = {
+  disk: 10_000,
+  mtu: 10_000,
+  peers: 4_000,
+  conntrack: 4_000,
+  proxy: 4_000,
+  dataPath: 1_000,
+  senders: 10_000,
+};
+
+interface ShutdownStatus {
+  readonly state: NodeState;
+  readonly message: string;
+}
+
+/** Not DOWN yet: that would start replacements while the old tasks are in their grace period. */
+const STOPPING = { state: NodeState.DISCONNECTED, message: 'host is shutting down' };
+const STOPPED = { state: NodeState.DOWN, message: 'host was shut down' };
+
+/** What a heartbeat reports about the node's host. */
+export type Condition = Partial<Omit<HeartbeatRequest, 'sessionId'>>;
+
+interface Components {
+  readonly clock: Clock;
+  readonly store: Store;
+}
+
+/** Stores a heartbeat's condition in the node's status. */
+export function noteCondition(
+  components: Components,
+  session: Session,
+  { conntrackFull = false, shutdown, unreachablePeers, ...report }: Condition,
+): void {
+  writeThrottled(components, session, 'disk', (tx, node) => withDiskState(tx, node, report));
+  writeThrottled(components, session, 'peers', (tx, node) =>
+    withUnreachablePeers(tx, node, unreachablePeers?.ids),
+  );
+  writeThrottled(components, session, 'proxy', (tx, node) => withProxyErrors(tx, node, report));
+  writeThrottled(components, session, 'mtu', (tx, node) =>
+    withMtuBlackHoles(tx, node, report.mtuBlackHoles?.paths),
+  );
+  writeThrottled(components, session, 'dataPath', (tx, node) =>
+    withDataPathReport(tx, node, report.dataPathReport),
+  );
+  writeThrottled(components, session, 'senders', (tx, node) =>
+    withVxlanSenders(tx, node, report.vxlanSenders),
+  );
+  if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
+  else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
+  else
+    writeThrottled(components, session, 'conntrack', (_, node) =>
+      withConntrack(node, conntrackFull),
+    );
+}
+
+/** Only a new registration makes the node ready again. */
+function noteShutdown({ clock, store }: Components, nodeId: string, next: ShutdownStatus): void {
+  const isNews = (tx: ReadTx) => {
+    const state = tx.get('node', nodeId)?.status?.state;
+    return state !== next.state && state !== NodeState.DOWN;
+  };
+  if (!store.view(isNews)) return;
+  const written = store.update((tx) => {
+    if (isNews(tx)) setNodeState(tx, nodeId, next.state, next.message, new Date(clock.now()));
+  });
+  // The heartbeat timeout remains as the fallback.
+  written.catch(() => undefined);
+}
+
+function withConntrack(node: Node, isFull: boolean): Node | undefined {
+  if (node.status?.state !== NodeState.READY || isConntrackFull(node) === isFull) return undefined;
+  return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
+}
+
+function withProxyErrors(tx: ReadTx, node: Node, reported: Condition): Node | undefined {
+  const proxyError = abbreviate(reported.proxyError ?? '', PROXY_ERROR_LENGTH_MAX) || undefined;
+  const refusedRoutes = boundedRefusals(reported.refusedRoutes?.routes);
+  const failures = boundedFailures(reported.failingRoutes?.routes);
+  const failingRoutes = failures && judgesResponses(tx) ? failures : undefined;
+  const isStored =
+    proxyError === node.proxyError &&
+    isDeepStrictEqual([refusedRoutes, failingRoutes], [node.refusedRoutes, node.failingRoutes]);
+  return isStored ? undefined : { ...node, proxyError, refusedRoutes, failingRoutes };
+}
+
+function writeThrottled(
+  { clock, store }: Components,
+  { nodeId, writtenAt }: Session,
+  condition: keyof typeof MIN_INTERVAL_MS,
+  change: (tx: ReadTx, node: Node) => Node | undefined,
+): void {
+  const changed = (tx: ReadTx): Node | undefined => {
+    const node = tx.get('node', nodeId);
+    return node && change(tx, node);
+  };
+  const elapsedMs = clock.monotonic() - (writtenAt.get(condition) ?? -Infinity);
+  if (elapsedMs < MIN_INTERVAL_MS[condition] || !store.view(changed)) return;
+  writtenAt.set(condition, clock.monotonic());
+  const written = store.update((tx) => {
+    const node = changed(tx);
+    if (node) tx.update('node', node);
+  });
+  // The next heartbeat repeats it.
+  written.catch(() => undefined);
+}

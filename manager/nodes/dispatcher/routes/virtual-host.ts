@@ -1,0 +1,49 @@
+import { wildcardOf } from '../../../../common/edge/routes/route.ts';
+import type { KeyPair, VirtualHost } from '../../../../proto/gen/swarm/routes.ts';
+import {
+  hostSourceOf,
+  isPlain,
+  servedCertificate,
+  withoutSecret,
+} from '../../../model/routes/certificates/host-certificate.ts';
+import { routesOfHost } from '../../../model/routes/hosts.ts';
+import { asServed } from '../../../model/routes/redirects.ts';
+import type { ReadTx } from '../../../store/types.ts';
+import { withAbsorbedRoutes } from './absorbed.ts';
+import { hostRouteOf } from './host-route.ts';
+
+const PLAIN = { tls: 'off', hstsSeconds: 0, cert: undefined };
+
+/** What entry nodes need to serve `host`; undefined if it has no route. */
+export function virtualHostOf(tx: ReadTx, host: string): VirtualHost | undefined {
+  const routes = routesOfHost(tx, host);
+  if (routes.length === 0) return undefined;
+  const { mode } = hostSourceOf(tx, host, routes);
+  return {
+    host,
+    certificate:
+      servedCertificate(tx, host, routes)?.pair ??
+      (mode === 'internal' ? replacedPair(tx, host) : undefined),
+    answersChallenges: mode === 'acme',
+    routes: withAbsorbedRoutes(
+      routes,
+      routes.map(({ route, service }) => {
+        const tls = isPlain(tx, route, routes) ? PLAIN : { tls: mode };
+        return hostRouteOf(tx, { route: { ...asServed({ route, service }), ...tls }, service });
+      }),
+    ),
+  };
+}
+
+/** Until a wildcard's certificate is issued, that of a host which it replaces keeps that host's clients served. */
+function replacedPair(tx: ReadTx, wildcard: string): KeyPair | undefined {
+  if (!wildcard.startsWith('*')) return undefined;
+  const replaced = [...tx.all('certificate')]
+    .filter(({ id }) => wildcardOf(id) === wildcard && routesOfHost(tx, id).length === 0)
+    .sort(
+      (a, b) =>
+        (b.unusedSince?.getTime() ?? Number.MAX_SAFE_INTEGER) -
+        (a.unusedSince?.getTime() ?? Number.MAX_SAFE_INTEGER),
+    );
+  return replaced[0] && withoutSecret(replaced[0]).issued?.pair;
+}

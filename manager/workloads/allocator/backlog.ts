@@ -1,0 +1,160 @@
+import type { Node, Task } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { isAllocated, isIngress } from '../../model/networks/networks.ts';
+import { reserveNodesOf } from '../../model/services/wake-reserve.ts';
+import { exhaustedNetworkOf, isPreempted } from '../../model/tasks/task-addresses.ts';
+import { hasEnded, isRunnable, stateOf } from '../../model/tasks/tasks.ts';
+import type { ReadTx, StoreChange } from '../../store/types.ts';
+import { positionedNetworks } from './position.ts';
+
+/** What the allocator has to look at, as sets of ids. */
+export interface Work {
+  readonly networks: ReadonlySet<string>;
+  readonly services: ReadonlySet<string>;
+  readonly tasks: ReadonlySet<string>;
+  readonly nodes: ReadonlySet<string>;
+  /** Networks that are gone and may have left a position. */
+  readonly removedNetworks: ReadonlySet<string>;
+}
+
+/**
+ * Turns commits into work. Tasks that could not be allocated are put aside and come back when
+ * anything that they might wait for changes; what that is, is in the store, so that no timer is
+ * needed.
+ */
+export class Backlog {
+  #networks = new Set<string>();
+  #services = new Set<string>();
+  #tasks = new Set<string>();
+  #nodes = new Set<string>();
+  #removedNetworks = new Set<string>();
+  readonly #waiting = new Set<string>();
+  readonly #waitingNodes = new Set<string>();
+  #retry = false;
+  #allNodes = false;
+
+  /** Everything in the store that is not as it should be. */
+  scan(tx: ReadTx): void {
+    for (const network of tx.all('network')) {
+      if (!isAllocated(network)) this.#networks.add(network.id);
+    }
+    for (const { id } of tx.all('service')) this.#services.add(id);
+    for (const task of tx.all('task')) if (needsAllocation(task)) this.#tasks.add(task.id);
+    for (const id of positionedNetworks(tx)) {
+      if (!tx.get('network', id)) this.#removedNetworks.add(id);
+    }
+    this.#allNodes = true;
+  }
+
+  get isEmpty(): boolean {
+    const sets = [this.#networks, this.#services, this.#tasks, this.#nodes, this.#removedNetworks];
+    const retries = this.#retry && this.#waiting.size + this.#waitingNodes.size > 0;
+    return !this.#allNodes && !retries && sets.every(({ size }) => size === 0);
+  }
+
+  /** Puts a task aside until something changes. */
+  wait(taskId: string): void {
+    this.#waiting.add(taskId);
+  }
+
+  /** Puts a node aside likewise. Returns false if it was waiting already. */
+  waitForAddress(nodeId: string): boolean {
+    const isFirst = !this.#waitingNodes.has(nodeId);
+    this.#waitingNodes.add(nodeId);
+    return isFirst;
+  }
+
+  stopWaiting(nodeId: string): void {
+    this.#waitingNodes.delete(nodeId);
+  }
+
+  take(tx: ReadTx): Work {
+    const retried = this.#retry ? this.#waiting : [];
+    const all = this.#allNodes ? Array.from(tx.all('node'), ({ id }) => id) : [];
+    const work = {
+      networks: this.#networks,
+      services: this.#services,
+      tasks: new Set([...retried, ...this.#tasks]),
+      nodes: new Set([...(this.#retry ? this.#waitingNodes : []), ...all, ...this.#nodes]),
+      removedNetworks: this.#removedNetworks,
+    };
+    this.#networks = new Set();
+    this.#services = new Set();
+    this.#tasks = new Set();
+    this.#nodes = new Set();
+    this.#removedNetworks = new Set();
+    if (this.#retry) this.#waiting.clear();
+    this.#retry = false;
+    this.#allNodes = false;
+    return work;
+  }
+
+  note(change: StoreChange): void {
+    const { id } = change.object;
+    switch (change.kind) {
+      case 'network':
+        this.#retry = true;
+        if (change.type === 'remove') this.#removedNetworks.add(id);
+        else if (!isAllocated(change.object)) this.#networks.add(id);
+        if (isIngress(change.object) || change.type === 'remove') this.#allNodes = true;
+        break;
+      case 'service':
+        this.#retry = true;
+        if (change.type !== 'remove') this.#services.add(id);
+        for (const nodeId of reserveNodesOf(change)) this.#nodes.add(nodeId);
+        break;
+      case 'task':
+        this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
+        if (change.type === 'remove') this.#noteEnd(change.object);
+        break;
+      case 'node':
+        if (change.type === 'create') this.#nodes.add(id);
+        else if (change.type === 'remove' || freedAddress(change.old, change.object)) {
+          this.#retry = true;
+        }
+        break;
+      default:
+    }
+  }
+
+  #noteTask(task: Task, old: Task | undefined): void {
+    if (needsAllocation(task)) {
+      // The reason that was written on a waiting task is no reason to try again.
+      if (!this.#waiting.has(task.id)) this.#tasks.add(task.id);
+      return;
+    }
+    this.#waiting.delete(task.id);
+    if (old && mayRelease(old, task)) this.#retry = true;
+    if (old && !hasEnded(old) && hasEnded(task)) this.#noteEnd(task);
+  }
+
+  #noteEnd(task: Task): void {
+    this.#tasks.delete(task.id);
+    this.#waiting.delete(task.id);
+    if (task.networks.length === 0) return;
+    this.#retry = true;
+    if (task.nodeId) this.#nodes.add(task.nodeId);
+  }
+}
+
+/** A new task, or a preempted one for which the scheduler has found a node. */
+export function needsAllocation(task: Task): boolean {
+  if (!isRunnable(task)) return false;
+  return (
+    stateOf(task) === TaskState.NEW || (isPreempted(task) && exhaustedNetworkOf(task) !== undefined)
+  );
+}
+
+/** The task may have become preemptible, or ended a reservation. */
+function mayRelease(old: Task, task: Task): boolean {
+  if (old.desiredState !== task.desiredState)
+    return hasEnded(task) || stateOf(task) <= TaskState.PENDING;
+  if (stateOf(old) !== TaskState.PENDING || task.networks.length === 0) return false;
+  return stateOf(task) !== TaskState.PENDING || old.status?.err !== task.status?.err;
+}
+
+function freedAddress(old: Node, node: Node): boolean {
+  return old.attachments.some(
+    ({ network }) => !node.attachments.some((held) => held.network?.id === network?.id),
+  );
+}

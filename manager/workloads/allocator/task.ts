@@ -1,0 +1,125 @@
+import { SwarmError } from '../../../common/base/errors.ts';
+import { isRouted } from '../../../common/edge/routed-ports.ts';
+import type {
+  Network,
+  NetworkAttachment,
+  Service,
+  Task,
+} from '../../../proto/gen/swarm/objects.ts';
+import type { NetworkAttachmentConfig } from '../../../proto/gen/swarm/specs.ts';
+import { findNetwork, isOverlay, requireNetwork } from '../../model/networks/networks.ts';
+import { versionOf } from '../../model/services/canary.ts';
+import { isPreempted, lacksAddress } from '../../model/tasks/task-addresses.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { exhausted, takeAddresses, takeRequested } from './addresses.ts';
+import { hasIngressPorts } from './ports.ts';
+import { priorityOf, requireUnreserved } from './priority.ts';
+import { isServiceAllocated, requireAllocated, requireIngress } from './service.ts';
+
+/**
+ * What a task needs of the cluster before it may be scheduled: one attachment per network, the
+ * ingress first when its service publishes ports or has routes, and the endpoint of its service as it is now.
+ * Returns the task to write in the same transaction. Throws a SwarmError that says what is missing.
+ */
+export function allocateTask(tx: WriteTx, task: Task): Task {
+  if (isPreempted(task)) return reallocate(tx, task);
+  const service = serviceOf(tx, task);
+  const endpoint = service?.endpoint;
+  const networks = Array.from(wantedNetworks(tx, task, service), ([network, config]) =>
+    attach(tx, task, network, config),
+  );
+  return { ...task, networks, ...(endpoint ? { endpoint } : {}) };
+}
+
+/** Throws AddressesExhausted for a preempted task. As the task's error, that asks the allocator for an address. */
+export function requireAddresses(task: Task): void {
+  const network = task.networks.find(lacksAddress)?.network;
+  if (network) throw exhausted(network);
+}
+
+function reallocate(tx: WriteTx, task: Task): Task {
+  const networks = task.networks.map((attachment) => {
+    if (!lacksAddress(attachment)) return attachment;
+    const network = requireNetwork(tx, attachment.network?.id ?? '');
+    yieldToReplacements(tx, task, network);
+    return {
+      ...attachment,
+      network: { ...network, owner: undefined },
+      addresses: takeAddresses(tx, network),
+    };
+  });
+  return { ...task, networks };
+}
+
+/** Only for a task that has waited, since the end of another task is what wakes it. */
+function yieldToReplacements(tx: ReadTx, task: Task, network: Network): void {
+  if (task.status?.err && priorityOf(tx, task) !== 'replacement') requireUnreserved(tx, network);
+}
+
+/** Grants are made when a node is told of its attachment. */
+const NO_GRANT = Buffer.alloc(0);
+
+/** The network as it is carried by whoever is attached to it. */
+export function attachmentTo(
+  network: Network,
+  addresses: readonly string[],
+  config: NetworkAttachmentConfig = configFor(network.id),
+): NetworkAttachment {
+  // A copy: the store still has to fill in the version of a network of the same transaction.
+  // Without the owner, which would go stale in it.
+  return {
+    network: { ...network, owner: undefined },
+    addresses,
+    aliases: config.aliases,
+    driverAttachmentOpts: config.driverAttachmentOpts,
+    grant: NO_GRANT,
+  };
+}
+
+function serviceOf(tx: ReadTx, task: Task): Service | undefined {
+  if (!task.serviceId) return undefined;
+  const service = tx.get('service', task.serviceId);
+  if (!service) throw new SwarmError('SWM_NOT_FOUND', `service ${task.serviceId} not found`);
+  if (isServiceAllocated(tx, service)) return versionOf(service, task);
+  const name = service.spec?.annotations?.name;
+  throw new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    `service ${name} is waiting for its VIPs and published ports`,
+  );
+}
+
+/** By network, since one may be named by its id and by its name. */
+export function wantedNetworks(
+  tx: ReadTx,
+  task: Task,
+  service: Service | undefined,
+): Map<Network, NetworkAttachmentConfig> {
+  const wanted = new Map<Network, NetworkAttachmentConfig>();
+  if (hasIngressPorts(service?.endpoint?.ports ?? []) || isRouted(service?.endpoint?.spec)) {
+    const ingress = requireIngress(tx);
+    wanted.set(ingress, configFor(ingress.id));
+  }
+  const own = task.spec?.networks ?? [];
+  for (const config of own.length > 0 ? own : (service?.spec?.networks ?? [])) {
+    const network = findNetwork(tx, config.target);
+    if (!network) throw new SwarmError('SWM_NOT_FOUND', `network ${config.target} not found`);
+    wanted.set(network, config);
+  }
+  return wanted;
+}
+
+function configFor(target: string): NetworkAttachmentConfig {
+  return { target, aliases: [], addresses: [], driverAttachmentOpts: {} };
+}
+
+function attach(
+  tx: WriteTx,
+  task: Task,
+  network: Network,
+  config: NetworkAttachmentConfig,
+): NetworkAttachment {
+  if (!isOverlay(network)) return attachmentTo(network, [], config);
+  requireAllocated(network);
+  if (config.addresses.length === 0) yieldToReplacements(tx, task, network);
+  return attachmentTo(network, takeRequested(tx, network, config.addresses, task.id), config);
+}

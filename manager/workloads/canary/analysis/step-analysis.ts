@@ -1,0 +1,159 @@
+import { plural } from '../../../../common/base/text.ts';
+import {
+  type CanaryComparison,
+  CanaryComparison_Verdict as Verdict,
+  type VersionFigures,
+} from '../../../../proto/gen/swarm/canary.ts';
+import type { TrafficSample } from '../../../../proto/gen/swarm/samples.ts';
+import { BaselineCheck } from './baseline-check.ts';
+import {
+  addCounts,
+  type Counts,
+  errorRate,
+  findsNothing,
+  latencyMs,
+  noCounts,
+  type Versions,
+} from './counts.ts';
+import { describeErrors, describeLatency, describeNotFound, failedRequests } from './reasons.ts';
+import { restartFailure, type TaskCounts } from './restarts.ts';
+import { TrafficComparison } from './traffic-comparison.ts';
+import { Unanswered } from './unanswered.ts';
+
+export interface StepInit {
+  readonly canaryId: string;
+  /** In percent. */
+  readonly share: number;
+  readonly intervalMs: number;
+  readonly hasRoutes: boolean;
+  /** Sticky clients stay on the old version, so the new one may get less than its share. */
+  readonly isSticky: boolean;
+  /** The previous step's result, which is the baseline at 100 %. */
+  readonly previous?: CanaryComparison | undefined;
+}
+
+export interface StepProgress extends Versions<TaskCounts> {
+  readonly elapsedMs: number;
+  /** The whole interval was observed. The verdict may still be pending, for requests that hang. */
+  readonly isComplete: boolean;
+}
+
+/** Per version. With fewer, even 20 % of errors would often go unnoticed. */
+const MIN_MEASURED_REQUESTS = 50;
+const OUTAGE_ERROR_RATE = 0.8;
+/** So much higher an error rate is no measured pass, even if chance could explain it. */
+const INCONCLUSIVE_EXCESS = 0.05;
+
+/** Judges one step of a canary in bounded memory. See docs/internals/canary-analysis.md. */
+export class StepAnalysis {
+  readonly #init: StepInit;
+  readonly #totals: Versions<Counts> = { stable: noCounts(), canary: noCounts() };
+  readonly #traffic: TrafficComparison;
+  #baseline: BaselineCheck;
+  readonly #unanswered: Unanswered;
+
+  constructor(init: StepInit) {
+    this.#init = init;
+    this.#traffic = new TrafficComparison(init.intervalMs);
+    this.#baseline = new BaselineCheck(init.previous);
+    this.#unanswered = new Unanswered(init, this.#totals);
+  }
+
+  add(nodeId: string, sample: TrafficSample, elapsedMs: number): void {
+    const { canaryId, share } = this.#init;
+    const { stable } = sample;
+    const canary = sample.canaryId === canaryId ? sample.canary : undefined;
+    addCounts(this.#totals.stable, stable, 'stable');
+    addCounts(this.#totals.canary, canary);
+    // At any share, the control group is missing for as long as the old version has no requests.
+    if (share < 100 && stable?.requests) this.#baseline = new BaselineCheck(this.#init.previous);
+    else this.#baseline.add(canary, elapsedMs);
+    if (share === 0) return;
+    this.#traffic.add(nodeId, { stable, canary }, elapsedMs);
+    this.#unanswered.add(nodeId, { stable, canary }, elapsedMs);
+  }
+
+  compare(progress: StepProgress): CanaryComparison {
+    this.#traffic.closeStrata(progress.elapsedMs, progress.isComplete);
+    this.#unanswered.advanceTo(progress.elapsedMs);
+    return {
+      share: this.#init.share,
+      durationMs: Math.round(progress.elapsedMs),
+      stable: figures(this.#totals.stable, progress.stable),
+      canary: figures(this.#totals.canary, progress.canary),
+      ...this.#judge(progress),
+    };
+  }
+
+  #judge(progress: StepProgress): Pick<CanaryComparison, 'verdict' | 'reason'> {
+    const { isComplete } = progress;
+    const failure =
+      restartFailure(progress, isComplete) ??
+      this.#trafficFailure(isComplete) ??
+      this.#unanswered.failure(progress.elapsedMs, isComplete);
+    if (failure) return { verdict: Verdict.FAILED, reason: failure };
+    if (!isComplete) return { verdict: Verdict.PENDING, reason: '' };
+    const { awaited } = this.#unanswered;
+    if (awaited > 0) {
+      const reason = `waiting for the new version to answer ${plural(awaited, 'request')}`;
+      return { verdict: Verdict.PENDING, reason };
+    }
+    const cause = this.#whyUnmeasured();
+    return cause
+      ? { verdict: Verdict.PASSED_BY_HEALTH, reason: `${cause}; judged by health and restarts` }
+      : {
+          verdict: Verdict.PASSED,
+          reason: 'no significant increase in errors, latency or restarts',
+        };
+  }
+
+  #trafficFailure(isComplete: boolean): string | undefined {
+    if (this.#traffic.hasMoreErrors(isComplete)) return describeErrors(this.#totals);
+    if (findsNothing(this.#totals) && this.#traffic.hasMoreNotFound(isComplete))
+      return describeNotFound(this.#totals);
+    const slowBucket = this.#traffic.slowBucket(isComplete);
+    if (slowBucket !== undefined) return describeLatency(this.#totals, slowBucket);
+    if (!this.#baseline.hasMoreErrors(isComplete)) return undefined;
+    const before = this.#init.previous?.stable;
+    const baseline = before?.requests
+      ? `, the old one ${failedRequests(before)} in the previous step`
+      : '';
+    return `the new version failed ${failedRequests(this.#totals.canary)}${baseline}`;
+  }
+
+  #whyUnmeasured(): string | undefined {
+    const { share, hasRoutes } = this.#init;
+    const { stable, canary } = this.#totals;
+    if (!hasRoutes) return 'the service has no routes, so requests were not measured';
+    if (share === 0) return 'requests are not compared at a share of 0%';
+    if (share === 100) return 'at a share of 100% the old version has no traffic to compare with';
+    if (Math.min(stable.requests, canary.requests) < MIN_MEASURED_REQUESTS) {
+      return (
+        `too little traffic to measure (${plural(canary.requests, 'request')} to the new version, ` +
+        `${stable.requests} to the old one; each needs ${MIN_MEASURED_REQUESTS})`
+      );
+    }
+    if (this.#traffic.comparedRequests < MIN_MEASURED_REQUESTS) {
+      return 'too little traffic reached both versions at the same time and entry node to measure';
+    }
+    if (errorRate(canary) - errorRate(stable) >= INCONCLUSIVE_EXCESS) {
+      return `the comparison is inconclusive: ${describeErrors(this.#totals)}`;
+    }
+    if (errorRate(canary) >= OUTAGE_ERROR_RATE) {
+      return `both versions failed too many requests to measure: ${describeErrors(this.#totals)}`;
+    }
+    return undefined;
+  }
+}
+
+function figures(counts: Counts, { tasks, restarts }: TaskCounts): VersionFigures {
+  const { requests, errors } = counts;
+  return {
+    tasks,
+    restarts,
+    requests,
+    errors,
+    medianMs: latencyMs(counts, 0.5),
+    p95Ms: latencyMs(counts, 0.95),
+  };
+}

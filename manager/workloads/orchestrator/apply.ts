@@ -1,0 +1,92 @@
+import { isDeepStrictEqual } from 'node:util';
+import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { automaticRollbackSpec } from '../../admission/service/route-rollback.ts';
+import { automaticRollbackRefusal } from '../../admission/service/stack-limits.ts';
+import { withRouteClaims } from '../../model/routes/claims.ts';
+import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
+import { changedStatus } from '../../model/task-status.ts';
+import type { WriteTx } from '../../store/types.ts';
+import type { Action } from './plan.ts';
+
+/** Carries out one action of a plan, unless what it was decided upon is not so any more. */
+export function applyAction(tx: WriteTx, action: Action): void {
+  switch (action.kind) {
+    case 'create':
+      if (tx.get('service', action.task.serviceId)) tx.create('task', action.task);
+      break;
+    case 'desire': {
+      const task = tx.get('task', action.taskId);
+      if (!task || task.desiredState >= action.state) return;
+      // Nothing that was told to end is started.
+      if (action.state <= TaskState.COMPLETE && task.desiredState !== TaskState.READY) return;
+      tx.update('task', { ...task, desiredState: action.state });
+      break;
+    }
+    case 'stop': {
+      const task = tx.get('task', action.taskId);
+      if (task && task.desiredState <= TaskState.SHUTDOWN)
+        tx.update('task', { ...task, desiredState: TaskState.SHUTDOWN, wasStopped: true });
+      break;
+    }
+    case 'unplan': {
+      const task = tx.get('task', action.taskId);
+      if (task?.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
+      break;
+    }
+    case 'promote': {
+      const task = tx.get('task', action.taskId);
+      if (task?.prepared) tx.update('task', { ...task, prepared: undefined });
+      break;
+    }
+    case 'mark': {
+      const task = tx.get('task', action.taskId);
+      if (task?.canary) tx.update('task', { ...task, canary: action.mark });
+      break;
+    }
+    case 'wait': {
+      const task = tx.get('task', action.taskId);
+      if (task?.status?.state !== TaskState.READY) return;
+      const { message, service: subject } = action;
+      const status = changedStatus(task.status, {
+        message,
+        reason: TaskReason.AWAITING_DEPENDENCY,
+        subject,
+      });
+      tx.update('task', { ...task, status });
+      break;
+    }
+    case 'remove':
+      if (tx.get('task', action.taskId)) tx.remove('task', action.taskId);
+      break;
+    case 'service': {
+      const service = tx.get('service', action.base.id);
+      if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
+      const { spec, updateStatus } = action.change;
+      // A request may have taken the rollback's headroom or port since the plan.
+      if (spec && automaticRollbackRefusal(tx, service, spec)) return;
+      const changed = { ...service, ...action.change };
+      // The autoscaler may have changed the count since the plan.
+      const restored =
+        spec &&
+        withCurrentScaleStatus(
+          { ...changed, spec: automaticRollbackSpec(tx, service, spec) },
+          service,
+        );
+      tx.update(
+        'service',
+        restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed,
+      );
+      break;
+    }
+  }
+}
+
+function decidedOn({
+  specVersion,
+  updateStatus,
+}: {
+  specVersion?: unknown;
+  updateStatus?: unknown;
+}) {
+  return { specVersion, updateStatus };
+}

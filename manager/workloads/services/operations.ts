@@ -1,0 +1,209 @@
+import { SwarmError } from '../../../common/base/errors.ts';
+import { newId } from '../../../common/base/ids.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import {
+  type CreateServiceRequest,
+  type Empty,
+  type RemoveRequest,
+  type UpdateServiceRequest,
+  UpdateServiceRequest_Rollback,
+} from '../../../proto/gen/swarm/control.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { LiteralLabels } from '../../../proto/gen/swarm/specs.ts';
+import { auditChange } from '../../admission/audit.ts';
+import { restrictedCaller } from '../../admission/origin.ts';
+import { required } from '../../admission/required.ts';
+import { refuseRestartForPort, refuseUnservedRoutes } from '../../admission/routes/old-tasks.ts';
+import { admitService, type ServiceWrite } from '../../admission/service/admit.ts';
+import { portsOf, withKeptAllowLists } from '../../admission/service/allow-lists.ts';
+import { withCurrentRules } from '../../admission/service/route-rollback.ts';
+import { limitRefusal } from '../../admission/service/stack-limits.ts';
+import { recordMounts, revokeGrants } from '../../admission/service/volumes/access.ts';
+import {
+  type ControlContext,
+  refuseStale,
+  requireObject,
+  type WriteContext,
+  writeAdmitted,
+  writeOnce,
+} from '../../admission/write.ts';
+import { withCurrentAllowLists } from '../../model/networks/allow-lists.ts';
+import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
+import { begunHandovers, handoverDetails } from '../../model/routes/handovers.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { hasEarlierTargets } from '../../model/routes/task-targets.ts';
+import { hasStableVersion } from '../../model/services/canary.ts';
+import { serviceChanges } from '../../model/specs/spec-changes.ts';
+import { sizeOf } from '../../store/encoding/sizes.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { allocateService } from '../allocator/service.ts';
+import { applyWriteSteps } from './write-steps.ts';
+
+/**
+ * Makes a service, with its virtual IPs and published ports.
+ * Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name, SWM_NOT_FOUND for an unknown network.
+ */
+export async function createService(
+  context: ControlContext,
+  request: CreateServiceRequest,
+): Promise<{ service: Service }> {
+  const service = await writeAdmitted(context, 'service', (tx) =>
+    writeCreation(context, tx, request),
+  );
+  return { service };
+}
+
+export function writeCreation(
+  context: WriteContext,
+  tx: WriteTx,
+  request: CreateServiceRequest,
+): Service {
+  const spec = required(request, 'spec');
+  const caller = restrictedCaller(context.origin);
+  const { takesRoutes } = request;
+  const service = putService(context, tx, undefined, {
+    source: 'client',
+    spec,
+    caller,
+    takesRoutes,
+  });
+  const detail = handoverDetails(begunHandovers(undefined, service)).join(', ');
+  if (detail) auditChange(context, tx, { detail });
+  return service;
+}
+
+/**
+ * Replaces the spec of a service, or swaps it for the one before. `version` is that of the object as
+ * the client read it. Throws SWM_OUT_OF_SEQUENCE, SWM_NOT_IMPLEMENTED for a change of name or mode,
+ * SWM_FAILED_PRECONDITION for a rollback without a usable previous spec.
+ */
+export async function updateService(
+  context: ControlContext,
+  request: UpdateServiceRequest,
+): Promise<{ service: Service }> {
+  const service = await writeAdmitted(context, 'service', (tx) =>
+    writeUpdate(context, tx, request),
+  );
+  return { service };
+}
+
+export function writeUpdate(
+  context: WriteContext,
+  tx: WriteTx,
+  request: UpdateServiceRequest,
+): Service {
+  const version = required(request, 'version').index;
+  const spec = required(request, 'spec');
+  const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
+  const stored = requireObject(tx, 'service', request.serviceId);
+  refuseStale(stored, version);
+  const write: ServiceWrite = rollback
+    ? rollbackOf(tx, stored, request)
+    : { source: 'client', spec };
+  const written = putService(context, tx, stored, {
+    ...write,
+    takesRoutes: request.takesRoutes,
+    readVersion: request.isRedeploy ? undefined : version,
+    caller: restrictedCaller(context.origin),
+  });
+  const updated = recordLiteralLabels(tx, written, request.literalLabels);
+  auditChange(context, tx, { detail: updateDetail(stored, updated) });
+  return updated;
+}
+
+/** Notes which labels the file of a `docker stack deploy` spelled out, so that the next one can drop them. */
+function recordLiteralLabels(
+  tx: WriteTx,
+  written: Service,
+  sent: LiteralLabels | undefined,
+): Service {
+  const stored = sent && tx.get('service', written.id);
+  if (!stored?.stackStamp) return written;
+  const literalLabels = sent?.ids.length ? sent : undefined;
+  if (literalLabels) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  const service = { ...stored, stackStamp: { ...stored.stackStamp, literalLabels } };
+  tx.update('service', service);
+  return service;
+}
+
+/** For the audit log. */
+export function updateDetail(before: Service, after: Service): string {
+  const changes = after.spec && serviceChanges(before.spec, after.spec);
+  return [...handoverDetails(begunHandovers(before, after)), changes].filter(Boolean).join(', ');
+}
+
+/** Throws SWM_NOT_FOUND. Its tasks are ended by the orchestrator. */
+export async function removeService(
+  context: ControlContext,
+  { id }: RemoveRequest,
+): Promise<Empty> {
+  await writeOnce(context, (tx) => {
+    const stored = requireObject(tx, 'service', id);
+    tx.remove('service', id);
+    if (!restrictedCaller(context.origin)) revokeGrants(tx, stored);
+    return id;
+  });
+  return {};
+}
+
+/** Creates a service or updates `stored`, with what follows from the spec: status, VIPs and ports. */
+export function putService(
+  context: WriteContext,
+  tx: WriteTx,
+  stored: Service | undefined,
+  write: ServiceWrite,
+): Service {
+  if (stored?.oneOff)
+    throw new SwarmError('SWM_FAILED_PRECONDITION', 'a one-off job cannot be updated');
+  const now = context.clock.now();
+  const admitted = admitService(tx, stored?.id ?? newId(context.random), write, now);
+  const service = applyWriteSteps({ context, tx, stored, write, now }, admitted);
+  if (stored) refuseUnservedRoutes(tx, stored, service);
+  if (stored && write.source === 'client' && write.readVersion !== undefined)
+    refuseRestartForPort(tx, stored, service, now);
+  if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  const complete = fitted(withStableAllowLists(allocateService(tx, service)));
+  const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
+  if (refusal) throw refusal;
+  const isDeploy = write.source === 'stack' && !write.isStackRollback;
+  recordMounts(tx, { stored, service: complete, caller: write.caller, isDeploy });
+  tx[stored ? 'update' : 'create']('service', complete);
+  if (stored && !write.caller) revokeGrants(tx, stored);
+  return complete;
+}
+
+function rollbackOf(
+  tx: ReadTx,
+  { id, spec, previousSpec }: Service,
+  { restoresAccess }: UpdateServiceRequest,
+): ServiceWrite {
+  if (!previousSpec)
+    throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
+  const kind = restoresAccess ? 'whole' : 'manual';
+  const routed = withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind);
+  return { source: 'rollback', spec: withKeptAllowLists(routed, portsOf(spec), kind) };
+}
+
+/** During a canary, new tasks of the stable version get the current lists too. */
+function withStableAllowLists(service: Service): Service {
+  const { stableEndpoint, endpoint } = service;
+  if (!stableEndpoint) return service;
+  return { ...service, stableEndpoint: withCurrentAllowLists(stableEndpoint, endpoint) };
+}
+
+/** Drops the previous spec if there is no space for both, as with one stored before specs had a limit. */
+function fitted(service: Service): Service {
+  if (!service.previousSpec || sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max)
+    return service;
+  if (hasStableVersion(service)) {
+    throw new SwarmError(
+      'SWM_FAILED_PRECONDITION',
+      'the service is too large to store two versions',
+      {
+        hint: 'Update it without a canary ("--canary none").',
+      },
+    );
+  }
+  return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
+}

@@ -1,0 +1,142 @@
+// Validates, creates and checks the services of a batch.
+import {
+  STACK_LABEL,
+  type StackDeployRequest,
+  type StackPlan,
+  type StackService,
+} from '../../../../common/api/stacks/stack.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
+import { CliError } from '../../../base/cli-error.ts';
+import { authHeaders } from '../../../service/pin-image.ts';
+import { stackPath } from '../../../stack/api.ts';
+import { followPlan } from '../../../stack/deploy/apply.ts';
+import { type FileObject, LABELS } from '../model.ts';
+import { isImportedStack, type ObjectPlan } from '../plan/objects.ts';
+import type { ServicePlan } from '../plan/services.ts';
+import { type Session, say } from '../session.ts';
+import { fileIds } from './objects.ts';
+import { requireServing } from './serving.ts';
+
+/** Only a stack has a dry run, so lone services are validated as one. */
+const VALIDATION_STACK = 'swarmctl-import';
+const NO_OBJECTS: ObjectPlan = { networks: [], secret: [], config: [] };
+const MARKER_PREFIX_LENGTH = 55;
+
+const byStack = (services: readonly ServicePlan[]) =>
+  groupBy(services, ({ workload }) => workload.stack ?? '');
+
+/** Has the target's managers check the services, as if `missing` existed. Throws their refusal. */
+export async function validateServices(
+  session: Session,
+  services: readonly ServicePlan[],
+  missing = NO_OBJECTS,
+): Promise<void> {
+  for (const [stack, members] of byStack(services)) {
+    const body = { ...(await deployRequest(session, members, missing)), DryRun: true };
+    const { Changes } = await session.context.api.post<StackPlan>(
+      stackPath(stack || VALIDATION_STACK, 'deploy'),
+      { body },
+    );
+    const other = Changes.find(({ Kind, Action }) => Kind === 'service' && Action !== 'create');
+    if (other)
+      throw new CliError(
+        `service ${other.Name} has been created here since the plan was made: repeat the command`,
+      );
+  }
+}
+
+/** Creates all services before it waits for any, since they may need each other. */
+export async function startServices(
+  session: Session,
+  services: readonly ServicePlan[],
+): Promise<void> {
+  const { context } = session;
+  const deploy = async (stack: string, members: readonly ServicePlan[]) =>
+    context.api.post<StackPlan>(stackPath(stack, 'deploy'), {
+      body: await deployRequest(session, members, NO_OBJECTS),
+    });
+  for (const [stack, members] of byStack(services)) {
+    say(session, ...members.map(({ workload }) => `Starting ${workload.name}`));
+    if (stack) {
+      await markStack(session, stack);
+      const { Warnings } = await deploy(stack, members);
+      say(session, ...Warnings.map((text) => `WARNING: ${text}`));
+    } else for (const member of members) await createService(session, member);
+  }
+  await requireServing(
+    session,
+    services.map(({ workload }) => workload),
+  );
+  for (const [stack, members] of byStack(services)) {
+    // Early crashes may have failed the rollout. The same request writes nothing, and assesses it again.
+    if (stack)
+      await followPlan(
+        context,
+        stack,
+        { ...(await deploy(stack, members)), Warnings: [] },
+        { quiet: true },
+      );
+  }
+}
+
+async function deployRequest(
+  { context, flags }: Session,
+  members: readonly ServicePlan[],
+  missing: ObjectPlan,
+): Promise<StackDeployRequest> {
+  const Services: StackService[] = [];
+  for (const {
+    workload: { name, stack },
+    spec,
+  } of members) {
+    const RegistryAuth = (await authHeaders(context, spec, flags))['X-Registry-Auth'];
+    const Key = stack && name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
+    Services.push({ Key, Spec: spec, ...(RegistryAuth && { RegistryAuth }) });
+  }
+  const placeholder = ({ Spec }: FileObject) => ({ Name: Spec.Name, Data: btoa('unread') });
+  // Fixed subnets come first, so that none is allocated to another network.
+  const Networks = missing.networks.toSorted((a, b) => Number(!a.IPAM) - Number(!b.IPAM));
+  return {
+    Spec: {
+      Services,
+      Networks,
+      Secrets: missing.secret.map(placeholder),
+      Configs: missing.config.map(placeholder),
+    },
+    Only: Services.map(({ Key }) => Key),
+  };
+}
+
+async function markStack(session: Session, stack: string): Promise<void> {
+  if (isImportedStack(session, stack)) return;
+  const { ID } = session.source.cluster;
+  const body = {
+    Name: `${stack.slice(0, MARKER_PREFIX_LENGTH)}_imported`,
+    Labels: { [STACK_LABEL]: stack, [LABELS.origin]: ID },
+    Data: btoa(`Tells "swarmctl cluster migrate" that this stack came from the swarm ${ID}.\n`),
+  };
+  await session.context.api.post('/configs/create', { body });
+}
+
+async function createService(session: Session, { spec }: ServicePlan): Promise<void> {
+  const { context, flags } = session;
+  const [secrets, configs] = [await fileIds(session, 'secret'), await fileIds(session, 'config')];
+  const container = spec.TaskTemplate.ContainerSpec;
+  const ContainerSpec = {
+    ...container,
+    Secrets: container?.Secrets?.map((one) => ({
+      ...one,
+      SecretID: secrets.get(one.SecretName ?? ''),
+    })),
+    Configs: container?.Configs?.map((one) => ({
+      ...one,
+      ConfigID: configs.get(one.ConfigName ?? ''),
+    })),
+  };
+  const body = { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+  const { Warnings } = await context.api.post<{ Warnings?: string[] | null }>('/services/create', {
+    body,
+    headers: await authHeaders(context, spec, flags),
+  });
+  say(session, ...(Warnings ?? []).map((text) => `WARNING: ${text}`));
+}

@@ -1,0 +1,78 @@
+// How a writer is stopped at the source, and how it starts there again with its data.
+import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
+import { shellWord } from '../../../../common/base/text.ts';
+import { LABELS, nodeName, type Source } from '../model.ts';
+import type { DataUse } from './data-uses.ts';
+import { confineTo, satisfies } from './nodes.ts';
+import { listed, unique } from './scope.ts';
+import {
+  constraintsOf,
+  STOP_CONSTRAINT,
+  type StopRecord,
+  type Workload,
+  withConstraints,
+  withMounts,
+} from './workloads.ts';
+
+export interface WayBack {
+  readonly spec: ServiceSpec;
+  /** The `docker` command that has the effect of `spec`. */
+  readonly command: string;
+  /** Set if Docker cannot give each replica its data back; a user then decides. */
+  readonly caveat?: string;
+}
+
+/** One update both stops the service and records how it ran. */
+export function stoppedSpec({ spec, replicas }: Workload): ServiceSpec {
+  const record: StopRecord = { count: spec.Mode?.Replicated?.Replicas, replicas };
+  const labelled = {
+    ...spec,
+    Labels: { ...spec.Labels, [LABELS.stopped]: JSON.stringify(record) },
+  };
+  return spec.Mode?.Replicated
+    ? { ...labelled, Mode: { Replicated: { Replicas: 0 } } }
+    : withConstraints(labelled, [...constraintsOf(spec), STOP_CONSTRAINT]);
+}
+
+/** Docker schedules without regard to volumes and makes new anonymous ones, so scaling up is not enough. */
+export function wayBack(
+  source: Source,
+  { name, spec, replicas }: Workload,
+  uses: readonly DataUse[],
+): WayBack {
+  const local = uses.filter(({ kind }) => kind !== 'remote');
+  const homes = unique(local.map(({ nodeId }) => nodeId));
+  const count = spec.Mode?.Replicated?.Replicas;
+  const eligible = source.nodes.filter((node) => satisfies(node, constraintsOf(spec)));
+  const pins = count === undefined ? [] : confineTo(eligible, homes);
+  const anonymous = Object.entries(replicas.length === 1 ? (replicas[0]?.anonymous ?? {}) : {});
+  const VolumeOptions = { Labels: { [LABELS.anonymous]: 'true' } };
+  const mounts = anonymous.map(([Target, Source]) => ({
+    Type: 'volume',
+    Source,
+    Target,
+    VolumeOptions,
+  }));
+  const words = [
+    ...(count === undefined ? ['--constraint-rm', STOP_CONSTRAINT] : ['--replicas', `${count}`]),
+    ...pins.flatMap((pin) => ['--constraint-add', pin]),
+    ...mounts.flatMap(({ Source, Target }) => [
+      '--mount-add',
+      `src=${Source},dst=${Target},volume-label=${LABELS.anonymous}=true`,
+    ]),
+    ...['--label-rm', LABELS.stopped, name],
+  ];
+  const unsure = local.filter((use) =>
+    use.isAnonymous
+      ? replicas.length > 1
+      : count !== undefined && homes.length > 1 && use.mount.Source?.includes('.Task.'),
+  );
+  const copies = listed(unsure.map((use) => `${nodeName(source, use.nodeId)}/${use.name}`));
+  return {
+    spec: withMounts(withConstraints(spec, [...constraintsOf(spec), ...pins]), mounts),
+    command: `docker service update ${words.map(shellWord).join(' ')}`,
+    ...(copies && {
+      caveat: `Docker may start the replicas of ${name} with empty volumes. Copy their data into those from ${copies}.`,
+    }),
+  };
+}

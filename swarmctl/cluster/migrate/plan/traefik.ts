@@ -1,0 +1,140 @@
+// Suggests routes for Traefik's labels. It applies none, since Traefik may still publish ports 80 and 443.
+import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
+import { shellWord, splitOnce } from '../../../../common/base/text.ts';
+import { parseRoute } from '../../../../common/edge/routes/parse.ts';
+import { listed, unique } from './scope.ts';
+
+/** By lower-case key. */
+type Labels = ReadonlyMap<string, string>;
+
+interface Router {
+  readonly rule: string;
+  /** `HOST` or `HOST/PATH`; empty unless the rule is simple. */
+  readonly addresses: readonly string[];
+  readonly port: string | undefined;
+  readonly protocol: string;
+  readonly stripped: readonly string[];
+  /** Settings without a translation. They may restrict access. */
+  readonly others: readonly string[];
+}
+
+export function routeSuggestions({ Name = '', Labels = {} }: ServiceSpec): string[] {
+  const labels = new Map(Object.entries(Labels).map(([key, value]) => [key.toLowerCase(), value]));
+  if (labels.get('traefik.enable') === 'false') return [];
+  const routers = [...labels].flatMap(([key, rule]) => {
+    const [, protocol, router] = /^traefik\.(http|tcp)\.routers\.([^.]+)\.rule$/.exec(key) ?? [];
+    if (router) return modernRouter(labels, `traefik.${protocol}.routers.${router}`, rule);
+    const [, prefix] = /^(traefik(?:\.[^.]+)?)\.frontend\.rule$/.exec(key) ?? [];
+    return prefix ? legacyRouter(labels, prefix, rule) : [];
+  });
+  const flags = unique(routers.flatMap(routesOf)).map((route) => `--route-add ${shellWord(route)}`);
+  const others = unique(routers.flatMap((router) => router.others));
+  const caveat =
+    others.length > 0
+      ? ` (first add options for ${listed(others)}, which may restrict access)`
+      : '';
+  return [
+    ...(flags.length > 0
+      ? [
+          `to replace Traefik${caveat}: swarmctl service update ${flags.join(' ')} ${shellWord(Name)}`,
+        ]
+      : []),
+    ...routers
+      .filter((router) => routesOf(router).length === 0)
+      .map(
+        ({ rule }) =>
+          `${Name}: no route is suggested for ${rule}, which is not a plain host rule with a port. Keep Traefik for it.`,
+      ),
+  ];
+}
+
+function routesOf({ addresses, port = '', protocol, stripped }: Router): string[] {
+  if (
+    !/^\d+$/.test(port) ||
+    !/^\w+$/.test(protocol) ||
+    addresses.some((address) => /[,\s{]/.test(address))
+  )
+    return [];
+  const routes = addresses.map((address) => {
+    const strips = stripped.includes(`/${splitOnce(address, '/')[1]}`);
+    const options = `${protocol === 'http' ? '' : `,protocol=${protocol}`}${strips ? ',strip-prefix' : ''}`;
+    return `${address.replace(/\/$/, '')}:${port}${options}`;
+  });
+  try {
+    for (const route of routes) parseRoute(route);
+    return routes;
+  } catch {
+    return [];
+  }
+}
+
+/** Traefik 2 and 3. */
+function modernRouter(labels: Labels, prefix: string, rule: string): Router {
+  const services = [...labels.keys()].flatMap(
+    (key) => /^traefik\.http\.services\.([^.]+)\.loadbalancer\.server\.port$/.exec(key)?.[1] ?? [],
+  );
+  const service = labels.get(`${prefix}.service`) ?? (services.length === 1 ? services[0] : '');
+  const setting = (kind: string, name = '', key = '') =>
+    labels.get(`traefik.http.${kind}.${name.toLowerCase().replace(/@(docker|swarm)$/, '')}.${key}`);
+  const middlewares = commaList(labels.get(`${prefix}.middlewares`));
+  const prefixes = (name: string) =>
+    commaList(setting('middlewares', name, 'stripprefix.prefixes'));
+  return {
+    rule,
+    addresses: modernAddresses(rule.replace(/\s/g, '')),
+    port: setting('services', service, 'loadbalancer.server.port'),
+    protocol: setting('services', service, 'loadbalancer.server.scheme') ?? 'http',
+    stripped: middlewares.flatMap(prefixes),
+    others: middlewares.filter(
+      (name) =>
+        prefixes(name).length === 0 && !setting('middlewares', name, 'redirectscheme.scheme'),
+    ),
+  };
+}
+
+function modernAddresses(rule: string): string[] {
+  // `(A||B)&&C` becomes `A&&C||B&&C`.
+  const [, group, shared] = /^\(([^&]+)\)(&&[^|]+)$/.exec(rule) ?? [];
+  const alternatives = (group ?? rule).split('||').map((text) => {
+    const terms = `${text.replace(/^\((.*)\)$/, '$1')}${shared ?? ''}`.split('&&');
+    return addressesOf(
+      terms.map((term) => /^(\w+)\(([^()]*)\)$/.exec(term.replace(/[`"]/g, ''))?.slice(1) ?? []),
+    );
+  });
+  return alternatives.some(({ length }) => length === 0) ? [] : alternatives.flat();
+}
+
+/** Traefik 1: `Host:a,b;PathPrefix:/api`. */
+function legacyRouter(labels: Labels, prefix: string, rule: string): Router {
+  const terms = rule
+    .split(';')
+    .filter(Boolean)
+    .map((term) => splitOnce(term.trim(), ':'));
+  return {
+    rule,
+    addresses: addressesOf(terms.map(([name, values]) => [name.replace(/Strip$/, ''), values])),
+    port: labels.get(`${prefix}.port`) ?? labels.get('traefik.port'),
+    protocol: labels.get(`${prefix}.protocol`) ?? 'http',
+    stripped: commaList(terms.find(([name]) => name === 'PathPrefixStrip')?.[1]),
+    others: [...labels.keys()].filter(
+      (key) => key.startsWith(`${prefix}.frontend.`) && /\.(auth|whitelist)/.test(key),
+    ),
+  };
+}
+
+/** `terms` are the matchers that must all hold, each as its name and its values. */
+function addressesOf(terms: readonly (readonly (string | undefined)[])[]): string[] {
+  const values = (matcher: string) => commaList(terms.find(([name]) => name === matcher)?.[1]);
+  const paths = values('PathPrefix');
+  if (terms.length !== (paths.length > 0 ? 2 : 1)) return [];
+  return values('Host').flatMap((host) =>
+    paths.length > 0 ? paths.map((path) => `${host}${path}`) : host,
+  );
+}
+
+function commaList(text = ''): string[] {
+  return text
+    .split(',')
+    .map((item) => item.trim())
+    .filter(Boolean);
+}

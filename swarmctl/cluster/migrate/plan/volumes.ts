@@ -1,0 +1,244 @@
+// Where each piece of data goes, and whether the import may write there.
+
+import type { Mount, NodeObject } from '../../../../common/api/docker/objects.ts';
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
+import { slotVolumeName } from '../../../../common/data/names.ts';
+import { hostnameOf, LABELS, nodeName, serviceIdOf, type Volume, writesTo } from '../model.ts';
+import {
+  type DataPlan,
+  emptyDataPlan,
+  type Location,
+  locate,
+  type VolumeCopy,
+} from './data-plan.ts';
+import { type DataUse, dataUses, expandSource, isWriting } from './data-uses.ts';
+import { planDefinition, planHostData } from './external-data.ts';
+import { isSchedulable } from './nodes.ts';
+import { isImported } from './objects.ts';
+import { remarks, type Scope } from './scope.ts';
+import { isLeftOut, mountsOf, pathOf, shouldServe, type Workload } from './workloads.ts';
+
+/** `uses` are those of all services that share the data; `pending` those that the target still lacks. */
+export function planData(
+  scope: Scope,
+  uses: readonly DataUse[],
+  pending: readonly Workload[],
+): DataPlan {
+  const plan = emptyDataPlan();
+  for (const sharers of groupBy(uses, ({ nodeId, name }) => `${nodeId}/${name}`).values()) {
+    const use = sharers.find(({ workload }) => pending.includes(workload));
+    const node = use && destinationOf(scope, use.nodeId);
+    if (!use || !node) continue;
+    const from = locate(scope.source, use.nodeId, use.name);
+    const to = locate(scope.target, node.ID, targetName(use, node));
+    if (use.volume) refuseContainerWriters(scope, from);
+    if (use.kind === 'local') plan.copies.push(planCopy(scope, use, sharers, { from, to }));
+    else if (use.volume)
+      planDefinition(
+        scope,
+        plan,
+        use.volume,
+        use.kind === 'host' ? [node] : scope.target.nodes.filter(isSchedulable),
+        to.name,
+      );
+    const writer = sharers.find(
+      (one) => isWriting(one) && one.workload.state === 'live' && pending.includes(one.workload),
+    );
+    if (use.kind === 'host') planHostData(scope, plan, writer ?? use, { from, to });
+  }
+  checkDestinations(scope, plan, uses);
+  for (const workload of pending) refuseSkippedCopies(scope, plan, workload);
+  return plan;
+}
+
+/** A volume that no service mounts. Nothing records its use at the target, so it is never replaced. */
+export function planUnusedVolume(
+  scope: Scope,
+  plan: DataPlan,
+  nodeId: string,
+  volume: Volume,
+): void {
+  const node = destinationOf(scope, nodeId);
+  if (!node) return;
+  const [from, to] = [
+    locate(scope.source, nodeId, volume.Name),
+    locate(scope.target, node.ID, volume.Name),
+  ];
+  refuseContainerWriters(scope, from);
+  const labels = { ...volume.Labels, [LABELS.origin]: originOf(scope, from) };
+  plan.copies.push({ from, to, labels, action: 'fill', isServed: false });
+}
+
+/** A deploy of a partly imported stack creates its other services with empty volumes. */
+export function requireImportedData(scope: Scope, uses: readonly DataUse[]): void {
+  const { mapping, target, choices, blockers } = scope;
+  for (const use of uses.filter(({ kind }) => kind === 'local')) {
+    const node = mapping.get(use.nodeId);
+    const name = node && targetName(use, node);
+    if (!name || choices.useExisting.includes(name)) continue;
+    const copies = target.volumes.filter(({ Name }) => Name === name);
+    if (copies.length > 0 && !copies.some(({ Labels }) => Labels?.[LABELS.origin]))
+      blockers.add(
+        `${use.workload.name} exists here, but its volume ${name} was not imported. To keep it, add --use-existing ${name}. To import it, remove that service and volume here.`,
+      );
+  }
+}
+
+/** The mount that keeps an anonymous volume. Declared, it lets the scheduler find the copy. */
+export function keptMount({ workload: { name, spec, stack }, mount }: DataUse): Mount {
+  const plain = mount.Source ? { Type: 'volume', Target: pathOf(mount) } : mount;
+  if (stack) return plain;
+  const slot = spec.Mode?.Replicated ? '-{{.Task.Slot}}' : '';
+  return { ...plain, Source: `${name}${pathOf(mount).replace(/[^\w.]+/g, '-')}${slot}` };
+}
+
+function targetName(use: DataUse, node: NodeObject): string {
+  const { workload, mount } = use;
+  // Scaling leaves gaps in Docker's slots, while a new service counts from 1.
+  const { replicas, spec } = workload;
+  const count = spec.Mode?.Replicated?.Replicas || Infinity;
+  const beyond = replicas.map(({ slot }) => slot).filter((slot) => slot > count);
+  const gaps = replicas
+    .map((_, index) => index + 1)
+    .filter((slot) => !replicas.some((one) => one.slot === slot));
+  const slot = gaps[beyond.indexOf(use.slot)] ?? use.slot;
+  const { Source } = use.isAnonymous ? keptMount(use) : mount;
+  return Source
+    ? expandSource(workload, Source, slot, node)
+    : slotVolumeName({ service: workload.name, slot }, pathOf(mount));
+}
+
+function planCopy(
+  scope: Scope,
+  use: DataUse,
+  sharers: readonly DataUse[],
+  ends: Pick<VolumeCopy, 'from' | 'to'>,
+): VolumeCopy {
+  const { target, blockers, choices } = scope;
+  const origin = originOf(scope, ends.from);
+  const { stack } = use.workload;
+  const own = use.isAnonymous ? stack && { [STACK_LABEL]: stack } : use.volume?.Labels;
+  const copy = {
+    ...ends,
+    labels: { ...own, [LABELS.origin]: origin },
+    isServed: sharers.some(({ workload }) => shouldServe(workload)),
+  };
+  const user = target.services.find(({ Spec }) =>
+    mountsOf(Spec).some(({ Source }) => Source === ends.to.name),
+  );
+  const earlier = target.volumes.filter(({ Labels }) => Labels?.[LABELS.origin] === origin);
+  const used = earlier.find((volume) => user || isUsed(volume));
+  if (!used) {
+    if (user)
+      blockers.add(
+        `service ${user.Spec.Name} already mounts a volume ${ends.to.name} here: remove that service, or rename its volume.`,
+      );
+    // No service here will ever mark the volume of a finished job as used.
+    const isUnmounted = sharers.every(({ workload }) => isLeftOut(workload));
+    return { ...copy, action: isUnmounted ? 'fill' : 'replace' };
+  }
+  const to = locate(target, used.nodeId, used.Name);
+  if (sharers.some((one) => isWriting(one) && ['live', 'idle'].includes(one.workload.state)))
+    blockers.add(
+      `volume ${to.text} has been used here, and the source may have newer data. To discard the copy here: swarmctl volume rm ${to.text}`,
+    );
+  // Only an imported service proves a final copy: a deploy may have used that of an interrupted cutover.
+  else if (
+    !choices.useExisting.includes(to.name) &&
+    !sharers.some(({ workload }) => isImported(scope, workload))
+  )
+    blockers.add(
+      `volume ${to.text} has been used here, and may lack data of the source. To keep it, add --use-existing ${to.name}. To copy it again: swarmctl volume rm ${to.text}`,
+    );
+  return { ...copy, to, action: 'keep', isServed: false };
+}
+
+/** The scheduler finds data by name, so a volume of that name on any node matters. */
+export function checkDestinations(
+  scope: Scope,
+  { copies, obsolete }: DataPlan,
+  uses: readonly DataUse[],
+): void {
+  const { source, target, blockers } = scope;
+  for (const [first, second] of groupBy(copies, ({ to }) => to.text).values()) {
+    if (first && second)
+      blockers.add(
+        `volumes ${first.from.text} and ${second.from.text} would both become ${first.to.text}: add a node, or separate them with --node OLD=NEW.`,
+      );
+  }
+  for (const volume of target.volumes) {
+    const named = copies.filter(({ to }) => to.name === volume.Name);
+    if (named.length === 0) continue;
+    const at = locate(target, volume.nodeId, volume.Name);
+    const origin = volume.Labels?.[LABELS.origin] ?? '';
+    const planned = named.find(({ to }) => to.nodeId === volume.nodeId);
+    if (planned?.labels[LABELS.origin] === origin) continue;
+    const isRelocated = named.some(({ labels }) => labels[LABELS.origin] === origin);
+    const isOfSharer =
+      !planned && !isRelocated && uses.some((use) => originOf(scope, use) === origin);
+    const isLeftover =
+      origin.startsWith(`${source.cluster.ID}/`) &&
+      !isUsed(volume) &&
+      named.every(({ action }) => action === 'replace');
+    if (isOfSharer) continue;
+    if (isLeftover) obsolete.push(at);
+    else
+      blockers.add(
+        `volume ${at.text} exists here with other data. Back it up if you need it, then: swarmctl volume rm ${at.text}`,
+      );
+  }
+}
+
+/** A service that is to start without its data must not find an earlier copy of it. */
+function refuseSkippedCopies(scope: Scope, { copies }: DataPlan, workload: Workload): void {
+  const { choices, mapping, target, blockers } = scope;
+  if (choices.skipData.length === 0) return;
+  const unskipped = { ...scope, ...remarks(), choices: { ...choices, skipData: [] } };
+  for (const use of dataUses(unskipped, workload)) {
+    const node = mapping.get(use.nodeId);
+    const name = node && targetName(use, node);
+    if (copies.some(({ to }) => to.name === name)) continue;
+    const copy = target.volumes.find(
+      (one) => one.Name === name && one.Labels?.[LABELS.origin] && !isUsed(one),
+    );
+    if (copy)
+      blockers.add(
+        `${workload.name} would start with an earlier copy: swarmctl volume rm ${locate(target, copy.nodeId, copy.Name).text}`,
+      );
+  }
+}
+
+function refuseContainerWriters(
+  { source, blockers }: Scope,
+  { nodeId, name, text }: Location,
+): void {
+  for (const container of source.engines.get(nodeId)?.containers ?? []) {
+    if (!serviceIdOf(container) && writesTo(container, name))
+      blockers.add(
+        `the standalone container ${container.Names[0]?.slice(1)} writes to volume ${text}: stop it.`,
+      );
+  }
+}
+
+function destinationOf(
+  { source, mapping, blockers }: Scope,
+  nodeId: string,
+): NodeObject | undefined {
+  const node = mapping.get(nodeId);
+  if (node && isSchedulable(node)) return node;
+  const cause = node ? `${hostnameOf(node)} takes no tasks` : 'no node here replaces it';
+  blockers.add(
+    `source node ${nodeName(source, nodeId)} has data, but ${cause}: choose one with --node OLD=NEW.`,
+  );
+  return undefined;
+}
+
+function originOf({ source }: Scope, { nodeId, name }: Pick<Location, 'nodeId' | 'name'>): string {
+  return `${source.cluster.ID}/${nodeId}/${name}`;
+}
+
+/** A volume without a status counts as used, since nothing says otherwise. */
+export function isUsed({ Status }: Volume): boolean {
+  return Status?.Users.length !== 0;
+}

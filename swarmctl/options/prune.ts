@@ -1,0 +1,47 @@
+import type { Command } from 'commander';
+import { humanSize } from '../../common/formats/units.ts';
+import { filtersQuery } from '../client/client.ts';
+import { type Context, print } from '../output/context.ts';
+import { collect } from './parse.ts';
+import { askYesNo } from './prompt.ts';
+
+export interface PruneFlags {
+  readonly all?: boolean;
+  readonly filter: readonly string[];
+  readonly force?: boolean;
+}
+
+export interface PruneInit<T> {
+  readonly path: string;
+  readonly description: string;
+  /** Help text of --all; the option exists only if this is set. */
+  readonly all?: string;
+  readonly warning: (flags: PruneFlags) => string;
+  /** Filters implied by the flags. */
+  readonly filters?: (flags: PruneFlags) => string[];
+  /** Formats the response as output lines. */
+  readonly report: (answer: T) => readonly string[];
+}
+
+/** `prune`: prints a warning and asks for confirmation first. */
+export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): Command {
+  const command = parent
+    .command('prune')
+    .description(init.description)
+    .option('--filter <key=value>', 'filter by label=… or until=…', collect, [])
+    .option('-f, --force', 'do not prompt for confirmation');
+  if (init.all) command.option('-a, --all', init.all);
+  return command.action(async (flags: PruneFlags) => {
+    if (!flags.force) {
+      context.out.write(`WARNING! ${init.warning(flags)}\n`);
+      if (!(await askYesNo(context, 'Are you sure you want to continue?'))) return;
+    }
+    const filters = [...(init.filters?.(flags) ?? []), ...flags.filter];
+    const answer = await context.api.post<T>(init.path, { query: filtersQuery(filters) });
+    for (const line of init.report(answer)) print(context, line);
+  });
+}
+
+export function reclaimed(bytes: number): string {
+  return `Total reclaimed space: ${humanSize(bytes)}`;
+}

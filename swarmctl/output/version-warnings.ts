@@ -1,7 +1,0 @@
-import type { Info } from '../../common/docker/api-types.ts';
-import type { Context } from '../context.ts';
-
-/** Names, on standard error, the nodes whose releases do not go together. */
-export function printVersionWarnings(context: Context, { Swarm }: Info): void {
-  for (const warning of Swarm.VersionWarnings ?? []) context.err.write(`WARNING: ${warning}\n`);
-}

@@ -1,0 +1,144 @@
+import type { ServiceSpec } from '../../../../common/api/docker/service-spec.ts';
+import {
+  STACK_IMAGE_LABEL,
+  type StackDependency,
+  type StackService,
+} from '../../../../common/api/stacks/stack.ts';
+import { compact } from '../../../../common/base/compact.ts';
+import { hasSchedule } from '../../../../common/formats/cron/labels.ts';
+import {
+  literalLabels,
+  ON_CONTAINER,
+  ON_SERVICE,
+  onMount,
+} from '../../../../common/workloads/labels/extension-labels.ts';
+import {
+  checkRebalanceLabel,
+  REBALANCE_LABEL,
+} from '../../../../common/workloads/labels/rebalance-label.ts';
+import { INCLUDE_UNREADY_LABEL } from '../../../../common/workloads/labels/unready-tasks.ts';
+import { withOption } from '../../../../common/workloads/options/labels.ts';
+import type { ServiceOptionName } from '../../../../common/workloads/options/table.ts';
+import type { Mapping } from '../../../compose/project.ts';
+import { booleanOption, cronLabels, EXTENSION, optionsOf } from '../extensions.ts';
+import { normalizedImage, writtenImage } from '../images.ts';
+import type { Mounts } from '../mounts/mounts.ts';
+import type { Networks } from '../networks.ts';
+import { type ServiceScope, stackLabels } from '../scope.ts';
+import { nonEmpty, sortedBy } from '../values.ts';
+import { convertContainer, convertPreStart } from './container.ts';
+import { keepEquivalents } from './equivalents.ts';
+import { convertMode, convertPlacement, convertRestart, convertUpdates } from './orchestration.ts';
+import { convertEndpoint } from './ports.ts';
+import { convertResources } from './resources.ts';
+import { routeLabels } from './routes.ts';
+import { servicePolicyLabels } from './service-policies.ts';
+
+/** The parts of a conversion that depend on other services. */
+export interface Shared {
+  readonly mounts: Mounts;
+  readonly networks: Networks;
+  /** Services that others wait for with `service_completed_successfully`. */
+  readonly awaited: ReadonlySet<string>;
+}
+
+const CONDITIONS = {
+  service_started: 'started',
+  service_healthy: 'healthy',
+  service_completed_successfully: 'completed',
+} as const;
+
+export function convertService(
+  scope: ServiceScope,
+  { mounts, networks, awaited }: Shared,
+): StackService {
+  const { stack, key, name, service, report } = scope;
+  const image = writtenImage(scope);
+  const { serviceLabels, containerLabels } = extensionLabels(scope);
+  const Labels = stackLabels(stack, {
+    ...service.deploy?.labels,
+    ...serviceLabels,
+    ...routeLabels(scope),
+    ...servicePolicyLabels(scope),
+    [STACK_IMAGE_LABEL]: image,
+  });
+  const isAwaited = awaited.has(key);
+  const Mode = convertMode(scope, isAwaited || hasSchedule(Labels));
+  report
+    .at(EXTENSION, 'rebalance')
+    .attempt(() => checkRebalanceLabel(Labels[REBALANCE_LABEL], Boolean(Mode.Replicated)));
+  const container = convertContainer(scope, normalizedImage(image, report), containerLabels);
+  const { logging } = service;
+  const spec: ServiceSpec = {
+    Name: name,
+    Labels,
+    Mode,
+    TaskTemplate: compact({
+      ContainerSpec: compact({ ...container, ...mounts.of(scope) }),
+      Resources: convertResources(scope),
+      RestartPolicy: convertRestart(scope, isAwaited),
+      Placement: convertPlacement(scope),
+      Networks: networks.attach(scope),
+      LogDriver: logging && compact({ Name: logging.driver, Options: nonEmpty(logging.options) }),
+    }),
+    EndpointSpec: convertEndpoint(scope),
+  };
+  return compact({
+    Key: key,
+    Spec: keepEquivalents({ ...spec, ...convertUpdates(scope, spec) }, scope.deployed),
+    DependsOn: nonEmpty(dependencies(scope)),
+    PreStart: nonEmpty(convertPreStart(scope, container)),
+    LiteralLabels: nonEmpty(literalLabelsOf(scope)),
+  });
+}
+
+function literalLabelsOf({ stack, service }: ServiceScope): string[] {
+  return literalLabels([
+    [ON_SERVICE, service.deploy?.labels],
+    [ON_CONTAINER, service.labels],
+    ...(service.volumes ?? []).map(
+      ({ source = '', target = '' }) =>
+        [onMount(target), stack.project.volumes?.[source]?.labels] as const,
+    ),
+  ]);
+}
+
+function extensionLabels({ service, report }: ServiceScope): {
+  serviceLabels: Mapping;
+  containerLabels: Mapping;
+} {
+  const options = optionsOf('services.*', service, report);
+  const at = report.at(EXTENSION);
+  const rebalance = at.at('rebalance').oneOf(options.rebalance, ['auto', 'manual']);
+  const includesUnready = booleanOption(options.dns_include_unready, at.at('dns_include_unready'));
+  const option = (key: keyof typeof options, name: ServiceOptionName) =>
+    at
+      .at(key)
+      .attempt(() => withOption({}, name, options[key] === undefined ? [] : [`${options[key]}`]));
+  return {
+    serviceLabels: {
+      ...cronLabels(options.cron, at.at('cron')),
+      ...(rebalance && { [REBALANCE_LABEL]: rebalance }),
+    },
+    containerLabels: {
+      ...(includesUnready && { [INCLUDE_UNREADY_LABEL]: 'true' }),
+      ...option('api_socket', 'api-socket'),
+      ...option('post_start_timeout', 'post-start-timeout'),
+    },
+  };
+}
+
+/** A dependency that is missing from the project is optional, or was not selected. */
+function dependencies({ stack, service }: ServiceScope): StackDependency[] {
+  const list = Object.entries(service.depends_on ?? {})
+    .filter(([key]) => Object.hasOwn(stack.project.services, key))
+    .map(([Key, { condition, required, restart }]) =>
+      compact({
+        Key,
+        Condition: CONDITIONS[condition],
+        Optional: !required || undefined,
+        Restart: restart || undefined,
+      }),
+    );
+  return sortedBy(list, ({ Key }) => Key);
+}

@@ -1,0 +1,215 @@
+import { type Command, InvalidArgumentError } from 'commander';
+import type {
+  StackApplyOptions,
+  StackObject,
+  StackPlan,
+  StackRevision,
+} from '../../../common/api/stacks/stack.ts';
+import { notableData } from '../../../common/stacks/data-text.ts';
+import { dataLines, planLines } from '../../../common/stacks/plan-lines.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { parseDuration } from '../../options/parse.ts';
+import { type Context, print } from '../../output/context.ts';
+import { Lines } from '../../output/lines.ts';
+import { escapeLine } from '../../output/text-output.ts';
+import { warnOfCutRequests } from '../../service/progress/cut-requests.ts';
+import { checkServing } from '../../service/progress/serving.ts';
+import { untilLoaded, waitForRoutes } from '../../service/route-wait.ts';
+import { revisionsOf, stackFilter } from '../api.ts';
+import { awaitRollback, examine, type Failure, failureLines } from '../failure-report.ts';
+import { progressLines } from '../progress-lines.ts';
+import { StackCanaries } from './canaries.ts';
+import { isUnderWay, watchStack } from './watch.ts';
+
+/** The flags that `stack deploy` and `stack rollback` share. */
+export interface ApplyFlags {
+  readonly detach?: boolean;
+  readonly dryRun?: boolean;
+  readonly quiet?: boolean;
+  /** Seconds. */
+  readonly timeout?: number;
+}
+
+/** More would scroll the first causes off the screen. */
+const EXPLAINED_FAILURES_MAX = 5;
+const DEFAULT_ROWS = 24;
+
+export function addApplyOptions(command: Command): Command {
+  return command
+    .option('--dry-run', 'print the plan, and change nothing')
+    .option('-d, --detach', 'return without waiting for the services to become healthy')
+    .option(
+      '--timeout <duration>',
+      'how long a service may make no progress before it fails (default: 5m)',
+      parseTimeout,
+    )
+    .option('-q, --quiet', 'print only warnings and errors');
+}
+
+export function applyOptions({ dryRun, timeout }: ApplyFlags): StackApplyOptions {
+  return { ...(dryRun && { DryRun: true }), ...(timeout !== undefined && { Timeout: timeout }) };
+}
+
+/** Prints the plan that the managers accepted, and follows it to its end. Throws unless all is healthy. */
+export async function followPlan(
+  context: Context,
+  name: string,
+  plan: StackPlan,
+  flags: ApplyFlags,
+): Promise<void> {
+  const { Changes, Revision, Warnings } = plan;
+  const say = (text: string) => (flags.quiet && !flags.dryRun ? undefined : print(context, text));
+  for (const warning of Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
+  if (Changes.length === 0) say(`Stack ${name} has no changes.`);
+  else
+    say(
+      [
+        `Plan for stack ${name}:`,
+        ...planLines(Changes, { verbose: flags.dryRun, stack: name }),
+      ].join('\n'),
+    );
+  const data = flags.dryRun ? (plan.Data ?? []) : notableData(plan);
+  if (data.length > 0) say(['Data:', ...dataLines(data)].join('\n'));
+  if (flags.dryRun) return;
+  if (flags.detach) {
+    if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);
+    return;
+  }
+  await followRevision(context, name, Revision, flags);
+}
+
+/** Follows a rollout to its end, or until it awaits the promotion of a canary. */
+export async function followRevision(
+  context: Context,
+  name: string,
+  revision: number,
+  flags: ApplyFlags,
+): Promise<void> {
+  const say = (text: string) => (flags.quiet ? undefined : print(context, text));
+  const stack = await waitUntilDeployed(context, name, revision, flags).catch(
+    async (error: unknown) => {
+      // A rollback must be in effect too when the command ends.
+      await untilLoaded(context, [`stack=${name}`]).catch(() => {});
+      throw error;
+    },
+  );
+  if (stack && isUnderWay(stack)) {
+    await untilLoaded(context, [`stack=${name}`]);
+    return say(`Revision ${revision} of stack ${name} continues after the promotion.`);
+  }
+  const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
+  for (const id of faulty) await checkServing(context, id);
+  await waitForRoutes(context, {
+    filters: [`stack=${name}`],
+    outcome: 'The stack stays deployed.',
+    quiet: flags.quiet,
+    isRequired: () => true,
+    isScaledToZero: ({ ServiceID }) =>
+      stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
+  });
+  await warnOfCutRequests(context, stackFilter(name), flags);
+  const stopped =
+    stack?.Services.filter(({ State }) => State === 'stopped').map(({ Key }) => Key) ?? [];
+  if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));
+  const health = stack?.State === 'stopped' ? 'stopped' : 'healthy';
+  const outcome = faulty.length === 0 ? health : 'deployed with warnings';
+  say(`Stack ${name} is ${outcome} at revision ${revision}.`);
+}
+
+/** Resolves with the stack, unless a later revision has replaced this one. */
+async function waitUntilDeployed(
+  context: Context,
+  name: string,
+  revision: number,
+  flags: ApplyFlags,
+): Promise<StackObject | undefined> {
+  const screen = new Lines(context, flags);
+  const rows = context.isTerminal ? (context.out.raw.rows || DEFAULT_ROWS) - 2 : undefined;
+  const failures = new Map<string, Promise<Failure>>();
+  const canaries = new StackCanaries(context, screen);
+  let hasProgress = false;
+  let followed = revision;
+  for await (const stack of watchStack(context, name, revision)) {
+    if (stack.Revision > followed) {
+      if (await endedWell(context, stack, revision, followed)) break;
+      followed = stack.Revision;
+    }
+    for (const service of stack.Services) {
+      if (service.State !== 'failed' || failures.has(service.Key)) continue;
+      if (failures.size < EXPLAINED_FAILURES_MAX)
+        failures.set(service.Key, examine(context, service));
+    }
+    hasProgress ||= isUnderWay(stack);
+    const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
+    const live = (await canaries.next(stack)).slice(0, rows && Math.floor(rows / 2));
+    if (hasProgress)
+      screen.show([...heading, ...progressLines(stack, rows && rows - live.length), ...live]);
+    const isHeld = canaries.awaitsPromotion && followed === revision;
+    if (isUnderWay(stack) && !isHeld) continue;
+    if (hasProgress) await canaries.warnOfSkipped(name, revision);
+    if (stack.State !== 'failed' && followed === revision) return stack;
+    const reports = canaries.failures();
+    const rolledBack: string[] = [];
+    const revisions = await revisionsOf(context, name).catch(() => []);
+    const since = revisions.find(({ Revision }) => Revision === revision)?.CreatedAt;
+    for (const failure of await Promise.all(failures.values())) {
+      const { Key, ID = Key } = failure.service;
+      const onWait = () => screen.show([escapeLine(`Waiting for the rollback of ${Key}...`)]);
+      if (stack.State === 'failed' && (await awaitRollback(context, failure, since, onWait)))
+        rolledBack.push(Key);
+      reports.set(ID, await failureLines(context, failure, reports.get(ID)));
+    }
+    for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
+    if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
+    throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rolledBack))}`);
+  }
+  return undefined;
+}
+
+/** The stack has moved on. False if that is the automatic rollback of `revision`; throws if another deploy took over. */
+async function endedWell(
+  context: Context,
+  stack: StackObject,
+  revision: number,
+  followed: number,
+): Promise<boolean> {
+  const revisions = await revisionsOf(context, stack.Name);
+  const find = (number: number) => revisions.find(({ Revision }) => Revision === number);
+  const ours = find(revision);
+  if (ours?.State === 'deployed') return true;
+  const isRollback = find(stack.Revision)?.RollbackOf !== undefined;
+  if (ours?.State === 'failed' && isRollback && followed === revision) return false;
+  const outcome = ours?.State === 'failed' ? `failed (${ours.Message}) and was` : 'was';
+  throw new CliError(
+    escapeLine(
+      `revision ${revision} of stack ${stack.Name} ${outcome} superseded by revision ${stack.Revision}`,
+    ),
+  );
+}
+
+function outcomeOf(
+  { Message, Name, Revision, Services, State }: StackObject,
+  revisions: readonly StackRevision[],
+  revision: number,
+  rolledBack: readonly string[],
+): string {
+  const failed = `Revision ${revision} of stack ${Name} failed`;
+  if (State === 'rolled-back') return `${failed}, and was rolled back.`;
+  if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
+  const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
+  if (rolledBack.length > 0) {
+    const rest =
+      canRollBack && Services.length > rolledBack.length
+        ? ` Its other changes stay, unless you run "swarmctl stack rollback ${Name}".`
+        : '';
+    return `${failed}, and ${rolledBack.join(', ')} ${rolledBack.length > 1 ? 'were' : 'was'} rolled back. Fix the cause and deploy again.${rest}`;
+  }
+  const remedy = canRollBack ? `, or run "swarmctl stack rollback ${Name}"` : '';
+  return `${failed}. Fix the cause and deploy again${remedy}.`;
+}
+
+export function parseTimeout(value: string): number {
+  const seconds = Math.ceil(/^\d+$/.test(value) ? Number(value) : parseDuration(value) / 1e9);
+  if (seconds > 0) return seconds;
+  throw new InvalidArgumentError(`"${value}" must be positive.`);
+}

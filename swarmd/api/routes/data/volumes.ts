@@ -1,0 +1,158 @@
+import { errorMessage, isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
+import { refusePolicyLabels } from '../../../../common/data/backups/policy-labels.ts';
+import { isStale } from '../../../../common/data/volume-stamp.ts';
+import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
+import type { VolumeInfo } from '../../../../worker/index.ts';
+import type { RouteGroup } from '../../components.ts';
+import { nonEmptyList } from '../../convert/common.ts';
+import { copyProtection, protectedElsewhere } from '../../convert/data/volume-protection.ts';
+import {
+  homeOf,
+  volumeOwnerToApi,
+  volumeStatusToApi,
+  volumeWritersToApi,
+} from '../../convert/data/volume-status.ts';
+import { isOlderThan } from '../../http/api-version.ts';
+import { notImplemented } from '../../http/errors.ts';
+import { Filters } from '../../http/filters.ts';
+import { readOptionalJson } from '../../http/json-body.ts';
+import type { ByName } from '../../http/params.ts';
+import { Query } from '../../http/query.ts';
+import { rfc3339 } from '../../http/time.ts';
+import { keepsLabels } from '../../networks/prune.ts';
+import type { SwarmNodeApi } from '../../node-api.ts';
+
+export const VOLUME_FILTERS = ['dangling', 'driver', 'label', 'name'];
+
+/** Volumes of this node. */
+export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
+  const { volumes } = node.engine;
+
+  app.get('/volumes', async (request) => {
+    const filters = new Filters(request, VOLUME_FILTERS);
+    const isDangling = ({ name }: VolumeInfo) => volumes.users(name).length === 0;
+    const chosen = filters.select(volumes.list(), (volume) =>
+      matches(filters, volume, isDangling(volume)),
+    );
+    const now = clock.now();
+    const others = node.manager?.readLocal((tx) =>
+      protectedElsewhere(tx, node.state().nodeId, now),
+    );
+    return {
+      Volumes: withStatus(node, chosen, now),
+      Warnings: null,
+      ...nonEmptyList('ProtectedElsewhere', others ?? []),
+    };
+  });
+
+  app.get<ByName>(
+    '/volumes/:name',
+    async ({ params }) => withStatus(node, [volumes.inspect(params.name)], clock.now())[0],
+  );
+
+  app.post('/volumes/create', async (request, reply) => {
+    const body = await readOptionalJson(request);
+    if (body?.has('ClusterVolumeSpec')) {
+      throw notImplemented('cluster volumes are not supported: they require a storage plugin');
+    }
+    const name = body?.string('Name') ?? '';
+    const driver = body?.string('Driver') ?? '';
+    const labels = body?.stringMap('Labels') ?? {};
+    refusePolicyLabels(labels);
+    const volume = await volumes.create({
+      ...(name ? { name } : {}),
+      ...(driver ? { driver } : {}),
+      labels,
+      options: body?.stringMap('DriverOpts') ?? {},
+    });
+    await node.flushVolumes();
+    return reply.code(201).send(withStatus(node, [volume], clock.now())[0]);
+  });
+
+  app.post('/volumes/prune', async (request) => {
+    const filters = new Filters(request, ['all', 'label', 'label!']);
+    // Before 1.42 there was no such filter, and all of them went.
+    const all = filters.boolean('all') ?? isOlderThan('1.42', request);
+    // A service's volume has no container between two tasks, or while it is scaled to zero.
+    const claimed = new Set(all ? await node.claimedVolumes().catch(claimsUnknown) : []);
+    const { deleted, reclaimed } = await volumes.prune({
+      all,
+      selects: ({ labels, name }) => !claimed.has(name) && keepsLabels(filters, labels),
+    });
+    await node.flushVolumes();
+    return { VolumesDeleted: deleted, SpaceReclaimed: reclaimed };
+  });
+
+  app.delete<ByName>('/volumes/:name', async (request, reply) => {
+    await removeTaskHistory(node.engine, request.params.name);
+    // The standby copy goes with its home, unless the managers know that the home was emptied.
+    await volumes.stamps.checkFiles(request.params.name);
+    await node.flushVolumes();
+    await volumes.remove(request.params.name, new Query(request).flag('force'));
+    await node.flushVolumes();
+    return reply.code(204).send();
+  });
+};
+
+function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[], now: number) {
+  const { hostname } = node.systemInfo();
+  const { nodeId } = node.state();
+  return volumes.map((volume) => {
+    const stamp = node.engine.volumes.stampOf(volume.name);
+    if (!stamp) return volumeToApi(volume);
+    const home =
+      stamp.state === State.ACTIVE
+        ? hostname
+        : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
+    const recorded = node.manager?.readLocal((tx) => ({
+      ...volumeOwnerToApi(tx, nodeId, volume.name),
+      ...volumeWritersToApi(tx, nodeId, volume.name),
+      ...copyProtection(tx, nodeId, volume.name, now),
+    }));
+    return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...recorded } };
+  });
+}
+
+function claimsUnknown(error: unknown): never {
+  const message = `cannot prune named volumes, since services may own them: ${errorMessage(error)}`;
+  throw new SwarmError('SWM_UNAVAILABLE', message, {
+    hint: 'Try again later, or remove volumes by name with "swarmctl volume rm".',
+  });
+}
+
+export function volumeToApi(volume: VolumeInfo) {
+  return {
+    CreatedAt: rfc3339(volume.createdAt),
+    Driver: volume.driver,
+    Labels: Object.keys(volume.labels).length > 0 ? volume.labels : null,
+    Mountpoint: volume.mountpoint,
+    Name: volume.name,
+    Options: Object.keys(volume.options).length > 0 ? volume.options : null,
+    Scope: 'local',
+  };
+}
+
+function matches(filters: Filters, volume: VolumeInfo, dangling: boolean): boolean {
+  return (
+    filters.pattern('name', [volume.name]) &&
+    filters.is('driver', volume.driver) &&
+    filters.labels('label', volume.labels) &&
+    (filters.boolean('dangling') ?? dangling) === dangling
+  );
+}
+
+/** The exited tasks of a service that runs elsewhere now would keep its stale copy in use indefinitely. */
+async function removeTaskHistory(engine: SwarmNodeApi['engine'], volume: string): Promise<void> {
+  const stamp = engine.volumes.stampOf(volume);
+  if (!stamp || !isStale(stamp)) return;
+  const users = engine.volumes.users(volume);
+  const exited = engine
+    .list()
+    .filter(({ id, state, taskId }) => taskId && state.status === 'exited' && users.includes(id));
+  if (exited.length < users.length) return;
+  for (const { id } of exited) {
+    await engine.remove(id, { force: false, volumes: false }).catch((error: unknown) => {
+      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
+    });
+  }
+}

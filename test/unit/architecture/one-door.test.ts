@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+const DOOR = 'worker/engine/data/install.ts';
+
+function filesWith(pattern: RegExp, ...dirs: string[]): string[] {
+  return dirs
+    .flatMap((dir) =>
+      readdirSync(dir, { recursive: true, encoding: 'utf8' }).map((file) => `${dir}/${file}`),
+    )
+    .filter((file) => file.endsWith('.ts') && pattern.test(readFileSync(file, 'utf8')))
+    .sort();
+}
+
+test('only install.ts swaps a directory, or gives a volume the stamp of other data', () => {
+  assert.deepEqual(
+    filesWith(
+      /(?<!function )exchangePaths\(|(?<!function )stampInstalled\(|volumes\.prepare\(/,
+      'worker',
+      'swarmd',
+    ),
+    [DOOR],
+  );
+  assert.deepEqual(filesWith(/stamps\.renew\(/, 'worker', 'swarmd'), [DOOR]);
+  assert.deepEqual(filesWith(/stamps\.(install|promote|restore)\(/, 'worker', 'swarmd'), [
+    'worker/engine/data/install-rules.ts',
+  ]);
+});
+
+test('no other code that can find a volume removes or renames a tree, except its own', () => {
+  const findsVolume = /\bmountpoint\b|directoryOf\(|'_data'|dataPath\(/;
+  const removesTree =
+    /removeTree\(|discardPath\(|\brename(Sync)?\((?!from:)|\brm(Sync|dir)?\([^;]*recursive: true/;
+  const suspects = filesWith(findsVolume, 'worker', 'swarmd').filter((file) =>
+    removesTree.test(readFileSync(file, 'utf8')),
+  );
+  assert.deepEqual(suspects, [
+    'worker/engine/container/creator.ts', // a container's directory
+    DOOR,
+    'worker/engine/data/snapshot/store.ts', // volumes/.snapshots
+    'worker/engine/data/standby/standbys.ts', // a seed into volumes/.staging
+    'worker/engine/data/standby/store.ts', // volumes/.standby
+    'worker/engine/data/transfer/receive/seed.ts', // a staged file
+    'worker/engine/data/transfer/staging.ts', // volumes/.staging
+    'worker/engine/volume/volumes.ts', // an anonymous volume, onto an empty directory only
+  ]);
+  assert.doesNotMatch(
+    readFileSync('worker/engine/volume/volumes.ts', 'utf8'),
+    /removeTree|\brm(Sync)?\(/,
+  );
+});

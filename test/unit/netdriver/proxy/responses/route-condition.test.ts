@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RouteCondition } from '../../../../../netdriver/proxy/responses/route-condition.ts';
+import { seededRandom } from '../../../../support/seeded-random.ts';
+import { type Logged, outcomeOf } from './outcomes.ts';
+
+type Traffic = (second: number, dice: () => number) => readonly Logged[];
+
+/** Each change of what the node would report, as `STATE@SECOND`. */
+function changes(seconds: number, traffic: Traffic, taskAt = (_: number) => 't1'): string[] {
+  const condition = new RouteCondition('/');
+  const random = seededRandom(1);
+  const found: string[] = [];
+  let last = JSON.stringify(undefined);
+  for (let second = 1; second <= seconds; second++) {
+    for (const logged of traffic(second, () => random.float()))
+      condition.evidence.add(outcomeOf(logged), taskAt(second), second * 1_000);
+    if (second % 2 === 0) condition.evaluate(new Set([taskAt(second)]), second * 1_000);
+    const { state } = condition;
+    if (JSON.stringify(state) !== last)
+      found.push(`${state ? (state.isDown ? 'down' : 'degraded') : 'ok'}@${second}`);
+    last = JSON.stringify(state);
+  }
+  return found;
+}
+
+const states = (found: string[]) => found.map((one) => one.split('@')[0]);
+const between =
+  (from: number, to: number, status = 500): Traffic =>
+  (second) => [{ status: second > from && second <= to ? status : 200 }];
+const scanner = (second: number, status: number): Logged[] =>
+  Array.from({ length: 30 }, (_, i) => ({
+    status,
+    client: '198.51.100.1',
+    path: `/${second}-${i}.php`,
+  }));
+
+test('an outage shows within 30 s, and ends within 20 s, wherever it falls', () => {
+  for (const status of [500, 404]) {
+    for (let from = 60; from < 65; from++) {
+      const found = changes(300, between(from, from + 60, status));
+      assert.deepEqual(states(found), ['down', 'ok']);
+      const [down = 0, ok = 0] = found.map((one) => Number(one.split('@')[1]));
+      assert.ok(down <= from + 30 && ok <= from + 80, found.join());
+    }
+  }
+});
+
+test('without requests it ends after two minutes, and with its task at once', () => {
+  assert.deepEqual(
+    changes(300, (second) => (second <= 60 ? [{ status: 500 }] : [])),
+    ['down@22', 'ok@180'],
+  );
+  assert.deepEqual(
+    changes(100, between(0, 59), (second) => (second < 60 ? 't1' : 't2')),
+    ['down@22', 'ok@60'],
+  );
+});
+
+test("a scanner's 404s do not hide an outage", () => {
+  assert.deepEqual(states(changes(60, (second) => [...scanner(second, 404), { status: 500 }])), [
+    'down',
+  ]);
+});
+
+const HARMLESS: Record<string, Traffic> = {
+  'a scanner that gets 404': (second) => [...scanner(second, 404), { status: 404 }],
+  'a scanner that gets 500': (second) => (second === 1 ? [{ status: 200 }] : scanner(second, 500)),
+  'a client that hammers a broken path': (second) => [
+    { status: 200 },
+    ...Array(second > 5 ? 50 : 0).fill({ status: 500, path: '/bug' }),
+  ],
+  'background errors': (_, dice) => [{ status: dice() < 0.05 ? 500 : 200 }],
+  'an outage of 10 s': between(100, 110),
+};
+for (const [title, traffic] of Object.entries(HARMLESS))
+  test(`${title} raises nothing`, () => assert.deepEqual(changes(900, traffic), []));
+
+test('a path that never worked is no outage, unless it gets 502', () => {
+  assert.deepEqual(states(changes(120, () => [{ status: 500, path: '/bug' }])), ['degraded']);
+  assert.deepEqual(states(changes(120, () => [{ status: 502, path: '/api' }])), ['down']);
+});
+
+test('steady and flapping failures stop changing the report', () => {
+  const flapping: Traffic = (second) => [{ status: second % 80 < 40 ? 500 : 200 }];
+  const steady =
+    (rate: number): Traffic =>
+    (_, dice) =>
+      [1, 2, 3].map(() => ({ status: dice() < rate ? 500 : 200 }));
+  for (const traffic of [flapping, ...[0.25, 0.5, 0.85, 1].map(steady)]) {
+    const found = changes(1_800, traffic);
+    assert.ok(
+      found.length > 0 && found.every((one) => Number(one.split('@')[1]) < 600),
+      found.join(),
+    );
+  }
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../support/cleanup.ts';
+import { FakeEngine } from './fake-engine.ts';
+import { run } from './run.ts';
+import { crashingSlot } from './slot-routes.ts';
+
+test('an export that breaks off blames the stream, not the output file', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const dir = await tempDir(t);
+  const headers = { 'content-length': '1024', connection: 'close' };
+  engine.serve({ 'GET /volume-archive': { headers, body: 'a part' } });
+  const { code, stderr } = await run(engine, ['volume', 'export', 'data', '-o', join(dir, 'tar')]);
+  assert.match(stderr, /the archive is incomplete .*log of swarmd on the volume's node/);
+  assert.deepEqual([code, await readdir(dir)], [1, []]);
+});
+
+for (const name of ['import', 'restore']) {
+  test(`volume ${name} names the kept volume, and how to remove it`, async (t) => {
+    const engine = await FakeEngine.start();
+    t.after(() => engine.stop());
+    const tar = join(await tempDir(t), 'tar');
+    await writeFile(tar, 'an archive');
+    const json = { Name: 'a/data', Owners: [], Warnings: [], KeptAs: 'data.replaced-1' };
+    engine.serve({ 'PUT /volume-archive': { json } });
+    const { code, stdout } = await run(engine, ['volume', name, '-f', '-i', tar, 'data']);
+    assert.deepEqual(stdout.trim().split('\n'), [
+      'Imported a/data.',
+      'The replaced files are kept as volume a/data.replaced-1.',
+      'To remove it: swarmctl --cluster volume rm a/data.replaced-1',
+    ]);
+    assert.equal(code, 0);
+  });
+}
+
+test('an import fails if the task that it stopped does not run again', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const tar = join(await tempDir(t), 'tar');
+  await writeFile(tar, 'an archive');
+  const json = { Name: 'a/data', Owners: ['db.1'], Warnings: [] };
+  engine.serve({ 'PUT /volume-archive': { json }, ...crashingSlot() });
+  const args = ['volume', 'import', '--stop', '-i', tar, 'data'];
+  const { code, stderr } = await run(engine, args);
+  assert.match(stderr, /the data is imported, but db\.1 keeps failing/);
+  assert.deepEqual([code, (await run(engine, [...args, '--detach'])).code], [1, 0]);
+});
+
+test('the help lists only the new names', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const { stdout } = await run(engine, ['volume', '--help']);
+  assert.deepEqual(stdout.match(/(?<=^ {2})(export|import|backup|restore)\S*/gm), [
+    'export',
+    'import',
+  ]);
+});
