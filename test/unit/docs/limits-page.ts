@@ -36,7 +36,7 @@ export async function limitSections(): Promise<Section[]> {
     const source = await readFile(join(DIRECTORY, file), 'utf8');
     // The compiled test imports the compiled table.
     const module = file.replace(/ts$/, import.meta.url.endsWith('.js') ? 'js' : 'ts');
-    const exported: object = await import(`../../${DIRECTORY}/${module}`);
+    const exported: object = await import(`../../../${DIRECTORY}/${module}`);
     const tables = Object.entries(exported)
       .filter(([, value]) => typeof value === 'object')
       .sort(([a], [b]) => source.indexOf(`const ${a} `) - source.indexOf(`const ${b} `));
