@@ -1,4 +1,4 @@
-import { SwarmError } from '../base/errors.ts';
+import { forbidden, type SwarmError } from '../base/errors.ts';
 
 /** What to do on a clone. */
 export const CLONE_REMEDY =
@@ -7,7 +7,7 @@ export const CLONE_REMEDY =
 /** The refusal of a machine that has a copy of a running node's state. Agents match its text. */
 export function clonedNode(nodeId: string, clone: string, original: string): SwarmError {
   const message = `this machine (${clone}) is a clone of node ${nodeId} at ${original}`;
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
+  return forbidden(message);
 }
 
 /** The original's IP address, if `message` is that of `clonedNode`. */

@@ -1,6 +1,6 @@
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { type NodeDescription, NodeState } from '../../proto/gen/swarm/types.ts';
-import { SwarmError } from '../base/errors.ts';
+import { failedPrecondition } from '../base/errors.ts';
 import { truncatedList } from '../base/text.ts';
 import { FEATURE_LEVEL, VERSION } from '../base/version.ts';
 
@@ -85,9 +85,8 @@ export function requireManagerLevel(
 ): void {
   const has = level ?? MIN_COMPATIBLE_LEVEL;
   if (has >= (required ?? 0)) return;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     `${subject} cannot be a manager: it has feature level ${has}, and this swarm requires level ${required}`,
-    { hint: 'Upgrade swarmd on that node.' },
+    'Upgrade swarmd on that node.',
   );
 }

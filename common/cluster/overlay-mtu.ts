@@ -1,5 +1,5 @@
 import type { EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
-import { SwarmError } from '../base/errors.ts';
+import { invalid } from '../base/errors.ts';
 import {
   encryptionOf,
   IPV4_MTU_MIN,
@@ -67,11 +67,8 @@ export function checkOverlayMtu(network: Underlay, { ipv6 }: { ipv6: boolean }):
   let enough = asked;
   while (sizeWith(enough) < needed) enough += 1;
   if (enough === asked) return;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  throw invalid(
     `${MTU_OPTION}=${asked} gives containers an MTU of ${Math.max(sizeWith(asked), 0)} bytes, and ${family} needs ${needed}`,
-    {
-      hint: `The option sets the underlay MTU: use ${enough} or more${ipv6 ? ', or omit --ipv6' : ''}.`,
-    },
+    `The option sets the underlay MTU: use ${enough} or more${ipv6 ? ', or omit --ipv6' : ''}.`,
   );
 }

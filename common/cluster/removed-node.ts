@@ -1,9 +1,9 @@
-import { SwarmError } from '../base/errors.ts';
+import { forbidden, type SwarmError } from '../base/errors.ts';
 
 /** The error that managers return to a removed node. Nodes of all releases match its text. */
 export function removedFromSwarm(nodeId: string): SwarmError {
   const message = `Permission denied: node ${nodeId} was removed from swarm`;
-  return new SwarmError('SWM_PERMISSION_DENIED', message);
+  return forbidden(message);
 }
 
 /** Whether `message`, received over gRPC, is the one from `removedFromSwarm`. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { SwarmError } from '../base/errors.ts';
+import { invalid, type SwarmError } from '../base/errors.ts';
 import { type Limit, limitExceeded } from '../limits/limit.ts';
 
 export interface TextFormat {
@@ -80,5 +80,5 @@ function withLineFeeds(text: string): string {
 
 function notText(index: number, cause: string): SwarmError {
   const message = `line ${index + 1} ${cause}; save the file as UTF-8`;
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
+  return invalid(message);
 }

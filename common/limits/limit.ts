@@ -1,4 +1,4 @@
-import { SwarmError } from '../base/errors.ts';
+import { invalid, type SwarmError } from '../base/errors.ts';
 
 /** An upper bound on a count, size, depth or duration that users control. */
 export interface Limit {
@@ -21,9 +21,8 @@ export function checkLimit(limit: Limit, field: string, value: number | bigint):
 
 export function limitExceeded(limit: Limit, field: string, value: number | bigint): SwarmError {
   const amount = (count: number | bigint) => (limit.unit ? `${count} ${limit.unit}` : `${count}`);
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  return invalid(
     `${field}: ${amount(value)} is over the limit of ${amount(limit.max)} (${limit.subject})`,
-    { hint: limit.hint },
+    limit.hint,
   );
 }

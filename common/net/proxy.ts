@@ -1,5 +1,5 @@
 import ipaddr from 'ipaddr.js';
-import { SwarmError } from '../base/errors.ts';
+import { failedPrecondition } from '../base/errors.ts';
 import { withoutBrackets } from './ip-port.ts';
 import { isLoopback } from './loopback.ts';
 
@@ -42,8 +42,7 @@ export function parseProxy(text: string): URL {
   const url = URL.canParse(whole) ? new URL(whole) : undefined;
   const isPlain = url && !`${url.pathname}${url.search}${url.hash}`.includes('@');
   if (isPlain && url.hostname && SCHEMES.includes(url.protocol)) return url;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     `invalid proxy ${maskProxy(text)}: expected an http, https or socks5 URL, with special characters in the password percent-encoded`,
   );
 }

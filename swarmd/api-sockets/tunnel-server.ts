@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../common/api/access/roles.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { forbidden, SwarmError } from '../../common/base/errors.ts';
 import { API_SOCKET_LIMITS } from '../../common/limits/api-socket.ts';
 import type { AcceptApiTunnel, ApiTunnel, Commit, ManagerApi } from '../../manager/index.ts';
 import { setCaller } from '../api/access/caller.ts';
@@ -43,7 +43,7 @@ export class TunnelServer {
     const caller = callerOn(manager, tunnel);
     if (!caller) {
       const message = `node ${nodeId} has no running task ${taskId} with an API socket`;
-      throw new SwarmError('SWM_PERMISSION_DENIED', message);
+      throw forbidden(message);
     }
     const tunnels = this.#byTask.get(taskId) ?? new Set();
     checkConnections(API_SOCKET_LIMITS.perTask, tunnels.size);

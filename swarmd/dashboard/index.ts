@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import type { AuditRecorder } from '../../common/api/access/audit.ts';
 import type { Startable } from '../../common/async/startable.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, failedPrecondition } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import { requireManager } from '../api/guards.ts';
 import type { RequestListener, SwarmNodeApi } from '../api/index.ts';
@@ -115,9 +115,10 @@ export class Dashboard implements Startable {
   async #createServer(): Promise<DashboardServer> {
     const clusterApi = this.#components.clusterApi();
     if (!clusterApi) {
-      throw new SwarmError('SWM_FAILED_PRECONDITION', 'the dashboard needs the cluster API', {
-        hint: 'Start swarmd without --cluster-api=false, or wait until it has started.',
-      });
+      throw failedPrecondition(
+        'the dashboard needs the cluster API',
+        'Start swarmd without --cluster-api=false, or wait until it has started.',
+      );
     }
     const { DashboardServer } = await import('./server.ts');
     return DashboardServer.load(

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type Caller, ROLES } from '../../common/api/access/roles.ts';
 import type { DashboardLogin } from '../../common/api/dashboard.ts';
-import { forbidden, invalid, SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition, forbidden, invalid } from '../../common/base/errors.ts';
 import { callerOf } from '../api/access/caller.ts';
 import { readOptionalJson } from '../api/http/json-body.ts';
 import { clientSignal, openStream, RAW_STREAM } from '../api/http/stream-reply.ts';
@@ -71,11 +71,8 @@ function withRole(caller: Caller, name: string): Caller {
 }
 
 function notOnNetwork(): never {
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     'this manager does not serve the dashboard on the network',
-    {
-      hint: 'Start swarmd with --dashboard-addr, or omit --link to use a tunnel.',
-    },
+    'Start swarmd with --dashboard-addr, or omit --link to use a tunnel.',
   );
 }

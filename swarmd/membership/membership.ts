@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, forbidden, SwarmError } from '../../common/base/errors.ts';
 import type { Random } from '../../common/base/random.ts';
 import { originalIn } from '../../common/cluster/cloned-node.ts';
 import type { Logger } from '../../common/log/logger.ts';
@@ -457,7 +457,7 @@ export class Membership {
   #onRefused(reason: string | undefined): void {
     const cloneOf = originalIn(reason ?? '');
     if (cloneOf) this.#init.restart(this, { ...this.#record, cloneOf });
-    if (reason !== undefined) this.#refused.abort(new SwarmError('SWM_PERMISSION_DENIED', reason));
+    if (reason !== undefined) this.#refused.abort(forbidden(reason));
     const refusal = reason === undefined ? '' : `${reason}; ${REJOIN_HINT}`;
     if (refusal === this.#refusal) return;
     this.#refusal = refusal;

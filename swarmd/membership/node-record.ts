@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, failedPrecondition, invalid } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import {
   type AddressRequest,
@@ -77,18 +77,20 @@ function requireSameAddressFamily(stored: NodeRecord, next: NodeRecord): void {
   const [was, is] = [familyOf(stored), familyOf(next)];
   if (was === is) return;
   const message = `this node joined its swarm over ${was}, and cannot change to ${is} while it is a manager`;
-  throw new SwarmError('SWM_FAILED_PRECONDITION', message, {
-    hint: 'Back up the swarm with "swarmctl swarm backup", leave it, and run "swarmctl swarm recover" with --advertise-addr.',
-  });
+  throw failedPrecondition(
+    message,
+    'Back up the swarm with "swarmctl swarm backup", leave it, and run "swarmctl swarm recover" with --advertise-addr.',
+  );
 }
 
 /** The address of a manager that a user gave, with the port that it left out. */
 export function managerAddr(addr: string): string {
   const parsed = splitHostPort(addr, 2377);
   if (!parsed?.host) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `"${addr}" is not a valid manager address`, {
-      hint: 'use HOST:PORT, as printed by `swarmctl join-token worker`',
-    });
+    throw invalid(
+      `"${addr}" is not a valid manager address`,
+      'use HOST:PORT, as printed by `swarmctl join-token worker`',
+    );
   }
   return joinHostPort(parsed.host, parsed.port);
 }

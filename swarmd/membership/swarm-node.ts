@@ -1,5 +1,5 @@
 import { unlessAborted } from '../../common/async/abort.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
+import { conflict, errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
 import {
   type ManagerApi,
   type ManagerMode,
@@ -247,8 +247,7 @@ export class SwarmNode implements SwarmNodeApi {
     if (!old || request.remoteAddrs.length === 0 || !isTokenOf(old, request.joinToken))
       return false;
     // Its Raft log is behind what the original has acknowledged.
-    if (old.record.cloneOf && old.role === NodeRole.MANAGER)
-      throw new SwarmError('SWM_CONFLICT', status.error);
+    if (old.record.cloneOf && old.role === NodeRole.MANAGER) throw conflict(status.error);
     const remotes = request.remoteAddrs.map(managerAddr);
     const { cloneOf: _, ...record } = repointedRecord(old.record, request);
     const needsRestart = status.phase !== 'active' || !hasSameAddresses(record, old.record);
@@ -294,7 +293,7 @@ export class SwarmNode implements SwarmNodeApi {
   unlock(key: string): Promise<void> {
     return this.#changes.run(async (signal) => {
       const status = this.#status;
-      if (!status.locked) throw new SwarmError('SWM_CONFLICT', 'swarm is not locked');
+      if (!status.locked) throw conflict('swarm is not locked');
       const record = await this.#relocated(status.locked.record);
       const membership = await this.#restore(record, parseUnlockKey(key));
       if (!membership)

@@ -8,7 +8,7 @@ import {
   Parser,
   parseDocument,
 } from 'yaml';
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, invalid, type SwarmError } from '../../common/base/errors.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type { DaemonOption } from './daemon-option.ts';
@@ -120,7 +120,7 @@ export class ConfigFile {
 
   #fault(at: number, message: string): SwarmError {
     const { line, col } = this.#lines.linePos(at);
-    return new SwarmError('SWM_INVALID_ARGUMENT', `${this.#path}:${line}:${col}: ${message}`);
+    return invalid(`${this.#path}:${line}:${col}: ${message}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, invalid } from '../../common/base/errors.ts';
 import { checkLogConfig, type LogConfig } from '../../common/docker/logs/log-config.ts';
 import type { DaemonOptions } from './options.ts';
 
@@ -9,7 +9,7 @@ export function logDefaults({ logDriver, logOpt }: DaemonOptions): LogConfig {
   try {
     checkLogConfig(config);
   } catch (error) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `log-opt: ${errorMessage(error)}`);
+    throw invalid(`log-opt: ${errorMessage(error)}`);
   }
   return config;
 }

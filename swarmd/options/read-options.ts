@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { errorMessage, SwarmError } from '../../common/base/errors.ts';
+import { errorMessage, invalid } from '../../common/base/errors.ts';
 import { errorCode } from '../../common/base/system-errors.ts';
 import { readTextFile, YAML } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
@@ -63,6 +63,6 @@ function readText(path: string, { isNeeded }: { isNeeded: boolean }): string {
     return readTextFile(path, CONFIG_FILE_LIMITS.daemonFile, YAML);
   } catch (error) {
     if (!isNeeded && errorCode(error) === 'ENOENT') return '';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `cannot read ${path}: ${errorMessage(error)}`);
+    throw invalid(`cannot read ${path}: ${errorMessage(error)}`);
   }
 }

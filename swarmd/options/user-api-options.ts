@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { DEFAULT_USER_PORT } from '../../common/api/access/users.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { USER_LIMITS } from '../../common/limits/users.ts';
 import { isDnsName } from '../../common/net/certificate-names.ts';
@@ -30,15 +30,16 @@ export const userApiOptions: readonly DaemonOption[] = [
 export function userApiAddress(text: string): HostPort {
   const address = splitHostPort(text, DEFAULT_USER_PORT);
   if (address && (address.host ? isHost(address.host) : text.includes(':'))) return address;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid address ${text}: expected host:port`, {
-    hint: `Use, for example, --user-api-addr 0.0.0.0:${DEFAULT_USER_PORT}.`,
-  });
+  throw invalid(
+    `invalid address ${text}: expected host:port`,
+    `Use, for example, --user-api-addr 0.0.0.0:${DEFAULT_USER_PORT}.`,
+  );
 }
 
 function checkSan(name: string, all: readonly string[]): void {
   checkLimit(USER_LIMITS.serverNames, 'user-api-san', all.length);
   if (isHost(name)) return;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `${name} is neither a DNS name nor an IP address`);
+  throw invalid(`${name} is neither a DNS name nor an IP address`);
 }
 
 function isHost(text: string): boolean {

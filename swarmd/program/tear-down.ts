@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { systemClock } from '../../common/async/clock.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition } from '../../common/base/errors.ts';
 import { systemRandom } from '../../common/base/random.ts';
 import { createLogger } from '../../common/log/logger.ts';
 import { isSocketListening } from '../../common/net/socket-probe.ts';
@@ -23,9 +23,10 @@ import type { DaemonOptions } from '../options/options.ts';
 export async function tearDown(options: DaemonOptions): Promise<void> {
   const { stateDir, runDir, cgroupParent, containerd } = options;
   if (await isSocketListening(join(runDir, 'swarmd.sock'))) {
-    throw new SwarmError('SWM_FAILED_PRECONDITION', 'swarmd is running on this node', {
-      hint: 'Stop it first: systemctl stop swarmd.socket swarmd',
-    });
+    throw failedPrecondition(
+      'swarmd is running on this node',
+      'Stop it first: systemctl stop swarmd.socket swarmd',
+    );
   }
   // Since the last start of the machine there was no daemon.
   if (!existsSync(runDir)) return;

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid, type SwarmError } from '../../common/base/errors.ts';
 import { keepFromChildren, unixSocketPath } from '../../netdriver/index.ts';
 
 /** A listening Unix socket that systemd passed. */
@@ -55,11 +55,8 @@ export function consumeSupervisionEnv(env: NodeJS.ProcessEnv, pid: number): Supe
 }
 
 function notUnix(): SwarmError {
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  return invalid(
     'systemd passed a socket that is not a Unix socket: the API would be exposed to other machines',
-    {
-      hint: 'Use a path in the socket unit, and "swarmd -H tcp://…" for remote access.',
-    },
+    'Use a path in the socket unit, and "swarmd -H tcp://…" for remote access.',
   );
 }

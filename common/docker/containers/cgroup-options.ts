@@ -1,5 +1,5 @@
 // The cgroup settings that both the engine and the managers validate.
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 
 export const BLKIO_WEIGHT = { min: 10, max: 1_000 } as const;
 export const CPU_PERIOD_US = { min: 1_000, max: 1_000_000 } as const;
@@ -16,8 +16,5 @@ export function isSlice(parent: string): boolean {
 /** Throws SWM_INVALID_ARGUMENT unless `parent` is a slice or stays inside the cgroup hierarchy. */
 export function checkCgroupParent(parent: string): void {
   if (isSlice(parent) || (parent.startsWith('/') && !parent.split('/').includes('..'))) return;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `cgroup-parent "${parent}" must be an absolute cgroup path`,
-  );
+  throw invalid(`cgroup-parent "${parent}" must be an absolute cgroup path`);
 }

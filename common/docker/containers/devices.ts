@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 
 /** The container label that lists a service's devices, separated by commas. */
 export const DEVICES_LABEL = 'swarm.devices';
@@ -47,8 +47,7 @@ function parseMapping(text: string): DeviceMapping {
   if (host.startsWith('/') && container.startsWith('/') && more.length === 0) {
     return { PathOnHost: host, PathInContainer: container, CgroupPermissions: permissions };
   }
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  throw invalid(
     `invalid device ${JSON.stringify(text)}: use HOST[:CONTAINER][:PERMISSIONS] with absolute paths, or a CDI name such as vendor.com/gpu=0`,
   );
 }
@@ -77,7 +76,7 @@ export function parseDeviceRule(text: string): DeviceRule {
     /^([abc]) (\d+|\*):(\d+|\*) ([rwm]{1,3})$/.exec(text) ?? [];
   if (!type || !access) {
     const message = `invalid device cgroup rule format: '${text}'`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint: "Use the format 'c 1:3 rwm'." });
+    throw invalid(message, "Use the format 'c 1:3 rwm'.");
   }
   return {
     allow: true,

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../base/errors.ts';
+import { errorMessage, invalid } from '../../base/errors.ts';
 import { JsonReader } from '../../formats/json/reader.ts';
 import { ENGINE_LIMITS } from '../../limits/engine.ts';
 import { checkLimit } from '../../limits/limit.ts';
@@ -35,9 +35,7 @@ export function parseSeccompProfile(text: string): SeccompProfile {
     return profileOf(new JsonReader({ profile: JSON.parse(text) }).object('profile'));
   } catch (error) {
     const message = `Decoding seccomp profile failed: ${errorMessage(error)}`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: 'Pass the JSON of a seccomp profile, with defaultAction and syscalls.',
-    });
+    throw invalid(message, 'Pass the JSON of a seccomp profile, with defaultAction and syscalls.');
   }
 }
 

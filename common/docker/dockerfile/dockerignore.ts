@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { errorMessage, SwarmError } from '../../base/errors.ts';
+import { errorMessage, invalid } from '../../base/errors.ts';
 import { REQUEST_LIMITS } from '../../limits/http.ts';
 import { checkLimit } from '../../limits/limit.ts';
 
@@ -38,7 +38,7 @@ export class Dockerignore {
       } catch (error) {
         const cause = errorMessage(error).split(': ').at(-1)?.toLowerCase();
         const message = `line ${index + 1}: invalid pattern "${line.trim()}": ${cause}`;
-        throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+        throw invalid(message);
       }
     }
   }

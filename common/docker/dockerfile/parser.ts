@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 
 /** One instruction, with its continuation lines joined. */
 export interface Instruction {
@@ -95,7 +95,7 @@ export function jsonList(argument: string): string[] | undefined {
 }
 
 export function dockerfileError(line: number, problem: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', `Dockerfile line ${line}: ${problem}`);
+  return invalid(`Dockerfile line ${line}: ${problem}`);
 }
 
 /** Directives end at the first line that is not one; after that they are comments. */

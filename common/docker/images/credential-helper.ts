@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { SwarmError } from '../../base/errors.ts';
+import { failedPrecondition, type SwarmError } from '../../base/errors.ts';
 import { JsonReader } from '../../formats/json/reader.ts';
 import { IMAGE_LIMITS } from '../../limits/image.ts';
 import { withBatchFiles } from '../../system/process/batch-file.ts';
@@ -85,6 +85,6 @@ export class CredentialHelper {
   }
 
   #failure(text: string): SwarmError {
-    return new SwarmError('SWM_FAILED_PRECONDITION', `${this.#program} ${text}`);
+    return failedPrecondition(`${this.#program} ${text}`);
   }
 }

@@ -1,5 +1,5 @@
 // Images that a client builds and uploads for a stack. Their repository names the owner.
-import { SwarmError } from '../../base/errors.ts';
+import { forbidden } from '../../base/errors.ts';
 import { isRepositoryPath, splitReference } from './reference.ts';
 
 /** Reserved: nodes fetch its images from each other, and never contact this host. */
@@ -44,7 +44,8 @@ export function checkImageOwner(reference: string, owner: string | undefined): v
   const named = uploadOwner(reference);
   if (named === owner) return;
   const cause = owner ? `was uploaded for stack ${owner}` : `was not uploaded for stack ${named}`;
-  throw new SwarmError('SWM_PERMISSION_DENIED', `image ${reference} ${cause}`, {
-    hint: 'An uploaded image runs only under its own name. To share one, push it to a registry from the machine that builds it.',
-  });
+  throw forbidden(
+    `image ${reference} ${cause}`,
+    'An uploaded image runs only under its own name. To share one, push it to a registry from the machine that builds it.',
+  );
 }

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { parseDurationNs } from '../../formats/duration.ts';
 import { isPort } from '../../net/port.ts';
 import type { OptionReader } from './option-reader.ts';
@@ -109,7 +109,7 @@ function syslogTls(options: OptionReader): TlsSettings {
   const keyFile = file('syslog-tls-key');
   if (!certFile !== !keyFile) {
     const message = 'the log options syslog-tls-cert and syslog-tls-key require each other';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(message);
   }
   const skip = 'syslog-tls-skip-verify';
   const skipVerify = options.text(skip) === '' || (options.boolean(skip) ?? false);
@@ -149,9 +149,10 @@ function gelf(options: OptionReader): GelfSettings {
     parseAddress(text, { udp: 'udp', tcp: 'tcp' }),
   );
   if (!address) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', 'gelf-address is a required parameter', {
-      hint: 'Add --log-opt gelf-address=udp://HOST:12201.',
-    });
+    throw invalid(
+      'gelf-address is a required parameter',
+      'Add --log-opt gelf-address=udp://HOST:12201.',
+    );
   }
   const isUdp = address.transport === 'udp';
   const misplaced = (
@@ -161,7 +162,7 @@ function gelf(options: OptionReader): GelfSettings {
   ).find((key) => options.text(key) !== undefined);
   if (misplaced) {
     const message = `the log option ${misplaced} is only valid for ${isUdp ? 'TCP' : 'UDP'}`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(message);
   }
   options.integer('gelf-tcp-max-reconnect', 0);
   options.ignore('gelf-tcp-max-reconnect', ALWAYS_RETRIES);

@@ -1,4 +1,4 @@
-import { isSwarmError, SwarmError } from '../../base/errors.ts';
+import { invalid, isSwarmError } from '../../base/errors.ts';
 import { ENGINE_LIMITS } from '../../limits/engine.ts';
 import { checkLimit } from '../../limits/limit.ts';
 import { ATTRIBUTE_OPTIONS, type LogSource, logAttributes, SAMPLE_SOURCE } from './attributes.ts';
@@ -47,9 +47,7 @@ export function parseLogConfig({ name, options: values }: LogConfig): LogSetting
   const driver = name || DEFAULT_LOG_DRIVER;
   if (!LOG_DRIVERS.includes(driver)) {
     const message = `logger: no log driver named '${driver}' is registered`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: `The log drivers are ${LOG_DRIVERS.join(', ')} and none.`,
-    });
+    throw invalid(message, `The log drivers are ${LOG_DRIVERS.join(', ')} and none.`);
   }
   const options = new OptionReader(values);
   for (const key of ATTRIBUTE_OPTIONS) options.text(key);

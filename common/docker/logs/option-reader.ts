@@ -1,11 +1,11 @@
 import { booleanOf } from '../../base/boolean.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 import { parseSize } from '../../formats/units.ts';
 
 export type LogOptionValues = Readonly<Record<string, string>>;
 
 function invalidLogOption(key: string, text: string, expected: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', `invalid ${key}: '${text}': expected ${expected}`);
+  return invalid(`invalid ${key}: '${text}': expected ${expected}`);
 }
 
 /** Typed access to a driver's options. The keys that a driver reads are the keys that it supports. */
@@ -67,8 +67,6 @@ export class OptionReader {
     const unknown = Object.keys(this.#values).find((key) => !this.#known.has(key));
     if (unknown === undefined) return;
     const message = `unknown log opt '${unknown}' for ${driver} log driver`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: `Its options are ${[...this.#known].sort().join(', ')}.`,
-    });
+    throw invalid(message, `Its options are ${[...this.#known].sort().join(', ')}.`);
   }
 }

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { booleanOf } from '../../base/boolean.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { isUnspecifiedAddress } from '../../net/unspecified-address.ts';
 
 type Options = Readonly<Record<string, string>>;
@@ -75,10 +75,7 @@ export function checkBridgeOptions(options: Options): void {
   const check = (name: string, what: string, isValid: (value: string) => boolean) => {
     const value = options[name];
     if (!value || isValid(value)) return;
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `invalid option ${name}=${value}: must be ${what}`,
-    );
+    throw invalid(`invalid option ${name}=${value}: must be ${what}`);
   };
   for (const name of [ICC_OPTION, MASQUERADE_OPTION, INHIBIT_OPTION]) {
     check(name, 'true or false', (value) => booleanOf(value) !== undefined);

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { isDeviceName } from './network-options.ts';
 
 export const NAME_OPTION = 'com.docker.network.endpoint.ifname';
@@ -21,16 +21,16 @@ export interface DeviceSettings {
 export function checkEndpointOptions(options: Options): void {
   const name = options[NAME_OPTION];
   if (name && !isOwnName(name)) {
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
+    throw invalid(
       `invalid option ${NAME_OPTION}=${name}: an interface name has at most 15 letters, digits and [_.@+-], and must not be ${RESERVED.join(', ')}`,
     );
   }
   const wrong = sysctlsIn(options).find((one) => !SYSCTL.test(one));
   if (wrong === undefined) return;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid setting "${wrong}" in ${SYSCTLS_OPTION}`, {
-    hint: 'Write it as net.ipv4.conf.IFNAME.log_martians=1, with the literal word IFNAME. Use --sysctl for other settings.',
-  });
+  throw invalid(
+    `invalid setting "${wrong}" in ${SYSCTLS_OPTION}`,
+    'Write it as net.ipv4.conf.IFNAME.log_martians=1, with the literal word IFNAME. Use --sysctl for other settings.',
+  );
 }
 
 /** Skips invalid options: stored containers and services may predate the validation. */

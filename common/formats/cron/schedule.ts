@@ -1,5 +1,5 @@
 import { Cron } from 'croner';
-import { errorMessage, SwarmError } from '../../base/errors.ts';
+import { errorMessage, invalid, type SwarmError } from '../../base/errors.ts';
 import { type DayRule, dependsOnDayRule, fieldsOf } from './day-rule.ts';
 import { type OffsetAt, offsetsOf, transitionIn } from './time-zone.ts';
 
@@ -100,6 +100,6 @@ export class Schedule {
 
   #invalid(reason: string, hint = SYNTAX): SwarmError {
     const message = `invalid schedule "${this.expression}": ${reason}`;
-    return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+    return invalid(message, hint);
   }
 }

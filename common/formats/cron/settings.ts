@@ -1,6 +1,6 @@
 import { booleanOf } from '../../base/boolean.ts';
 import { candidatesHint } from '../../base/candidates.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 import { closestWord } from '../../base/spelling.ts';
 import { CLUSTER_LIMITS } from '../../limits/cluster.ts';
 import { checkLimit } from '../../limits/limit.ts';
@@ -39,9 +39,10 @@ export function parseCronLabels(labels: Labels = {}, dayRule?: DayRule): CronSet
   }
   const expression = labels[CRON_LABELS.schedule];
   if (expression === undefined) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `the label ${keys[0]} requires a schedule`, {
-      hint: `Set --schedule, or the label ${CRON_LABELS.schedule}.`,
-    });
+    throw invalid(
+      `the label ${keys[0]} requires a schedule`,
+      `Set --schedule, or the label ${CRON_LABELS.schedule}.`,
+    );
   }
   const read = <T>(
     key: string,
@@ -52,7 +53,7 @@ export function parseCronLabels(labels: Labels = {}, dayRule?: DayRule): CronSet
     const text = labels[key] ?? fallback;
     const value = parse(text);
     if (value !== undefined) return value;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid ${key} "${text}": expected ${expected}`);
+    throw invalid(`invalid ${key} "${text}": expected ${expected}`);
   };
   const { overlap, catchUp, timeout, history, suspend, timezone } = CRON_LABELS;
   const duration = 'a duration of at least 1s, such as 90s or 2h';
@@ -88,5 +89,5 @@ function countOf(text: string): number | undefined {
 function unknownLabel(key: string): SwarmError {
   const closest = closestWord(key, KNOWN);
   const hint = closest ? `Did you mean ${closest}?` : candidatesHint(KNOWN);
-  return new SwarmError('SWM_INVALID_ARGUMENT', `unknown label ${key}`, { hint });
+  return invalid(`unknown label ${key}`, hint);
 }

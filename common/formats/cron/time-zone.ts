@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 
 /** A zone's offset from UTC at a time, in milliseconds. */
 export type OffsetAt = (time: number) => number;
@@ -44,8 +44,9 @@ function newFormatter(timeZone: string): Intl.DateTimeFormat {
   try {
     return new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   } catch {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `unknown time zone "${timeZone}"`, {
-      hint: 'Use an IANA name, such as Europe/Berlin or America/New_York, or UTC.',
-    });
+    throw invalid(
+      `unknown time zone "${timeZone}"`,
+      'Use an IANA name, such as Europe/Berlin or America/New_York, or UTC.',
+    );
   }
 }

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { bigIntOf, exactInteger, isNumber } from './large-integer.ts';
 
 const STRING_MAP = 'an object with string values';
@@ -165,9 +165,6 @@ export class JsonReader {
   #fail(key: string, wanted: string, found: unknown): never {
     const text = isNumber(found) ? String(found) : JSON.stringify(found);
     const shown = (text ?? 'nothing').slice(0, 80);
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `invalid JSON: ${this.#path}${key} must be ${wanted}, found ${shown}`,
-    );
+    throw invalid(`invalid JSON: ${this.#path}${key} must be ${wanted}, found ${shown}`);
   }
 }

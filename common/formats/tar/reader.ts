@@ -1,6 +1,6 @@
 import type { FileHandle } from 'node:fs/promises';
 import { ByteReader } from '../../async/byte-reader.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 import { ARCHIVE_LIMITS } from '../../limits/image.ts';
 import { checkLimit } from '../../limits/limit.ts';
 import { type Entry, type EntryType, quoted } from './entry.ts';
@@ -276,7 +276,8 @@ const truncated = (): SwarmError => notTar('it is truncated');
 const isZero = (bytes: Buffer): boolean => bytes.equals(ZEROS.subarray(0, bytes.length));
 
 export function unsupported(name: string, what: string, flags: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', `archive entry ${quoted(name)} has ${what}`, {
-    hint: `Create a full archive with: tar ${flags}`,
-  });
+  return invalid(
+    `archive entry ${quoted(name)} has ${what}`,
+    `Create a full archive with: tar ${flags}`,
+  );
 }

@@ -1,5 +1,5 @@
 import type { ByteReader } from '../../async/byte-reader.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 import { ARCHIVE_LIMITS } from '../../limits/image.ts';
 import { quoted } from './entry.ts';
 import { TAR_BLOCK } from './format.ts';
@@ -48,5 +48,5 @@ export function checkExtents(extents: readonly Extent[], name: string, size: num
 
 function damaged(name: string): SwarmError {
   const message = `the archive is damaged: invalid sparse map for ${quoted(name)}`;
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
+  return invalid(message);
 }

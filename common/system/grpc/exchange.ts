@@ -4,7 +4,7 @@
  */
 import type { ClientDuplexStream, ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { onAbort } from '../../async/abort.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, SwarmError } from '../../base/errors.ts';
 import { toServiceError } from './errors.ts';
 
 /** Answers each request with `handle`. The first error ends the stream, with the status from `statusOf`. */
@@ -31,7 +31,7 @@ export function serveExchange<Q, R>(
 }
 
 function outOfTurn(): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', 'a request came before the last response was read');
+  return invalid('a request came before the last response was read');
 }
 
 interface Pending<R> {

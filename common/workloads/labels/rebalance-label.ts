@@ -1,5 +1,5 @@
 import { abbreviate } from '../../base/abbreviate.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 
 /** A service label: `auto` rebalances the service when a node joins or returns. */
 export const REBALANCE_LABEL = 'swarm.rebalance';
@@ -18,5 +18,5 @@ export function checkRebalanceLabel(value: string | undefined, isReplicated: boo
   const problem =
     value === 'auto' ? 'auto requires a replicated service' : 'expected auto or manual';
   const label = `${REBALANCE_LABEL}=${JSON.stringify(abbreviate(value, VALUE_SHOWN))}`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid label ${label}: ${problem}`);
+  throw invalid(`invalid label ${label}: ${problem}`);
 }

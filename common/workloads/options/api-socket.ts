@@ -1,6 +1,6 @@
 // The service option `api-socket`: an Engine API socket with a role, in each task of a service.
 import { type Caller, ROLES, type Role } from '../../api/access/roles.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { expected, oneOf } from './values.ts';
 
 /** Where Docker clients look for the API. In a task, it is a symlink into `API_SOCKET_DIR`. */
@@ -18,9 +18,10 @@ export function parseApiSocket(text: string): Pick<Caller, 'Role' | 'Stacks'> {
   const Role = oneOf(ROLES, name) as Role;
   if (rest.length === 0) return { Role };
   if (Role === 'viewer' || Role === 'admin') {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `the role ${Role} cannot be limited to stacks`, {
-      hint: 'Only operator and deployer can.',
-    });
+    throw invalid(
+      `the role ${Role} cannot be limited to stacks`,
+      'Only operator and deployer can.',
+    );
   }
   const Stacks = rest.join(':').split(',');
   const bad = Stacks.find((stack) => !STACK_NAME.test(stack));

@@ -1,5 +1,5 @@
 // Reads and writes the container labels that hold service options.
-import { SwarmError } from '../../base/errors.ts';
+import { invalid } from '../../base/errors.ts';
 import { CLUSTER_LIMITS } from '../../limits/cluster.ts';
 import { ENGINE_LIMITS } from '../../limits/engine.ts';
 import { checkLimit } from '../../limits/limit.ts';
@@ -74,7 +74,7 @@ export function changeOptionList(
   const keys = new Set(before.map((entry) => keyOf(entry)));
   const absent = removed.find((entry) => !keys.has(keyOf(entry)));
   if (absent !== undefined) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `the service has no ${name} ${absent}`);
+    throw invalid(`the service has no ${name} ${absent}`);
   }
   const replaced = new Set([...added, ...removed].map((entry) => keyOf(entry)));
   const kept = before.filter((entry) => !replaced.has(keyOf(entry)));

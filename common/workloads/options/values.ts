@@ -1,16 +1,15 @@
 // Parsers for the values in the table of service options. Each throws SWM_INVALID_ARGUMENT.
 import { booleanOf } from '../../base/boolean.ts';
-import { SwarmError } from '../../base/errors.ts';
+import { invalid, type SwarmError } from '../../base/errors.ts';
 import { closestWord } from '../../base/spelling.ts';
 import { CPUSET } from '../../docker/containers/cgroup-options.ts';
 import { parseSize } from '../../formats/units.ts';
 
 export function expected(what: string, text: string, known: readonly string[] = []): SwarmError {
   const meant = closestWord(text, known);
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  return invalid(
     `expected ${what}, found ${JSON.stringify(text.slice(0, 100))}`,
-    { hint: meant && `Did you mean ${meant}?` },
+    meant && `Did you mean ${meant}?`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../base/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../base/errors.ts';
 import {
   Budget,
   joinItems,
@@ -138,7 +138,7 @@ function withTemplateErrors<T>(text: string, action: () => T, subject?: string):
     const shown = text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text;
     const message = `${subject ?? `template "${shown}"`} cannot be expanded: ${errorMessage(error)}`;
     const hint = error instanceof TemplateLimitError ? error.hint : undefined;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+    throw invalid(message, hint);
   }
 }
 

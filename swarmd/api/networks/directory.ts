@@ -1,5 +1,5 @@
 import { candidatesHint } from '../../../common/base/candidates.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { PREDEFINED_LABEL, type ReadTx } from '../../../manager/index.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { localNetworkToApi, presentNetworkToApi } from '../convert/engine/local-network.ts';
@@ -57,10 +57,9 @@ export function findNetwork(networks: readonly ListedNetwork[], ref: string): Li
   if (!match || ref === '') throw notFound(`network ${ref} not found`);
   if (matches.length > 1) {
     const basis = named.length > 0 ? 'name' : 'ID prefix';
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
+    throw invalid(
       `network ${ref} is ambiguous (${matches.length} matches found based on ${basis})`,
-      { hint: candidatesHint(matches.map(({ id, name }) => `${id} (${name})`)) },
+      candidatesHint(matches.map(({ id, name }) => `${id} (${name})`)),
     );
   }
   return match;

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { PortConfig_Protocol, PortConfig_PublishMode } from '../../../proto/gen/swarm/types.ts';
 
@@ -14,6 +14,6 @@ export function refuseIngressPorts(tx: ReadTx, wanted: readonly string[]): void 
     if (taken === undefined) continue;
     const service = spec?.annotations?.name || id;
     const message = `no node fits: service ${service} publishes port ${taken} on all nodes. Choose another port`;
-    throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+    throw failedPrecondition(message);
   }
 }

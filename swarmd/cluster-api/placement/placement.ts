@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import { choose } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import type { ContainerFacts, NodeFacts } from '../../node-rpc/server/facts.ts';
@@ -49,7 +49,7 @@ export function place(request: PlacementRequest, candidates: readonly Candidate[
     .map(({ node, facts }) => ({ node, score: scoreOf(request, node, facts, imageId) }))
     .sort((a, b) => compare(a.score, b.score));
   if (best) return best.node;
-  throw new SwarmError('SWM_FAILED_PRECONDITION', `no node fits. ${reasonsByNode(reasons)}`);
+  throw failedPrecondition(`no node fits. ${reasonsByNode(reasons)}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict, type SwarmError } from '../../../common/base/errors.ts';
 import { CLONE_REMEDY, clonedNode } from '../../../common/cluster/cloned-node.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
@@ -60,7 +60,7 @@ function cloneError({ nodeId, record, isManager }: Clone, isOriginalUp: boolean)
     `To add it as a new node, ${CLONE_REMEDY} on a manager.`,
     ...(isOriginalUp ? [] : ['The original does not answer now.', takeover]),
   ];
-  return new SwarmError('SWM_CONFLICT', sentences.join(' '));
+  return conflict(sentences.join(' '));
 }
 
 /** Decides when a clone replaces an original that has stopped answering. */

@@ -1,6 +1,6 @@
 // `join` on a node that is a member already.
 import { type Clock, sleep } from '../../../common/async/clock.ts';
-import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, forbidden, SwarmError } from '../../../common/base/errors.ts';
 import { parseJoinToken } from '../../../manager/index.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
@@ -79,7 +79,7 @@ export async function connectTo(
       agent?.suggestManager({ nodeId: '', addr });
     }
     await sleep(clock, RETRY_MS, signal);
-    if (membership.refusal) throw new SwarmError('SWM_PERMISSION_DENIED', membership.refusal);
+    if (membership.refusal) throw forbidden(membership.refusal);
   }
   const reason =
     failure || membership.problem || membership.agent?.connectionError || 'no response';

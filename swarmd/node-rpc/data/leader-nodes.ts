@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../common/base/errors.ts';
 import { type ManagerApi, nodeName } from '../../../manager/index.ts';
 import type { NodeApiClient } from '../client.ts';
 import type { NodeAccess } from './node-session.ts';
@@ -18,7 +18,7 @@ export function leaderNodeAccess({ hasClusterApi, engines, manager }: LeaderNode
       if (started) return started;
       throw hasClusterApi
         ? new SwarmError('SWM_UNAVAILABLE', 'the leader is still starting')
-        : new SwarmError('SWM_FAILED_PRECONDITION', 'cluster-api is disabled on the leader');
+        : failedPrecondition('cluster-api is disabled on the leader');
     },
     nodeName: (id) => manager()?.readLocal((tx) => nodeName(tx, id)) ?? id,
   };

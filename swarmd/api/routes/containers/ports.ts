@@ -2,7 +2,12 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { within } from '../../../../common/async/deadline.ts';
-import { conflict, errorMessage, SwarmError } from '../../../../common/base/errors.ts';
+import {
+  conflict,
+  errorMessage,
+  failedPrecondition,
+  SwarmError,
+} from '../../../../common/base/errors.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { PORT_FORWARD_LIMITS as LIMITS } from '../../../../common/limits/port-forward.ts';
 import type { Listener } from '../../../../netdriver/index.ts';
@@ -28,11 +33,7 @@ export function addressesOf(listeners: readonly Listener[], port: number): strin
     others.length > 0
       ? `It listens on ${others.slice(0, PORTS_SHOWN).join(', ')}.`
       : 'It has no listening TCP port; it may still be starting.';
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
-    `nothing listens on TCP port ${port} in the container`,
-    { hint },
-  );
+  throw failedPrecondition(`nothing listens on TCP port ${port} in the container`, hint);
 }
 
 export class ContainerPorts {

@@ -1,5 +1,5 @@
 import { Trigger } from '../../../../common/async/trigger.ts';
-import { invalid, SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, invalid } from '../../../../common/base/errors.ts';
 import {
   byLastWrite,
   defaultMoveTarget,
@@ -42,7 +42,7 @@ export const volumeMoveRoutes: RouteGroup = (app, { node }) => {
     if (wanted.fromNodeId === wanted.toNodeId) return reply.code(304).send();
     const begun = (await controlFor(manager, request).moveVolume(wanted)).move as VolumeMove;
     const move = await checked(manager, begun, clientSignal(reply));
-    if (move.phase === Phase.FAILED) throw new SwarmError('SWM_FAILED_PRECONDITION', move.error);
+    if (move.phase === Phase.FAILED) throw failedPrecondition(move.error);
     return reply.code(201).send(manager.readLocal((tx) => volumeMoveToApi(tx, move)));
   });
 

@@ -1,6 +1,6 @@
 // `POST /secrets/{id}/rotate` and its twin for configs. Only a manager can compare a secret's data.
 
-import { invalid, SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, invalid } from '../../../../common/base/errors.ts';
 import { nextVersion, versionOf } from '../../../../common/workloads/file-versions.ts';
 import {
   latestVersion,
@@ -51,9 +51,10 @@ function rotatable(tx: ReadTx, kind: Kind, reference: string): Config {
   const { base } = versionOf(namedFile(latest));
   const stack = stackOf(kind, latest);
   if (stack === undefined || stack !== owningStack('config', latest)) return latest;
-  throw new SwarmError('SWM_FAILED_PRECONDITION', `${kind} ${base} belongs to stack ${stack}`, {
-    hint: `Change its source, and run "swarmctl stack deploy ${stack}".`,
-  });
+  throw failedPrecondition(
+    `${kind} ${base} belongs to stack ${stack}`,
+    `Change its source, and run "swarmctl stack deploy ${stack}".`,
+  );
 }
 
 function nextSpec(tx: ReadTx, kind: Kind, latest: Config, data: Buffer): ConfigSpec {

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import type { ReadTx } from '../../../../manager/index.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { RouteGroup } from '../../components.ts';
@@ -35,7 +35,5 @@ export const jobRoutes: RouteGroup = (app, components) => {
 function lookUpJob(tx: ReadTx, reference: string): Service {
   const service = lookUp(tx, 'service', reference);
   if (service.jobStatus) return service;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `service ${reference} is not a job`, {
-    hint: 'List jobs with "swarmctl job ls".',
-  });
+  throw invalid(`service ${reference} is not a job`, 'List jobs with "swarmctl job ls".');
 }
