@@ -5,8 +5,6 @@ import {
   EncryptionStage,
 } from '../../proto/gen/swarm/data_path.ts';
 
-export { DATA_PATH_FEATURE_LEVEL } from '../api/cluster/data-path.ts';
-
 const UNPROTECTED: DataPathMode = { isFiltered: false, encryption: EncryptionStage.OFF };
 
 export function modeInEffect(dataPath: DataPath | undefined): DataPathMode {

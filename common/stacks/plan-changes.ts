@@ -14,8 +14,6 @@ import { entryLines, policyRule, type Scope, SEEDED } from './plan-entries.ts';
 import { findRule, labelRule } from './plan-keys.ts';
 import { type Line, pairText, transition, valueLines } from './plan-values.ts';
 
-export type { Line, Scope };
-
 const FORCE_UPDATE = 'TaskTemplate.ForceUpdate';
 const IMAGE = 'TaskTemplate.ContainerSpec.Image';
 const MODES: Readonly<Record<string, string>> = {

@@ -1,6 +1,7 @@
 // Changes to a spec or a stack, in Compose's words.
 import type { FieldChange, StackChange } from '../../common/api/stacks/stack.ts';
-import { changeLines, fieldLines, type Line } from '../../common/stacks/plan-changes.ts';
+import { changeLines, fieldLines } from '../../common/stacks/plan-changes.ts';
+import type { Line } from '../../common/stacks/plan-values.ts';
 import { useSwarm } from './context.ts';
 
 const TONES: Readonly<Record<string, string>> = { '+ ': 'tone-ok', '- ': 'tone-bad' };

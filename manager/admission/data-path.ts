@@ -1,5 +1,5 @@
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/api/cluster/data-path.ts';
 import { SwarmError } from '../../common/base/errors.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../common/cluster/data-path.ts';
 import { carriesIpv6, checkOverlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { type DataPathConfig, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';

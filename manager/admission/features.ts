@@ -1,4 +1,4 @@
-import { DATA_PATH_FEATURE_LEVEL } from '../../common/cluster/data-path.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../common/api/cluster/data-path.ts';
 import { POLICY_LABELS } from '../../common/data/backups/policy-labels.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/data/lineage.ts';
 import { SEED_LABEL, WRITERS_FEATURE_LEVEL } from '../../common/data/volume-policy.ts';

@@ -8,8 +8,6 @@ import {
   TemplateLimitError,
 } from '../../formats/go-template/index.ts';
 
-export { Budget, type TemplateFunction } from '../../formats/go-template/index.ts';
-
 /** The data available to the templates of a service spec. */
 export interface TaskFacts {
   readonly Service: {

@@ -1,10 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  DATA_PATH_FEATURE_LEVEL,
-  modeInEffect,
-  stepTowards,
-  targetOf,
-} from '../../../common/cluster/data-path.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../../common/api/cluster/data-path.ts';
+import { modeInEffect, stepTowards, targetOf } from '../../../common/cluster/data-path.ts';
 import { levelOf } from '../../../common/cluster/feature-level.ts';
 import {
   type DataPath,

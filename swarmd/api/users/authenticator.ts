@@ -9,8 +9,6 @@ import { requireManager } from '../guards.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { isNarrowed, type Login, logIn, type Proof, tokenProof } from './login.ts';
 
-export type { Login } from './login.ts';
-
 /** A check and the pause before it add up to the stated limit. */
 const LEADER_TIMEOUT_MS = (USER_LIMITS.leaderless.max * 1000) / 2;
 

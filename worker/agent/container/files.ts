@@ -1,11 +1,8 @@
 import { posix } from 'node:path';
 import { SwarmError } from '../../../common/base/errors.ts';
 import { splitPair } from '../../../common/base/text.ts';
-import {
-  expandTemplate,
-  type TemplateFunction,
-  type TemplateScope,
-} from '../../../common/workloads/tasks/template.ts';
+import type { TemplateFunction } from '../../../common/formats/go-template/index.ts';
+import { expandTemplate, type TemplateScope } from '../../../common/workloads/tasks/template.ts';
 import type { Config, Secret } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, FileTarget } from '../../../proto/gen/swarm/specs.ts';
 import type { InjectedFile } from '../../engine/types.ts';

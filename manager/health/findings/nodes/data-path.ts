@@ -1,9 +1,6 @@
 import type { DataPathStatus, WaitingNode } from '../../../../common/api/cluster/data-path.ts';
-import {
-  DATA_PATH_FEATURE_LEVEL,
-  modeInEffect,
-  sendsEncrypted,
-} from '../../../../common/cluster/data-path.ts';
+import { DATA_PATH_FEATURE_LEVEL } from '../../../../common/api/cluster/data-path.ts';
+import { modeInEffect, sendsEncrypted } from '../../../../common/cluster/data-path.ts';
 import { outerPort } from '../../../../common/cluster/data-path-ports.ts';
 import { isPublicAddress } from '../../../../common/net/public-address.ts';
 import { DataPathObstacle, EncryptionStage } from '../../../../proto/gen/swarm/data_path.ts';

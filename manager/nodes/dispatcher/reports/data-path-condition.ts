@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { DATA_PATH_FEATURE_LEVEL } from '../../../../common/api/cluster/data-path.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
-import { DATA_PATH_FEATURE_LEVEL } from '../../../../common/cluster/data-path.ts';
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { DATA_PATH_LIMITS } from '../../../../common/limits/data-path.ts';
 import { parseIp } from '../../../../common/net/cidr.ts';

@@ -4,8 +4,9 @@ import type { ContainerSpec, ServiceSpec } from '../../../../common/api/docker/s
 import type { FieldChange, StackChange, StackData } from '../../../../common/api/stacks/stack.ts';
 import { JsonReader } from '../../../../common/formats/json/reader.ts';
 import { notableData } from '../../../../common/stacks/data-text.ts';
-import { changeLines, fieldLines, type Line } from '../../../../common/stacks/plan-changes.ts';
+import { changeLines, fieldLines } from '../../../../common/stacks/plan-changes.ts';
 import { withComposeKeys } from '../../../../common/stacks/plan-keys.ts';
+import type { Line } from '../../../../common/stacks/plan-values.ts';
 import { fieldChanges } from '../../../../common/stacks/spec-changes.ts';
 import { LABEL_TABLE } from '../../../../common/workloads/labels/table.ts';
 import { serviceSpecFromApi } from '../../../../swarmd/api/convert/services/service-spec.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Budget } from '../../../../common/workloads/tasks/template.ts';
+import { Budget } from '../../../../common/formats/go-template/index.ts';
 import { Config, Secret } from '../../../../proto/gen/swarm/objects.ts';
 import { ContainerSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { injectedFiles } from '../../../../worker/agent/container/files.ts';
