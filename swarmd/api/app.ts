@@ -7,9 +7,10 @@ import fastify, {
 } from 'fastify';
 import { roleHas } from '../../common/api/access/roles.ts';
 import { abbreviate } from '../../common/base/abbreviate.ts';
-import { invalid, isSwarmError } from '../../common/base/errors.ts';
+import { invalid, isSwarmError, type SwarmError } from '../../common/base/errors.ts';
 import { stringifyJson } from '../../common/formats/json/exact.ts';
 import { REQUEST_LIMITS } from '../../common/limits/http.ts';
+import { limitExceeded } from '../../common/limits/limit.ts';
 import { withoutHiddenValues } from '../../common/workloads/hidden-values.ts';
 import { callerOf } from './access/caller.ts';
 import { localEngines } from './access/engines.ts';
@@ -18,9 +19,7 @@ import { checkManagerPreconditions } from './access/manager-precondition.ts';
 import { auditRequests } from './audit/hook.ts';
 import type { ApiComponents, RouteGroup } from './components.ts';
 import { checkVersion, withoutVersion } from './http/api-version.ts';
-import { httpErrorOf } from './http/errors.ts';
-import { urlLimitError } from './http/url-limits.ts';
-import { notFoundHandler } from './not-found.ts';
+import { httpErrorOf, notFoundHandler } from './http/errors.ts';
 import { auditRoutes } from './routes/access/audit.ts';
 import { ownerRoutes } from './routes/access/owners.ts';
 import { userRoutes } from './routes/access/users.ts';
@@ -66,6 +65,8 @@ import { eventRoutes } from './routes/system/events.ts';
 import { pluginRoutes } from './routes/system/plugins.ts';
 import { systemRoutes } from './routes/system/system.ts';
 import { API_VERSION, ENGINE_VERSION } from './versions.ts';
+
+const { path, queryParameters } = REQUEST_LIMITS;
 
 export const ROUTE_GROUPS: readonly RouteGroup[] = [
   systemRoutes,
@@ -220,4 +221,15 @@ function refuseSchema(): never {
 function loggedError(error: unknown): unknown {
   const isExpected = isSwarmError(error) && error.code !== 'SWM_INTERNAL';
   return isExpected ? error.message : error;
+}
+
+/** The error for a URL that is too big to route and parse. */
+function urlLimitError(url: string): SwarmError | undefined {
+  if (url.length <= path.max) return undefined;
+  const queryAt = url.indexOf('?');
+  const pathLength = queryAt < 0 ? url.length : queryAt;
+  if (pathLength > path.max) return limitExceeded(path, 'path', pathLength);
+  let count = 1;
+  for (let at = pathLength; at < url.length; at++) if (url[at] === '&') count++;
+  return count > queryParameters.max ? limitExceeded(queryParameters, 'query', count) : undefined;
 }

@@ -1,11 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
 import {
+  activeCanary,
   type ControllerStats,
+  failedRelease,
+  isSleeping,
   jobOutcome,
   type ManagerApi,
   nodeName,
   type ReadTx,
+  scaleLimitOf,
   stackOf,
   stackState,
 } from '../../manager/index.ts';
@@ -16,9 +20,19 @@ import { updateStateOf } from '../api/convert/services/service.ts';
 import { listCertificates } from '../api/entry/route-list.ts';
 import { countTasks } from '../api/routes/services/counts.ts';
 import { BACKUP_HELP, collectBackups } from './backup-metrics.ts';
-import { collectPolicies, POLICY_HELP } from './policy-metrics.ts';
 import { RestartCounter } from './restart-counter.ts';
 import { type AddSample, Samples } from './samples.ts';
+
+const POLICY_HELP = {
+  swarm_service_canary_share_ratio:
+    'Share of the requests that a running canary gets, from 0 to 1.',
+  swarm_service_canary_failed: "1 if a service's latest release failed as a canary, otherwise 0.",
+  swarm_service_autoscale_min_replicas: 'Minimum number of replicas of an autoscaled service.',
+  swarm_service_autoscale_max_replicas: 'Maximum number of replicas of an autoscaled service.',
+  swarm_service_autoscale_limited:
+    '1 for the cause that keeps a service below the replicas that its load demands.',
+  swarm_service_sleeping: '1 if an autoscaled service is scaled to zero, otherwise 0.',
+} as const;
 
 const HELP = {
   swarm_service_replicas_desired: 'Number of tasks that a service should have running.',
@@ -160,4 +174,22 @@ function collectController(stats: ControllerStats, add: Add): void {
   add('swarm_controller_reconciles_total', labels, stats.attempts);
   add('swarm_controller_reconcile_duration_seconds_total', labels, stats.durationMs / 1_000);
   add('swarm_controller_errors_total', labels, stats.errors);
+}
+
+function collectPolicies(
+  service: Service,
+  labels: Readonly<Record<string, string>>,
+  add: AddSample<keyof typeof POLICY_HELP>,
+): void {
+  const canary = activeCanary(service);
+  if (canary) add('swarm_service_canary_share_ratio', labels, canary.share / 100);
+  if (service.canaryStatus)
+    add('swarm_service_canary_failed', labels, failedRelease(service) ? 1 : 0);
+  const policy = service.spec?.autoscale;
+  if (!policy) return;
+  add('swarm_service_autoscale_min_replicas', labels, policy.min);
+  add('swarm_service_autoscale_max_replicas', labels, policy.max);
+  add('swarm_service_sleeping', labels, isSleeping(service) ? 1 : 0);
+  const limit = scaleLimitOf(service);
+  if (limit) add('swarm_service_autoscale_limited', { ...labels, cause: limit.cause }, 1);
 }

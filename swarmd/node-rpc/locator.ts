@@ -1,9 +1,10 @@
 import { SwarmError } from '../../common/base/errors.ts';
 import type { ReadTx } from '../../manager/index.ts';
+import type { Task } from '../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../api/http/errors.ts';
 import type { ClusterCall, NodeResponses } from './cluster-call.ts';
 import { choose, type Found, FULL_ID, readReference } from './names.ts';
-import { currentTask } from './slot-task.ts';
 
 const CACHE_MAX = 20_000;
 
@@ -93,4 +94,28 @@ function taskOf(tx: ReadTx, { nodes }: ClusterCall, text: string): Found | undef
   const task = currentTask(slot, (nodeId) => nodeOf(nodeId)?.isUp ?? false);
   const [node, id] = [task && nodeOf(task.nodeId), task?.status?.container?.containerId];
   return node && id ? { node, id, name: text } : undefined;
+}
+
+/**
+ * The task whose container a slot's name means. A lost node cannot report the end of its task, so a task
+ * that was told to stop counts only while its node is up and the slot has not moved.
+ */
+export function currentTask(
+  slot: readonly Task[],
+  isUp: (nodeId: string) => boolean,
+): Task | undefined {
+  const wanted = slot.filter(({ desiredState }) => desiredState <= TaskState.COMPLETE);
+  const stopping = slot.filter(
+    ({ nodeId }) => isUp(nodeId) && wanted.every((next) => next.nodeId === nodeId),
+  );
+  const stableFirst = wanted.toSorted(
+    (a, b) => Number(Boolean(a.canary)) - Number(Boolean(b.canary)),
+  );
+  const isIn = (state: TaskState) => (task: Task) =>
+    task.status?.state === state && Boolean(task.status.container?.containerId);
+  return (
+    stableFirst.find(isIn(TaskState.RUNNING)) ??
+    stopping.find(isIn(TaskState.RUNNING)) ??
+    stableFirst.find(isIn(TaskState.STARTING))
+  );
 }

@@ -12,6 +12,7 @@ import {
   formatUnlockKey,
   type ManagerApi,
   type ReadTx,
+  type RepositoryKind,
   shortImage,
   type UsedImage,
   usedImages,
@@ -19,13 +20,17 @@ import {
 import type { BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
 import type { Node } from '../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../proto/gen/swarm/types.ts';
-import type { ImagesApi } from '../../worker/index.ts';
+import type { ImagesApi, Repository } from '../../worker/index.ts';
 import { clusterOf } from '../api/lookup.ts';
 import { BUNDLE_FILE, type BundleHeader, writeBundle } from './bundle.ts';
 import { imageLayout } from './image-layout.ts';
 import { type LocatedImage, locateImages } from './locate-images.ts';
 import type { ImageAccess } from './node-images.ts';
-import type { OpenRepository } from './repositories.ts';
+
+export type OpenRepository = (
+  target: BackupTargetSpec,
+  kind: RepositoryKind,
+) => Promise<Pick<Repository, 'list' | 'backUpStream' | 'dump'>>;
 
 const PARALLEL_QUERIES = 8;
 const HEARTBEAT_MS = 5_000;

@@ -19,9 +19,9 @@ import type { SwarmNodeApi } from '../api/index.ts';
 import type { Recovery, RecoveryRequest } from '../api/recovery.ts';
 import { hostOf, resolveAddresses } from '../machine/addresses.ts';
 import { listInterfaces } from '../machine/interfaces.ts';
+import type { OpenRepository } from './archiver.ts';
 import { BUNDLE_FILE, type BundleHeader, BundleReader } from './bundle.ts';
 import { chooseState } from './choose-state.ts';
-import type { OpenRepository } from './repositories.ts';
 
 const PROGRESS_INTERVAL_MS = 2_000;
 

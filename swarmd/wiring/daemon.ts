@@ -2,30 +2,32 @@ import type { Startable } from '../../common/async/startable.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import { ProxyDirectory } from '../../netdriver/index.ts';
 import type { Engine } from '../../worker/index.ts';
-import type { SwarmNodeState } from '../api/index.ts';
+import type { RequestListener, SwarmNodeApi, SwarmNodeState } from '../api/index.ts';
+import { Dashboard } from '../dashboard/index.ts';
+import { ImageCopies } from '../image-copies/image-copies.ts';
+import { imageKeeper } from '../image-copies/keep-image.ts';
 import { claimState } from '../machine/state-format.ts';
 import { readSystemInfo } from '../membership/system-info.ts';
 import { startMetricsListener } from '../metrics/index.ts';
 import { socketPaths } from '../options/api-addresses.ts';
-import { listenAddresses } from '../options/listen-addresses.ts';
-import { configuredListeners } from '../options/listeners.ts';
+import { dashboardEndpoint } from '../options/dashboard-options.ts';
+import { configuredListeners, listenAddresses } from '../options/listen-addresses.ts';
 import { ociRuntimesOf } from '../options/oci-runtimes.ts';
 import type { DaemonOptions } from '../options/options.ts';
 import { planReload } from '../options/read-options.ts';
+import { userApiAddress } from '../options/user-api-options.ts';
 import { PidFile } from '../supervision/pid-file.ts';
 import { StaleMounts } from '../supervision/stale-mounts.ts';
 import type { PassedSocket } from '../supervision/supervision.ts';
 import { refuseUnserved } from '../supervision/unserved-sockets.ts';
+import { UserPort } from '../user-api/user-port.ts';
 import { createApi } from './api.ts';
 import { startClusterApi } from './cluster-api.ts';
 import { DaemonContext } from './context.ts';
-import { createDashboard } from './dashboard.ts';
 import { createDataPorts } from './data-ports.ts';
 import { configureImageGc, createEngine, reloadEngine } from './engine.ts';
-import { createImageCopies } from './image-copies.ts';
 import { createNetwork, type Network } from './network.ts';
 import { createNode } from './node.ts';
-import { createUserApi } from './user-api.ts';
 
 export interface DaemonComponents {
   /** The root of all loggers. */
@@ -166,4 +168,40 @@ export class Daemon implements Startable {
     await engine.runtime.terminate();
     await new PidFile(options.runDir).remove();
   }
+}
+
+function createDashboard(context: DaemonContext, node: SwarmNodeApi): Dashboard {
+  const { audit, options, parts } = context;
+  return new Dashboard(
+    { ...context.base('dashboard'), node, audit, clusterApi: () => parts.clusterApi },
+    { stateDir: options.stateDir, endpoint: dashboardEndpoint(options) },
+  );
+}
+
+function createImageCopies(context: DaemonContext, node: SwarmNodeApi): ImageCopies | undefined {
+  const { options, parts } = context;
+  if (options.imageExchange !== 'true') return undefined;
+  const keepImage = imageKeeper(node.engine, options.stateDir);
+  return new ImageCopies({
+    ...context.base('image-copies'),
+    node,
+    async keep(nodeId, image, signal) {
+      if (nodeId === node.state().nodeId) return keepImage(image, signal);
+      if (parts.clusterApi) return parts.clusterApi.copyImage(nodeId, image, signal);
+      throw new Error('this manager cannot call other nodes: cluster-api is disabled');
+    },
+  });
+}
+
+function createUserApi(
+  context: DaemonContext,
+  node: SwarmNodeApi,
+  route: RequestListener,
+): UserPort {
+  const { userApiAddr, userApiSan: sans } = context.options;
+  const components = { ...context.base('user-api'), node, route, audit: context.audit };
+  return new UserPort(components, {
+    address: userApiAddr ? userApiAddress(userApiAddr) : undefined,
+    sans,
+  });
 }

@@ -5,7 +5,7 @@ import type { ClusterArchiver } from '../../manager/index.ts';
 import type { OpenRecovery } from '../api/recovery.ts';
 import { recoveryDir } from '../membership/node-files.ts';
 import type { NodeAccess } from '../node-rpc/data/node-session.ts';
-import type { OpenRepository } from '../recovery/repositories.ts';
+import type { OpenRepository } from '../recovery/archiver.ts';
 import type { DaemonContext } from './context.ts';
 
 export function createClusterArchiver(context: DaemonContext, nodes: NodeAccess): ClusterArchiver {

@@ -6,15 +6,30 @@ import type { ChangeRecord } from '../../../proto/gen/swarm/audit.ts';
 import type { AuditLog } from '../../audit/audit-log.ts';
 import { type ChangeStamp, toChangeRecord } from '../../audit/change-record.ts';
 import { callerOf } from '../access/caller.ts';
+import { httpErrorOf } from '../http/errors.ts';
 import { bufferedJson } from '../http/json-body.ts';
 import { HIJACKED } from '../http/upgrade.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { type Annotation, annotationOf } from './annotations.ts';
 import type { AuditedOperation } from './audited-operation.ts';
-import { type Ending, outcomeOf } from './outcome.ts';
 import { peerOf } from './peer.ts';
 import { objectIn, watchLastLine } from './response-tail.ts';
 import { createdSubject, requestDetails, resolveSubject } from './subject.ts';
+
+/** How a request ended. */
+export interface Ending {
+  /** Undefined if the handler has not responded. */
+  readonly status?: number | undefined;
+  /** The JSON body, or the last line of a stream. */
+  readonly body: Readonly<Record<string, unknown>>;
+  /** The side that closed the connection before the response was complete. */
+  readonly closedBy?: 'client' | 'daemon' | undefined;
+  /** The status is known, but the body was cut off. */
+  readonly isCutOff?: boolean;
+}
+
+/** The leader may have committed the request. */
+const INCONCLUSIVE = ['SWM_LEADER_LOST', 'SWM_TIMEOUT'];
 
 /** How long to wait for a handler's outcome after its client has disconnected. */
 const HANDLER_TIMEOUT_MS = 30_000;
@@ -133,4 +148,18 @@ function remember(id: unknown, subject: Annotation): void {
   created.set(id, subject);
   const [oldest] = created.keys();
   if (created.size > CREATED_MAX) created.delete(oldest as string);
+}
+
+export function outcomeOf(ending: Ending): Pick<AuditEvent, 'Outcome' | 'Error'> {
+  const { body, closedBy, isCutOff, status } = ending;
+  if (status === undefined) return { Outcome: 'unknown' };
+  if (status < 400 && body.errorDetail === undefined) {
+    if (!isCutOff) return { Outcome: 'ok' };
+    return { Outcome: closedBy === 'daemon' ? 'failed' : 'unknown' };
+  }
+  const { code } = httpErrorOf({ statusCode: status, code: body.code });
+  if (status === 401 || status === 403) return { Outcome: 'refused', Error: code };
+  // A disconnect aborts a proxied request, which its node may still complete.
+  if (status >= 500 && closedBy === 'client') return { Outcome: 'unknown' };
+  return { Outcome: INCONCLUSIVE.includes(code) ? 'unknown' : 'failed', Error: code };
 }

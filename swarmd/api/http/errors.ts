@@ -1,4 +1,5 @@
 import { status as Grpc } from '@grpc/grpc-js';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { abbreviate } from '../../../common/base/abbreviate.ts';
 import {
   type ErrorCode,
@@ -99,4 +100,10 @@ export function notFound(message: string): SwarmError {
 
 export function notImplemented(message: string): SwarmError {
   return new SwarmError('SWM_NOT_IMPLEMENTED', message);
+}
+
+export function notFoundHandler(_request: FastifyRequest, reply: FastifyReply) {
+  return reply
+    .code(404)
+    .send({ message: 'page not found', code: 'SWM_NOT_FOUND' } satisfies ErrorBody);
 }

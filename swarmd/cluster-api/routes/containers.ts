@@ -32,8 +32,7 @@ import {
   summaryInCluster,
 } from '../merge/containers.ts';
 import { readCreateRequest } from '../placement/create-request.ts';
-import { refuseIngressPorts } from '../placement/ingress-ports.ts';
-import { placeWithVolumes, refuseAmbiguous } from '../placement/placement.ts';
+import { placeWithVolumes, refuseAmbiguous, refuseIngressPorts } from '../placement/placement.ts';
 import { withVolumeRecords } from '../placement/volume-records.ts';
 import { swarmNetwork } from './networks.ts';
 import { ensureVolumes } from './volumes.ts';

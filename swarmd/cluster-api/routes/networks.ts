@@ -1,12 +1,12 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { conflict, invalid } from '../../../common/base/errors.ts';
+import { notFoundHandler } from '../../api/http/errors.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readJson } from '../../api/http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../api/http/params.ts';
 import type { SwarmNodeApi } from '../../api/index.ts';
 import { isSwarmScoped } from '../../api/networks/create.ts';
 import { knownNetworks, type ListedNetwork } from '../../api/networks/directory.ts';
-import { notFoundHandler } from '../../api/not-found.ts';
 import { NETWORK_FILTERS } from '../../api/routes/network/networks.ts';
 import {
   type ClusterRouteComponents,

@@ -1,12 +1,11 @@
 import type { DistributionInspect } from '../../../../common/api/docker/distribution.ts';
 import { errorMessage, isSwarmError } from '../../../../common/base/errors.ts';
 import type { RouteGroup } from '../../components.ts';
-import { notFound } from '../../http/errors.ts';
+import { notFound, notFoundHandler } from '../../http/errors.ts';
 import type { ByWildcard } from '../../http/params.ts';
 import { Query } from '../../http/query.ts';
 import { registryAuth } from '../../http/registry-auth.ts';
 import type { SwarmNodeApi } from '../../node-api.ts';
-import { notFoundHandler } from '../../not-found.ts';
 import { runningDigest } from '../services/running-digest.ts';
 
 type Distribution = Awaited<ReturnType<SwarmNodeApi['engine']['images']['distribution']>>;

@@ -20,7 +20,7 @@ import {
 } from '../../convert/engine/image.ts';
 import { readFields } from '../../convert/json-fields.ts';
 import { isOlderThan } from '../../http/api-version.ts';
-import { notFound, notImplemented } from '../../http/errors.ts';
+import { notFound, notFoundHandler, notImplemented } from '../../http/errors.ts';
 import { Filters } from '../../http/filters.ts';
 import { readOptionalJson } from '../../http/json-body.ts';
 import { type ByWildcard, splitPath } from '../../http/params.ts';
@@ -35,7 +35,6 @@ import {
 } from '../../http/stream-reply.ts';
 import { warnOfIgnoredFields } from '../../ignored-fields.ts';
 import { keepsLabels, PRUNE_FILTERS, untilOf } from '../../networks/prune.ts';
-import { notFoundHandler } from '../../not-found.ts';
 import { FILTERS, selectImages } from './filters.ts';
 
 /** Image names contain slashes, so what is asked of one stands at the end of a wildcard. */

@@ -1,9 +1,6 @@
 import type { DistributionInspect } from '../../../../common/api/docker/distribution.ts';
-import {
-  canonicalName,
-  splitDomain,
-  splitReference,
-} from '../../../../common/docker/images/reference.ts';
+import { taggedName } from '../../../../common/docker/images/pin.ts';
+import { splitReference } from '../../../../common/docker/images/reference.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 
@@ -13,7 +10,7 @@ export function runningDigest(
   reference: string,
 ): DistributionInspect | undefined {
   if (reference.includes('@')) return undefined;
-  const wanted = tagOf(reference);
+  const wanted = taggedName(reference);
   const oldest = new Map<string, Task>();
   for (const task of tasks) {
     const { spec, status } = task;
@@ -25,7 +22,7 @@ export function runningDigest(
   }
   for (const [image, task] of [...oldest].sort(([, a], [, b]) => createdAt(b) - createdAt(a))) {
     const { tag, digest } = splitReference(image);
-    if (!tag || !digest || tagOf(image) !== wanted) continue;
+    if (!tag || !digest || taggedName(image) !== wanted) continue;
     const platforms = task.spec?.placement?.platforms;
     return {
       Descriptor: { mediaType: '', digest, size: 0 },
@@ -33,11 +30,6 @@ export function runningDigest(
     };
   }
   return undefined;
-}
-
-function tagOf(image: string): string {
-  const { name, tag } = splitReference(image);
-  return canonicalName({ ...splitDomain(name), tag, digest: undefined });
 }
 
 function createdAt({ meta }: Task): number {

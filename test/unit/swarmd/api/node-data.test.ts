@@ -6,7 +6,7 @@ import { VolumeProtection } from '../../../../proto/gen/swarm/protection.ts';
 import { Mount_MountType as MountType } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
-import { currentTask } from '../../../../swarmd/node-rpc/slot-task.ts';
+import { currentTask } from '../../../../swarmd/node-rpc/locator.ts';
 import { volumeRecord } from '../../manager/health/findings/volume-record.ts';
 import { apiBench, NODE_ID } from './bench.ts';
 

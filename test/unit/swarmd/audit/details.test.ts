@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceChanges } from '../../../../manager/model/specs/spec-changes.ts';
 import { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
+import { type Ending, outcomeOf } from '../../../../swarmd/api/audit/audited-request.ts';
 import { maskedCommand } from '../../../../swarmd/api/audit/exec-command.ts';
-import { type Ending, outcomeOf } from '../../../../swarmd/api/audit/outcome.ts';
 
 test('an exec keeps its program, option names and paths', () => {
   const cases: [string[], string][] = [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configuredListeners } from '../../../../swarmd/options/listeners.ts';
+import { configuredListeners } from '../../../../swarmd/options/listen-addresses.ts';
 
 test('every configured TCP listener is reported, with its custom or default port', () => {
   const tcp = (port: number) => ({ kind: 'tcp', host: '127.0.0.1', port }) as const;
